@@ -21,11 +21,12 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at >= :start
 """)
 
 _SELECT_DAILY_COUNTS = text("""
-SELECT asked.domain, counted.*
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+SELECT requested.domain, counted.*
+FROM unnest(CAST(:domains AS text[])) AS requested (domain)
 CROSS JOIN LATERAL (
     SELECT day, CAST(sum(started) AS bigint) AS started, CAST(sum(ended) AS bigint) AS ended
-    FROM ad_days WHERE domain = asked.domain AND advertiser_id = '' AND day > :after GROUP BY day
+    FROM ad_days WHERE domain = requested.domain AND advertiser_id = '' AND day > :after
+    GROUP BY day
 ) counted
 """)
 
@@ -40,15 +41,15 @@ def count_active_ads(
     names = [domain.name for domain in domains]
     rows = connection.execute(_SELECT_CHECKED_DOMAINS, {"domains": names, "start": period.start})
     last_days = {row.domain: min(archive_day(row.checked_at), period.last) for row in rows}
-    days = defaultdict(list)
+    daily_counts = defaultdict(list)
     daily_rows = connection.execute(
         _SELECT_DAILY_COUNTS, {"domains": list(last_days), "after": period.first - ACTIVE_PERIOD}
     )
     for domain, day, started, ended in daily_rows:
-        days[domain].append((day, started, ended))
-    removed = read_removal_days(connection, last_days)
+        daily_counts[domain].append((day, started, ended))
+    removal_days = read_removal_days(connection, last_days)
     return {
-        DomainName(name): _active_on(last, days[name], removed.get(name, date.max))
+        DomainName(name): _active_on(last, daily_counts[name], removal_days.get(name, date.max))
         for name, last in last_days.items()
     }
 

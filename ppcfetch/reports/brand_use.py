@@ -19,7 +19,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.news_kinds import Kind
-from ppcfetch.reports.report import Brief
+from ppcfetch.reports.report import ReportOptions
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.store import MARKED_OTHER
@@ -100,7 +100,7 @@ class BrandUse:
 
 
 def read_brand_uses(
-    connection: Connection, brief: Brief, only: Collection[str] | None = None
+    connection: Connection, options: ReportOptions, only: Collection[str] | None = None
 ) -> Sequence[BrandUse]:
     """Return the uses of the client's brand, optionally `only` for the given targets.
 
@@ -108,21 +108,23 @@ def read_brand_uses(
     """
     if only is not None and not only:
         return []
-    # `brief.values` binds :user and :client. `period.values` binds :until, the period's last day,
+    # `options.values` binds :user and :client. `period.values` binds :until, the period's last day,
     # and :recent and :quiet, which are both the day before the period.
-    period = brief.period
+    period = options.period
     parameters = (
-        brief.values | period.values | {"start": period.start, "after": start_of(period.after)}
+        options.values | period.values | {"start": period.start, "after": start_of(period.after)}
     )
     findings = {use.target: use for use in _read_findings(connection, parameters)}
     arrived = set(connection.scalars(_SELECT_ARRIVALS, parameters))
     targets = {*findings, *arrived, *connection.scalars(_SELECT_MARKED_OTHER, parameters)}
     if only is not None:
         targets &= set(only)
-    keys = [(brief.client.name, target) for target in targets if DomainName(target).advertiser_id]
+    keys = [(options.client.name, target) for target in targets if DomainName(target).advertiser_id]
     verdicts = {
         advertiser: account.verdict
-        for (_client, advertiser), account in read_accounts(connection, keys, brief.user_id).items()
+        for (_client, advertiser), account in read_accounts(
+            connection, keys, options.user_id
+        ).items()
     }
     uses = {
         target: findings[target]

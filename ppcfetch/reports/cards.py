@@ -38,20 +38,20 @@ _MAX_SCANNED = 5_000
 # newest of each format. `is_read` says whether the ad's content has been downloaded. Here and
 # below, `OFFSET 0` makes the planner look up each ad by key.
 _SELECT_NEWEST_ADS = text("""
-SELECT asked.domain, different.*
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+SELECT requested.domain, different.*
+FROM unnest(CAST(:domains AS text[])) AS requested (domain)
 CROSS JOIN LATERAL (
     SELECT DISTINCT ON (advertiser_id, face) advertiser_id, creative_id, first_shown,
         face IS NOT NULL AS is_read
     FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
         SELECT advertiser_id, creative_id, first_shown, last_shown FROM ads
-        WHERE domain = asked.domain AND format = wanted.format AND first_shown < :end
+        WHERE domain = requested.domain AND format = wanted.format AND first_shown < :end
         ORDER BY first_shown DESC NULLS LAST LIMIT :looked_at
     ) newest
     LEFT JOIN LATERAL (
         SELECT coalesce(headline, wording, encode(picture, 'hex')) AS face FROM ad_content
-        WHERE domain = asked.domain AND advertiser_id = newest.advertiser_id
+        WHERE domain = requested.domain AND advertiser_id = newest.advertiser_id
             AND creative_id = newest.creative_id
         OFFSET 0
     ) said ON true
@@ -65,29 +65,29 @@ ORDER BY first_shown DESC, creative_id
 # samples the oldest ads (`is_early`) and, in case those have all ended, the most recently shown.
 # The constant limit keeps the planner from sorting all ads of a large domain.
 _SELECT_LONGEST_RUNNING_ADS = text(f"""
-SELECT asked.domain, advertiser_id, creative_id, is_early, EXISTS (
+SELECT requested.domain, advertiser_id, creative_id, is_early, EXISTS (
     SELECT FROM ad_content
-    WHERE domain = asked.domain AND advertiser_id = found.advertiser_id
+    WHERE domain = requested.domain AND advertiser_id = found.advertiser_id
         AND creative_id = found.creative_id AND num_nonnulls(headline, wording, picture) > 0
     OFFSET 0
 ) AS is_read
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+FROM unnest(CAST(:domains AS text[])) AS requested (domain)
 CROSS JOIN unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
     SELECT * FROM (
         (
             SELECT *, true AS is_early FROM (
                 SELECT advertiser_id, creative_id, first_shown, last_shown FROM ads
-                WHERE domain = asked.domain AND format = wanted.format AND first_shown < :end
+                WHERE domain = requested.domain AND format = wanted.format AND first_shown < :end
                 ORDER BY first_shown NULLS FIRST LIMIT {_MAX_SCANNED}
             ) earliest
             LIMIT (
                 SELECT CASE WHEN domains.ads > {_MAX_SCANNED} THEN {_OLDEST_LIMIT} END FROM domains
-                WHERE domain = asked.domain
+                WHERE domain = requested.domain
             )
         ) UNION ALL (
             SELECT advertiser_id, creative_id, first_shown, last_shown, false FROM ads
-            WHERE domain = asked.domain AND format = wanted.format AND last_shown >= :start
+            WHERE domain = requested.domain AND format = wanted.format AND last_shown >= :start
             ORDER BY last_shown DESC NULLS LAST LIMIT :looked_at
         )
     ) looked_at
@@ -134,20 +134,19 @@ def read_candidates(
     }
     newest_rows = as_named_tuples(connection.execute(_SELECT_NEWEST_ADS, parameters).all())
     by_start = [row for row in newest_rows if row.is_read or with_longest]
-    by_duration = (
-        connection.execute(_SELECT_LONGEST_RUNNING_ADS, parameters).all() if with_longest else ()
-    )
-    # The rows of both queries begin with (domain, advertiser ID, creative ID).
-    accounts, days = (
-        {(row[0], row[1]) for row in (*by_start, *by_duration)},
-        (period.first, period.last),
-    )
+    by_duration: Sequence[Sequence[Any]] = ()
+    if with_longest:
+        by_duration = connection.execute(_SELECT_LONGEST_RUNNING_ADS, parameters).all()
+    # Keep only the ads of accounts that advertise for the domain's owner.
+    accounts = {_account_of(row) for row in (*by_start, *by_duration)}
+    days = period.first, period.last
     advertisers = read_period_advertisers(connection, accounts, days, viewer, clients=clients)
-    by_duration = [row for row in by_duration if (row[0], row[1]) in advertisers]
-    # Reversed, so that each domain's top row wins. That ad is certain to be the longest-running
-    # only if it is among the oldest ads (`is_early`).
-    longest_ids = {row[0]: row.creative_id if row.is_early else "" for row in reversed(by_duration)}
-    by_start = [row for row in by_start if (row[0], row[1]) in advertisers]
+    by_start = [row for row in by_start if _account_of(row) in advertisers]
+    by_duration = [row for row in by_duration if _account_of(row) in advertisers]
+    # A domain's top row is certain to be its longest-running ad only if it is among the oldest.
+    longest_ids: dict[str, str] = {}
+    for name, _advertiser_id, creative_id, is_early, _is_read in by_duration:
+        longest_ids.setdefault(name, creative_id if is_early else "")
     newest = _first_keys(by_start, 1)  # Fallback for domains without any ad content.
     newest |= _first_keys((row for row in by_start if row.is_read), _MAX_CANDIDATES)
     lasting = _first_keys(by_duration, _MAX_CARDS)
@@ -161,6 +160,11 @@ def read_candidates(
         )
         for domain in domains
     }
+
+
+def _account_of(row: Sequence[Any]) -> tuple[str, str]:
+    """Return (domain, advertiser ID), the first two columns of both ad queries."""
+    return row[0], row[1]
 
 
 def _first_keys(rows: Iterable[Sequence[Any]], limit: int) -> dict[str, list[tuple[str, str, str]]]:
@@ -183,11 +187,8 @@ def choose_cards(
     latest = _distinct(running or newest)
     # Featured ads come first, but leave one slot for the newest ad.
     leading = _distinct([*featured[: _MAX_CARDS - 1], *latest[:1], *featured])[:_MAX_CARDS]
-    cards = [
-        *leading,
-        *(stored for stored in _distinct([*leading, *latest]) if stored not in leading),
-    ]
-    cards = cards[:_MAX_CARDS]
+    fillers = [stored for stored in _distinct([*leading, *latest]) if stored not in leading]
+    cards = [*leading, *fillers][:_MAX_CARDS]
     if not lasting or lasting[0] in cards:
         return cards
     # The longest-running ad replaces any card that duplicates it, except a featured ad.

@@ -1,18 +1,18 @@
 """Turn the news about a client's rivals into report rows, such as "Elm cut $80 to $60".
 
-The input is `Event`s. An event has an `act` if the number of ads changed (a launch or stop), or a
-`move` if an offer or phrase did; a move with `away_since` is an ending. Related events arrive
-merged into one, which lists them in `parts`, `steps` and `members`. A topic is an offer's ID.
+The input is `Event`s. An event is a volume change (`act`), such as a launch or stop, or a copy
+change (`move`), such as a new offer. A copy change with `away_since` is an ending. Related events
+arrive merged into one, which lists them in `parts`, `steps` and `members`. A topic is an offer ID.
 
 Each output row has a key, such as `oak.example/event12`, by which the report's author can untick it
-to leave it out. A doubted (unconfirmed) row has an amount that OCR may have misread.
+to leave it out. An unconfirmed row (`is_doubted`) has an amount that OCR may have misread.
 """
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
-from itertools import chain, compress, filterfalse
+from itertools import filterfalse
 
 from babel.dates import format_date
 from sqlalchemy import Connection
@@ -75,7 +75,7 @@ class RivalChange:
     label: str = ""
     note: str = ""
     sentence: str = ""
-    """The whole change in words, if the change is a major move."""
+    """The whole change in words, if it is a major one."""
     place: int = 0
     """The row's rank among the changes of all rivals; lower is more important."""
     former_keys: Collection[str] = ()
@@ -91,7 +91,7 @@ class RivalChange:
     event_ids: Sequence[int] = ()
     """The stored events that the row reports."""
     is_only_listed: bool = False
-    """Whether the row is an act that opens another period's report, and so not this one."""
+    """Whether the row is a volume change that opens another period's report instead."""
     phrases: Mapping[str, str] = field(default_factory=dict, hash=False)
     """The new phrases that the row reports, keyed by their event, as in `event:12`."""
     is_takedown: bool = False
@@ -135,8 +135,9 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     """Return the changes of each rival that has any, the rival with the biggest news first.
 
     `listed` is the number of main rows for a rival that is `in_detail`. `unticked` has the keys of
-    offers that a launch's row must not quote. `with_feeds` sums up many price changes in one row,
-    `with_payers` includes third-party advertisers' acts, and `is_over` forces the past tense.
+    offers that a launch's row must not quote. `with_acts` includes volume changes, and
+    `with_payers` those of third-party advertisers too. `with_feeds` sums up many price changes in
+    one row, and `is_over` forces the past tense.
     `filter_events` gets the events before they are merged into rows, and returns those to report.
     """
     query = BiggestEvents(
@@ -160,24 +161,24 @@ def read_changes(  # noqa: PLR0913 - options with defaults
         beside=takedowns,
         adapt=lambda events: _for_client(filter_events(events)),
     )
-    # `news.further` counts the smaller moves that were not loaded, by domain and kind.
+    # `news.further` counts the smaller copy changes that were not loaded, by domain and kind.
     unloaded = Counter[str]()
     for (name, _kind), count in news.further.items():
         unloaded[name] += count
     ranked = _rank_major_rows(news.rows, with_feeds=with_feeds and with_acts)
     events_by_rival = group_events(ranked, lambda row: row.domain)
     # Load the texts of the events that will be shown. Only detailed main rows get an example ad.
-    detailed = [events for domain, events in events_by_rival.items() if domain in in_detail]
-    short_rows = (
-        events[:_MAX_SHORT_ROWS]
-        for domain, events in events_by_rival.items()
-        if domain not in in_detail
-    )
-    others = chain(
-        *(events[listed : listed + _MAX_COLLAPSED_ROWS] for events in detailed), *short_rows
-    )
-    [with_ad] = news.detailed([row for events in detailed for row in events[:listed]])
-    [without_ad] = news.detailed(list(others), ads=0)
+    main_events: list[Event] = []
+    collapsed_events: list[Event] = []
+    short_events: list[Event] = []
+    for domain, events in events_by_rival.items():
+        if domain in in_detail:
+            main_events += events[:listed]
+            collapsed_events += events[listed : listed + _MAX_COLLAPSED_ROWS]
+        else:
+            short_events += events[:_MAX_SHORT_ROWS]
+    [with_ad] = news.detailed(main_events)
+    [without_ad] = news.detailed(collapsed_events + short_events, ads=0)
     shown_events = [
         _renamed(_without_current_count(in_tense_of(period, row, is_over=is_over)), names or {})
         for row in with_ad + without_ad
@@ -206,7 +207,8 @@ def with_unticked_keys(changes: RivalChanges, unticked: Collection[str]) -> Riva
         key = next((former for former in row.former_keys if former in unticked), row.key)
         return replace(row, key=key, under=tuple(map(rekey, row.under)))
 
-    listed, further = ([*map(rekey, rows)] for rows in (changes.listed, changes.further))
+    listed = [rekey(row) for row in changes.listed]
+    further = [rekey(row) for row in changes.further]
     return replace(changes, listed=listed, further=further)
 
 
@@ -221,11 +223,11 @@ def without_unticked(changes: RivalChanges, unticked: Collection[str]) -> RivalC
     return RivalChanges(changes.domain, listed, more, further)
 
 
-def keys_of_offers(every: Iterable[RivalChanges], unticked: Collection[str]) -> set[str]:
+def keys_of_offers(all_changes: Iterable[RivalChanges], unticked: Collection[str]) -> set[str]:
     """Return the offer-table keys of the offers that unticked rows report."""
     return {
         f"{rival.domain.name}/running{topic}"
-        for rival in every
+        for rival in all_changes
         for parent in (*rival.listed, *rival.further)
         for row in (parent, *parent.under)
         if any(key in unticked for key in (row.key, *row.former_keys))
@@ -233,9 +235,14 @@ def keys_of_offers(every: Iterable[RivalChanges], unticked: Collection[str]) -> 
     }
 
 
-def unconfirmed_keys(every: Iterable[RivalChanges]) -> set[str]:
+def unconfirmed_keys(all_changes: Iterable[RivalChanges]) -> set[str]:
     """Return the keys of the rows that a report has only if its author ticks them."""
-    return {row.key for rival in every for row in (*rival.listed, *rival.further) if row.is_doubted}
+    return {
+        row.key
+        for rival in all_changes
+        for row in (*rival.listed, *rival.further)
+        if row.is_doubted
+    }
 
 
 def _rank_major_rows(merged: Iterable[Event], *, with_feeds: bool) -> Sequence[Event]:
@@ -249,27 +256,30 @@ def _rank_major_rows(merged: Iterable[Event], *, with_feeds: bool) -> Sequence[E
 
 
 def _for_client(events: Sequence[Event]) -> list[Event]:
-    return list(_with_arrivals_at_rivals(list(filter(_is_reportable, events))))
-
-
-def _with_arrivals_at_rivals(events: Sequence[Event]) -> Iterator[Event]:
-    """Flag "new advertiser" events to merge into that advertiser's act, instead of warning."""
-    with_acts = {(event.domain, event.advertiser_id) for event in events if event.act}
-    for event in events:
-        has_act = (
-            event.kind is Kind.ADVERTISER_ACTIVE
-            and (event.domain, event.advertiser_id) in with_acts
-        )
-        yield replace(event, is_at_rival=True, verdict=None) if has_act else event
+    """Keep the reportable events, and flag new advertisers to merge into their volume changes."""
+    reportable = [event for event in events if _is_reportable(event)]
+    with_volume_change = {(event.domain, event.advertiser_id) for event in reportable if event.act}
+    adapted = []
+    for event in reportable:
+        is_new_advertiser = event.kind is Kind.ADVERTISER_ACTIVE
+        if is_new_advertiser and (event.domain, event.advertiser_id) in with_volume_change:
+            adapted.append(replace(event, is_at_rival=True, verdict=None))  # Not a warning.
+        else:
+            adapted.append(event)
+    return adapted
 
 
 def _legacy_rows(merged: Iterable[Event]) -> Iterator[Event]:
     """Yield rows as legacy links show them: one per price change or ending, however small."""
     for row in merged:
-        singles = row.parts if row.move and row.away_since else ()
-        for event in fold_wordings(row.parts) if is_price_feed(row) else singles or (row,):
-            move = event.move
-            was_listed = move and event.is_owners and not (move.is_minor or move.is_small)
+        events: Iterable[Event] = (row,)
+        if is_price_feed(row):
+            events = fold_wordings(row.parts)
+        elif row.move and row.away_since and row.parts:
+            events = row.parts
+        for event in events:
+            change = event.move
+            was_listed = change and event.is_owners and not (change.is_minor or change.is_small)
             if was_listed or not is_minor(event):
                 yield event
 
@@ -289,7 +299,7 @@ def _is_reportable(event: Event) -> bool:
 
 
 def _without_current_count(row: Event) -> Event:
-    """Drop the "now runs N ads" count from an act in a period that is over."""
+    """Drop the "now runs N ads" count from a volume change in a period that is over."""
     return replace(row, running_ads=None) if row.act and row.is_past else row
 
 
@@ -334,23 +344,24 @@ def _can_feature(event: Event, ad: StoredAd) -> bool:
 
 def _build_row(row: Event, period: ReportPeriod, unticked: Collection[str]) -> RivalChange:
     """Build a row with its nested rows. Its text omits the unconfirmed and unticked ones."""
-    # `under` has all moves nested under an act; `opened` has the first few, with texts loaded.
+    # `under` has all copy changes nested under a volume change. `opened` has the first few of them,
+    # with their texts loaded.
     members = row.opened if row.under else ()
     children = [
         _build_change(replace(child, brand=row.brand, title=row.title), period) for child in members
     ]
-    if children:
-        ticked = (not any(key in unticked for key in child.former_keys) for child in children)
-        included = [child for child in compress(row.opened, ticked) if not child.is_doubted]
-        if len(included) < len(children):  # The launch's ads show the same words.
-            unopened = row.under[len(children) :]
-            row = replace(
-                row, under=[*included, *unopened], opened=included, shown=(), shared_words=""
-            )
+    included = []
+    for member, child in zip(members, children, strict=True):
+        is_unticked = any(key in unticked for key in child.former_keys)
+        if not (is_unticked or member.is_doubted):
+            included.append(member)
+    if len(included) < len(children):
+        # Drop the launch's ads (`shown`) too, because they show the same words.
+        under = [*included, *row.under[len(children) :]]
+        row = replace(row, under=under, opened=included, shown=(), shared_words="")
     change = replace(_build_change(row, period), under=children)
-    if is_price_feed(
-        row
-    ):  # Unticking a summary of many prices hides only this month's, and none of its offers.
+    if is_price_feed(row):
+        # Unticking a summary of many prices hides only this month's, and none of its offers.
         key = f"{change.key}{period.last:%Y%m}"
         return replace(change, key=key, former_keys=[key, *change.former_keys], topics=())
     return change
@@ -376,9 +387,9 @@ def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> 
     stop = takedown.members[-1]
     if stop.act is None or not stop.act.before:
         return line
+    date_pattern = "d MMMM" if stop.day.year == period.last.year else "d MMMM y"
     words = _("{} appears to have stopped advertising on {};").format(
-        isolate_bidi(takedown.title),
-        format_date(stop.day, "d MMMM" + " y" * (stop.day.year != period.last.year), LOCALE),
+        isolate_bidi(takedown.title), format_date(stop.day, date_pattern, LOCALE)
     )
     removal = _("Later, {} of its past ads left Google’s archive, which gives no reason.")
     return replace(
@@ -392,23 +403,23 @@ def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> 
 
 
 def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
-    # The author's verdicts are not for the client.
-    line = (
-        describe_move(event, period.last)
-        if event.move
-        else describe_row(replace(event, verdict=None))
-    )
+    if event.move:
+        line = describe_move(event, period.last)
+    else:
+        line = describe_row(replace(event, verdict=None))  # Verdicts are not for the client.
     if event.kind is Kind.TAKEN_DOWN:
         line = replace(_with_stop_first(line, event, period), is_warning=False)
         line = line.with_clauses(Clause((), grounds_of(*event.members)), ())
-    last = event.latest
-    is_current = event.has_current_ad and not (event.move and event.away_since)
-    ad = next((stored for stored in last.shown if is_current and _can_feature(last, stored)), None)
+    latest = event.latest
+    ended_on = event.away_since if event.move else None
+    ad = None
+    if event.has_current_ad and not ended_on:
+        ad = next((stored for stored in latest.shown if _can_feature(latest, stored)), None)
     return RivalChange(
-        quote_move(event) or line.subject,
-        event.away_since if event.move and event.away_since else event.day,
-        event.old_phrase,
-        event.is_doubted,
+        words=quote_move(event) or line.subject,
+        day=ended_on or event.day,
+        was=event.old_phrase,
+        is_doubted=event.is_doubted,
         ad_key=(ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None,
         key=_row_key(event),
         label=line.label if event.move else event.row.label,
@@ -420,9 +431,9 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         reach=reach_of(event),
         is_only_listed=event.is_only_listed,
         phrases={
-            grounds_of(move)[0]: sanitise_text(move.phrases[0].text)
-            for move in (event, *event.steps, *event.opened)
-            if move.phrases and not move.away_since
+            grounds_of(part)[0]: sanitise_text(part.phrases[0].text)
+            for part in (event, *event.steps, *event.opened)
+            if part.phrases and not part.away_since
         },
         event_ids=sorted({member.id for part in (event, *event.opened) for member in part.members}),
         is_takedown=event.kind is Kind.TAKEN_DOWN,

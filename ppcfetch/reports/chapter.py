@@ -36,15 +36,17 @@ _IN_PERIOD = "last_shown >= :start AND (first_shown > :end) IS NOT TRUE"
 # One row per large or recent advertiser with ads in the period, with its ad counts. :quiet is the
 # day before the period. `ad_days` counts ads without a start date under '-infinity'.
 _SELECT_ADVERTISERS = text(f"""
-WITH held AS MATERIALIZED (SELECT * FROM domain_advertisers WHERE domain = :domain AND {_IN_PERIOD})
+WITH in_period AS MATERIALIZED (
+    SELECT * FROM domain_advertisers WHERE domain = :domain AND {_IN_PERIOD}
+)
 SELECT advertiser_id, name, first_shown, counted.active, counted.new,
     EXISTS (
         SELECT FROM ad_days WHERE domain = :domain AND advertiser_id = listed.advertiser_id
             AND day = '-infinity' AND started > 0
     ) AS undated
 FROM (
-    (SELECT * FROM held ORDER BY ads DESC, advertiser_id LIMIT {REPORT_ADVERTISERS})
-    UNION (SELECT * FROM held ORDER BY first_shown DESC NULLS LAST, advertiser_id
+    (SELECT * FROM in_period ORDER BY ads DESC, advertiser_id LIMIT {REPORT_ADVERTISERS})
+    UNION (SELECT * FROM in_period ORDER BY first_shown DESC NULLS LAST, advertiser_id
         LIMIT {REPORT_ADVERTISERS})
 ) listed
 LEFT JOIN advertisers USING (advertiser_id)
@@ -56,19 +58,16 @@ WHERE counted.active > 0 ORDER BY counted.active DESC, advertiser_id
 """)
 
 # One row per example ad, each with the sample's totals; without examples, one row of totals.
-# `latest` samples each format, and `shown` keeps the ads of the period (`OFFSET 0` makes the
-# planner look up their content by key). `different` keeps one ad per advertiser and text or picture
-# (`face`). `by_format` and `by_advertiser` number the ads round-robin, so that a large advertiser
-# cannot hide a small one. `kept` ranks new ads by that number, and older ads by how long they had
-# run (`age`).
 _SELECT_EXAMPLE_ADS = text(f"""
 WITH latest AS MATERIALIZED (
+    -- A sample of each format.
     SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
         SELECT * FROM ads WHERE domain = :domain AND format = wanted.format AND last_shown >= :start
         ORDER BY last_shown DESC NULLS LAST LIMIT {SAMPLE_PER_FORMAT}
     ) found
 ), shown AS MATERIALIZED (
+    -- The sampled ads of the period. OFFSET 0 makes the planner look up their content by key.
     SELECT latest.*, said.*, coalesce(first_shown >= :start, false) AS is_new,
         CASE WHEN first_shown < :start THEN least(last_shown, :end) - first_shown END AS age
     FROM latest LEFT JOIN LATERAL (
@@ -81,10 +80,12 @@ WITH latest AS MATERIALIZED (
     ) said ON true
     WHERE {_IN_PERIOD}
 ), different AS (
+    -- One ad per advertiser and text or picture (face).
     SELECT DISTINCT ON (is_new, advertiser_id, face) * FROM shown WHERE face IS NOT NULL
     ORDER BY is_new, advertiser_id, face,
         age DESC NULLS LAST, first_shown DESC NULLS LAST, creative_id
 ), by_format AS (
+    -- This and the next step number the ads round-robin, so a large advertiser hides no small one.
     SELECT *, row_number() OVER (
         PARTITION BY is_new, advertiser_id, format ORDER BY first_shown DESC NULLS LAST, creative_id
     ) AS round FROM different
@@ -93,6 +94,7 @@ WITH latest AS MATERIALIZED (
         PARTITION BY is_new, advertiser_id ORDER BY round, first_shown DESC NULLS LAST, creative_id
     ) AS turn FROM by_format
 ), kept AS (
+    -- New ads rank by their turn, and older ads by how long they had run (age).
     SELECT *, row_number() OVER (
         PARTITION BY is_new
         ORDER BY age DESC NULLS LAST, turn, first_shown DESC NULLS LAST, creative_id
@@ -168,17 +170,17 @@ def read_chapter(
         _build_advertiser(row, accounts[key].verdict, unique_names, newcomers)
         for key, row in advertiser_rows.items()
     ]
-    new, continuing = (
-        [
-            group.face
-            for group in group_into_cards(stored_ad(row) for row in rows if row.is_new is is_new)
-        ]
-        for is_new in (True, False)
-    )
+    new = _example_ads(rows, is_new=True)
+    continuing = _example_ads(rows, is_new=False)
     advertisers.sort(key=lambda entry: (entry.verdict is not Verdict.OTHER, not entry.is_new))
     return Chapter(
         advertisers, new, continuing, rows[0].looked_at, rows[0].with_words, unique_names
     )
+
+
+def _example_ads(rows: Sequence[Row[Any]], *, is_new: bool) -> list[StoredAd]:
+    ads = (stored_ad(row) for row in rows if row.is_new is is_new)
+    return [group.face for group in group_into_cards(ads)]
 
 
 def _build_advertiser(

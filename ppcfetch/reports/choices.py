@@ -99,10 +99,11 @@ class ReportChoices:
         """Return a business name from the client's ads that matches its domain, if there is one."""
         with translate_db_errors(), self._engine.connect() as connection:
             names = connection.scalars(_SELECT_BUSINESS_NAMES, {"domain": client.name}).all()
-        name = next(
-            (sanitise_text(name) for name in names if likeness(name, client) is Likeness.SAME), ""
-        )
-        return name and (brand_name(name, client) or name)
+        for business in names:
+            if likeness(business, client) is Likeness.SAME:
+                name = sanitise_text(business)
+                return (brand_name(name, client) or name) if name else ""
+        return ""
 
     def read_form(self, key: FormKey) -> SavedForm:
         """Return the saved state of a report form."""

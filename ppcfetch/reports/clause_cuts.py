@@ -1,7 +1,7 @@
 """Remove withdrawn claims from the stored HTML of a shared report, for `corrections`.
 
-Each clause lists its grounds, the keys of the facts that it depends on, such as `event:12`. Our own
-sentences are never parsed, so they can be reworded or translated. See `stored_page` for the markup.
+Each clause lists its dependencies, such as `event:12`. Our own sentences are never parsed, so they
+can be reworded or translated. See `stored_page` for the markup.
 """
 
 from collections.abc import Mapping, Sequence
@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from lxml.html import HtmlElement
 
 from ppcfetch.reports.repeats import contains_phrase, cut_repeated_phrase
-from ppcfetch.reports.stored_page import dependent_elements, element_grounds
+from ppcfetch.reports.stored_page import dependent_elements, element_dependencies
 from ppcfetch.reports.withdrawals import ReportedClaim
 
 _LEADING_SEPARATORS_XPATH = ".//*[@class='series']/*[1]/*[@class='joint']"
@@ -17,23 +17,25 @@ _ROW_QUOTATIONS_XPATH = "ancestor-or-self::li[1]//*[@class='quotation']"
 
 
 def has_clauses(body: HtmlElement) -> bool:
-    """Return whether a page's clauses name their grounds. `page_cuts` handles the others."""
+    """Return whether a page's clauses list their dependencies. If not, use `page_cuts`."""
     return body.find(".//*[@data-clauses]") is not None
 
 
 def cut_clauses(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -> None:
-    """Remove the elements that depend on withdrawn claims. `claims` is keyed by ground."""
-    withdrawn = {ground for ground, claim in claims.items() if claim.withdrawn_on}
+    """Remove the elements that depend on withdrawn claims. `claims` is keyed by dependency."""
+    withdrawn = {dependency for dependency, claim in claims.items() if claim.withdrawn_on}
     for part in body.findall(".//*[@data-rests-on]"):
-        grounds = claims.keys() & element_grounds(part)
+        dependencies = claims.keys() & element_dependencies(part)
         # A `data-shared` element stays until all its claims are withdrawn.
-        if grounds & withdrawn and (grounds <= withdrawn or "data-shared" not in part.attrib):
+        if dependencies & withdrawn and (
+            dependencies <= withdrawn or "data-shared" not in part.attrib
+        ):
             part.drop_tree()
     for separator in body.xpath(_LEADING_SEPARATORS_XPATH):
         separator.drop_tree()
-    for ground in withdrawn:
-        for part in dependent_elements(body, claims[ground].domain):
-            cut_repeated_phrase(part, claims[ground], claims)
+    for dependency in withdrawn:
+        for part in dependent_elements(body, claims[dependency].domain):
+            cut_repeated_phrase(part, claims[dependency], claims)
 
 
 def find_quotation_in(parts: Sequence[HtmlElement], phrase: str) -> str:

@@ -1,9 +1,8 @@
 """Build the report that an agency sends to a client: rivals' news, brand use, figures and ads.
 
-`web.reports` calls `read_competitor_report` with a `Brief`, the report's parameters. Each piece of
-news is a row, which the author can untick by its key. An act is a launch, stop or similar change in
-the number of ads. A legacy link (`brief.listed_by` is set) has no stored page and
-is rebuilt on each visit, so content that its author never saw must be filtered out.
+`web.reports` calls `read_competitor_report` with the report options. Each piece of news is a row,
+which the author can untick by its key. A legacy link (`options.listed_by` is set) has no stored
+page and is rebuilt on each visit, so content that its author never saw must be filtered out.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -41,19 +40,19 @@ from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.mention_rows import MentionRows, read_mention_rows, with_mentions
 from ppcfetch.reports.report import (
     MAX_DETAILED_RIVALS,
-    Brief,
     Report,
+    ReportOptions,
     read_base_report,
     read_ticked_ads,
 )
 from ppcfetch.reports.unticked import Unticked, read_repeats
 
 # The events found after a link was created (:listed_by). An event does not count if it replaces an
-# older one about the same ads (`told`), because the author has already read that news.
+# older one about the same ads (`earlier`), because the author has already read that news.
 _SELECT_LATER_EVENTS = text("""
 SELECT id FROM events later
 WHERE id = ANY(CAST(:ids AS bigint[])) AND known_at > :listed_by AND NOT EXISTS (
-    SELECT FROM events told
+    SELECT FROM events earlier
     WHERE domain = later.domain AND day BETWEEN :first AND :last AND known_at <= :listed_by
         AND is_superseded AND creative_ids && later.creative_ids
 )
@@ -73,7 +72,7 @@ class Example:
 class CompetitorReport:
     """The content of a client report, plus the unticked rows that only the author's form shows."""
 
-    brief: Brief
+    options: ReportOptions
     made_at: datetime
     changes: Sequence[RivalChanges]
     brand_uses: Sequence[BrandUse]
@@ -111,66 +110,68 @@ class CompetitorReport:
 
 
 def read_competitor_report(
-    connection: Connection, brief: Brief, *, is_over: bool | None = None
+    connection: Connection, options: ReportOptions, *, is_over: bool | None = None
 ) -> CompetitorReport:
-    """Build the report for a brief. Raises: NotAllowedNow if a domain is not in the list.
+    """Build a client report. Raises: NotAllowedNow if a domain is not in the list.
 
     `is_over` says whether the period has ended in the reader's time zone (default: the archive's).
     """
     # Count the ads. `standings` has an entry per checked domain, the largest first.
-    base = read_base_report(connection, brief)
+    base = read_base_report(connection, options)
     if is_over is None:
-        is_over = brief.period.last < archive_day(base.made_at)
+        is_over = options.period.last < archive_day(base.made_at)
     domains = [entry.domain for entry in base.standings]
-    rivals = [domain for domain in domains if domain != brief.client]
+    rivals = [domain for domain in domains if domain != options.client]
     early_counts = _read_early_counts(connection, base)
     brand_names = read_brand_names(connection, {*domains, *base.unchecked_names, *early_counts})
-    names = {domain: brief.edits.names.get(domain, name) for domain, name in brand_names.items()}
+    names = {domain: options.edits.names.get(domain, name) for domain, name in brand_names.items()}
     # Read all news. Each rival has main rows (`listed`) and collapsed rows (`further`).
-    mentions = read_mention_rows(connection, brief, names)
-    hidden = HiddenDomains(connection, brief)
+    mentions = read_mention_rows(connection, options, names)
+    hidden = HiddenDomains(connection, options)
     all_changes = read_changes(
         connection,
         rivals,
-        brief.period,
-        brief.user_id,
+        options.period,
+        options.user_id,
         names=names,
         in_detail=rivals[:MAX_DETAILED_RIVALS],
-        with_acts=brief.with_acts,
-        unticked=brief.unticked,
-        listed=MAX_RIVAL_ROWS if brief.is_concise else 2 * MAX_RIVAL_ROWS,
-        with_feeds=brief.is_concise,
-        with_payers=brief.listed_by is None,
+        with_acts=options.with_acts,
+        unticked=options.unticked,
+        listed=MAX_RIVAL_ROWS if options.is_concise else 2 * MAX_RIVAL_ROWS,
+        with_feeds=options.is_concise,
+        with_payers=options.listed_by is None,
         is_over=is_over,
         filter_events=hidden.filter_events,
     )
-    all_changes = [brief.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]
+    all_changes = [options.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]
     # Leave out rows that are unticked, unconfirmed and not ticked, or newer than a legacy link.
-    unconfirmed = (
-        set() if brief.ticked is None else unconfirmed_keys(all_changes).difference(brief.ticked)
+    unconfirmed: set[str] = set()
+    if options.ticked is not None:
+        unconfirmed = unconfirmed_keys(all_changes).difference(options.ticked)
+    left_out = unconfirmed.union(
+        options.unticked, _read_unseen_keys(connection, options, all_changes)
     )
-    left_out = unconfirmed.union(brief.unticked, _read_unseen_keys(connection, brief, all_changes))
     ticked = (without_unticked(rival, left_out) for rival in all_changes)
     reported = [rival for rival in ticked if rival.listed or rival.more]
-    changes = with_mentions(reported, mentions, brief.ticked or ())
+    changes = with_mentions(reported, mentions, options.ticked or ())
     # Read the other sections, in which the news that was left out must not reappear.
-    saved = read_ticked_ads(connection, brief)
+    saved = read_ticked_ads(connection, options)
     ads = read_ads_by_key(connection, {ad.key for ad in saved})
-    choices = [with_unticked_keys(rival, brief.unticked) for rival in all_changes]
-    left_out |= keys_of_offers(all_changes, brief.unticked)
-    featured = _read_ads_of_rows(connection, changes) if brief.is_concise else ()
-    quotes = {} if brief.listed_by else {rival.domain: rival.unticked for rival in mentions}
+    choices = [with_unticked_keys(rival, options.unticked) for rival in all_changes]
+    left_out |= keys_of_offers(all_changes, options.unticked)
+    featured = _read_ads_of_rows(connection, changes) if options.is_concise else ()
+    quotes = {} if options.listed_by else {rival.domain: rival.unticked for rival in mentions}
     unticked = Unticked(left_out, choices, quotes=quotes)
     facts = hidden.filter_facts(
         _read_facts(connection, base, unticked, featured=featured, is_over=is_over)
     )
     # The author of a legacy link never saw the offer table, and could not untick its entries.
-    shops = () if brief.ticked is None else read_shops_of_report(connection, base)
+    shops = () if options.ticked is None else read_shops_of_report(connection, base)
     return CompetitorReport(
-        brief=brief,
+        options=options,
         made_at=base.made_at,
         changes=changes,
-        brand_uses=read_brand_uses(connection, brief, brief.findings),
+        brand_uses=read_brand_uses(connection, options, options.findings),
         compared=_read_comparison(connection, base),
         unchecked=base.unchecked,
         unchecked_names=base.unchecked_names,
@@ -182,7 +183,7 @@ def read_competitor_report(
         left_out=left_out,
         facts=facts,
         repeats=read_repeats(
-            connection, [ad for entry in facts.values() for ad in entry.ads], brief.unticked
+            connection, [ad for entry in facts.values() for ad in entry.ads], options.unticked
         ),
         shops=unticked.shorten_quotes(connection, hidden.filter_shops(shops)),
         more_shops=base.listed - len(shops),
@@ -195,32 +196,34 @@ def _read_early_counts(connection: Connection, base: Report) -> Mapping[DomainNa
 
     A legacy link gets none, since its author never saw them.
     """
-    brief = base.brief
-    if brief.listed_by or not base.unchecked:
+    options = base.options
+    if options.listed_by or not base.unchecked:
         return {}
-    counts = read_early_counts(connection, [brief.client, *(brief.rivals or base.unchecked_names)])
-    latest = brief.period.last + ARCHIVE_LAG
+    counts = read_early_counts(
+        connection, [options.client, *(options.rivals or base.unchecked_names)]
+    )
+    latest = options.period.last + ARCHIVE_LAG
     return {domain: count for domain, count in counts.items() if count.day <= latest}
 
 
 def _read_unseen_keys(
-    connection: Connection, brief: Brief, changes: Sequence[RivalChanges]
+    connection: Connection, options: ReportOptions, changes: Sequence[RivalChanges]
 ) -> set[str]:
     """Return the keys of the rows that were found only after a link had been created."""
-    if brief.listed_by is None:
+    if options.listed_by is None:
         return set()
     rows = [row for rival in changes for row in (*rival.listed, *rival.further)]
     parameters = {
         "ids": [event_id for row in rows for event_id in row.event_ids],
-        "listed_by": brief.listed_by,
+        "listed_by": options.listed_by,
     }
-    days = {"first": brief.period.first, "last": brief.period.last}
+    days = {"first": options.period.first, "last": options.period.last}
     later_ids = set(connection.scalars(_SELECT_LATER_EVENTS, parameters | days))
     return {row.key for row in rows if later_ids.issuperset(row.event_ids)}
 
 
 def _split_off_unconfirmed(changes: RivalChanges) -> RivalChanges:
-    """Give each unconfirmed offer nested under an act its own row, so that it can be ticked."""
+    """Give each unconfirmed offer nested under a volume change its own row, to be ticked."""
     rows = (*changes.listed, *changes.further)
     doubted = [
         replace(child, place=row.place) for row in rows for child in row.under if child.is_doubted
@@ -246,38 +249,38 @@ def _read_facts(
     is_over: bool,
 ) -> Mapping[DomainName, Facts]:
     """Return each domain's figures, chart markers and sample ads, minus what is left out."""
-    brief = base.brief
+    options = base.options
     domains = [*(entry.domain for entry in base.standings), *base.unchecked_names]
-    by_domain = read_facts(connection, domains, brief.period, brief.user_id, is_over=is_over)
+    by_domain = read_facts(connection, domains, options.period, options.user_id, is_over=is_over)
     ranked = sorted(
         by_domain,
-        key=lambda domain: (domain != brief.client, -(by_domain[domain].numbers.ads or 0)),
+        key=lambda domain: (domain != options.client, -(by_domain[domain].numbers.ads or 0)),
     )
-    if not brief.with_acts:  # The author of this legacy link saw no chart markers or ads.
+    if not options.with_acts:  # The author of this legacy link saw no chart markers or ads.
         return {domain: replace(by_domain[domain], acts=()) for domain in ranked}
-    if brief.listed_by:  # No legacy link showed the acts of accounts other than a rival's own.
+    if options.listed_by:  # No legacy link showed the volume changes of third parties.
         by_domain = {
             domain: replace(entry, acts=without_third_parties(entry.acts))
             for domain, entry in by_domain.items()
         }
-    unticked = replace(unticked, acts=[act for entry in by_domain.values() for act in entry.acts])
+    volume_changes = [event for entry in by_domain.values() for event in entry.acts]
+    unticked = replace(unticked, volume_changes=volume_changes)
 
-    def has_marker(act: Event) -> bool:
-        is_unseen = brief.listed_by is not None and act.known_at > brief.listed_by
-        return not (is_unseen or unticked.hides_act(act))
+    def has_marker(event: Event) -> bool:
+        is_unseen = options.listed_by is not None and event.known_at > options.listed_by
+        return not (is_unseen or unticked.hides_event(event))
 
     facts = {
         domain: replace(by_domain[domain], acts=list(filter(has_marker, by_domain[domain].acts)))
         for domain in ranked
     }
-    rivals = [domain for domain in domains if domain != brief.client]
-    sift = partial(unticked.sift, connection)
+    rivals = [domain for domain in domains if domain != options.client]
     return with_newest_ads(
         connection,
         facts,
         rivals,
-        brief.user_id,
-        sift=sift,
+        options.user_id,
+        filter_ads=partial(unticked.filter_ads, connection),
         featured=featured,
         clients=(),
         with_longest=True,
@@ -286,6 +289,6 @@ def _read_facts(
 
 def _read_comparison(connection: Connection, base: Report) -> Mapping[DomainName, int]:
     domains = [entry.domain for entry in base.standings]
-    active = count_active_ads(connection, domains, base.brief.period)
+    active = count_active_ads(connection, domains, base.options.period)
     domains.sort(key=lambda domain: (-active[domain], domain.name))
     return {domain: active[domain] for domain in domains}

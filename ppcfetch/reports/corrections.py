@@ -1,8 +1,8 @@
 """Correct a shared report: remove the claims that we have withdrawn, and explain each removal.
 
 `links` calls `correct_page` whenever it opens a stored report. A claim is a statement such as "Elm
-cut a price", and its ground is the key that ties it to HTML elements, such as `event:12`. A fall is
-a cutback or stop in a rival's advertising.
+cut a price", and its dependency is the key that ties it to HTML elements, such as `event:12`. A
+fall is a cutback or stop in a rival's advertising.
 
 Names and quotations in a correction are copied from the page. So a correction uses the author's
 name for a rival, omits hidden names, and cannot quote anything that the author left out.
@@ -52,18 +52,20 @@ class Correction(NamedTuple):
 
 
 def correct_page(
-    page: StoredPage, losses: InvalidatedParts
+    page: StoredPage, invalid: InvalidatedParts
 ) -> tuple[StoredPage, Sequence[Correction]]:
     """Return a page without its withdrawn claims, and their corrections, the oldest first."""
-    if not any(claim.withdrawn_on for claim in losses.claims.values()):
+    if not any(claim.withdrawn_on for claim in invalid.claims.values()):
         return page, ()
     body = page.read_body()
-    drop_invalidated(body, losses.removed)
-    described = [
-        (claim, Correction(claim.withdrawn_on, sentence))
-        for ground, claim in losses.claims.items()
-        if claim.withdrawn_on and (sentence := _describe_claim(body, ground, claim))
-    ]
+    drop_invalidated(body, invalid.removed)
+    described = []
+    for dependency, claim in invalid.claims.items():
+        if not claim.withdrawn_on:
+            continue
+        sentence = _describe_claim(body, dependency, claim)
+        if sentence:
+            described.append((claim, Correction(claim.withdrawn_on, sentence)))
     # FALL ("down from 40") and IDLE ("none since May") are remarks beside a domain's figures. They
     # need no correction of their own if that domain's stop or cutback gets one.
     domains_with_fall = {
@@ -74,17 +76,17 @@ def correct_page(
         for claim, correction in described
         if not (claim.kind in {FALL, IDLE} and claim.domain in domains_with_fall)
     }
-    # Some stored pages do not mark their clauses, so `cut_claims` parses their text.
-    (cut_clauses if has_clauses(body) else cut_claims)(body, losses.claims)
+    if has_clauses(body):
+        cut_clauses(body, invalid.claims)
+    else:
+        cut_claims(body, invalid.claims)  # The page marks no clauses, so its text must be parsed.
     return page.with_body(body), sorted(corrections)
 
 
-def _describe_claim(body: HtmlElement, ground: str, claim: ReportedClaim) -> str:
+def _describe_claim(body: HtmlElement, dependency: str, claim: ReportedClaim) -> str:
     """Return the sentence that corrects a claim, or "" if the page does not make that claim."""
-    elements, domain_elements = (
-        dependent_elements(body, ground),
-        dependent_elements(body, claim.domain),
-    )
+    elements = dependent_elements(body, dependency)
+    domain_elements = dependent_elements(body, claim.domain)
     name = _find_name(elements if claim.kind == BRAND_USE else domain_elements) or _("a rival")
     if claim.kind in {*FALL_KINDS, FALL, IDLE}:
         has_figures = any(element.find_class("tally") for element in domain_elements)
@@ -97,7 +99,8 @@ def _describe_claim(body: HtmlElement, ground: str, claim: ReportedClaim) -> str
     if claim.kind == MENTION:
         sentence = _("{} had not said “{}”. We had misread the picture of its ad.")
         return sentence.format(name, isolate_bidi(claim.phrase))
-    quotation = (find_quotation_in if has_clauses(body) else find_quoted)(elements, claim.phrase)
+    find_quotation = find_quotation_in if has_clauses(body) else find_quoted
+    quotation = find_quotation(elements, claim.phrase)
     return _describe_event(claim, elements, name, quotation)
 
 
@@ -106,11 +109,12 @@ def _describe_fall(claim: ReportedClaim, *, has_row: bool, has_figures: bool) ->
     if not has_row:
         sentence = _("Google listed more ads of {} later, so its figures here are too low.")
         return sentence if has_figures else ""
-    denial = (
-        _("{} had not stopped.") if claim.kind == Kind.ADS_STOPPED else _("{} had not cut back.")
-    )
     if claim.is_cutback:
         denial = _("{} had not stopped, but cut back.")
+    elif claim.kind == Kind.ADS_STOPPED:
+        denial = _("{} had not stopped.")
+    else:
+        denial = _("{} had not cut back.")
     if has_figures:
         return denial + _(" Google listed more of its ads later, so its figures here are too low.")
     return denial + _(" Google listed more of its ads later.")

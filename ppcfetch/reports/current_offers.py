@@ -25,7 +25,7 @@ from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.reports.offers import Offer, offers_from_rows
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.pins import select_pinned
-from ppcfetch.reports.report import MAX_DETAILED_RIVALS, Brief, Report
+from ppcfetch.reports.report import MAX_DETAILED_RIVALS, Report, ReportOptions
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
 
 # `is_read` means that an empty list of offers can be trusted: the domain has no ads, has stored
@@ -103,8 +103,9 @@ class Shop:
     def in_most_ads(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
         """Return a benefit's pinned and most advertised offers, and the number omitted."""
         offers = [entry for entry in self.offers if entry.benefit == benefit]
-        most = max(most, sum(bool(entry.pin) for entry in offers))
-        return offers[:most], self.counts.get(benefit, len(offers)) - len(offers[:most])
+        pinned_count = sum(bool(entry.pin) for entry in offers)
+        shown = offers[: max(most, pinned_count)]
+        return shown, self.counts.get(benefit, len(offers)) - len(shown)
 
     def best(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
         """Return the best offers for the buyer, round-robin by unit, and the number omitted."""
@@ -138,43 +139,41 @@ def _build_shops(
     return [replace(shop, has_other_offers=shop.domain.name in with_others) for shop in shops]
 
 
-def read_shops_of_report(connection: Connection, basis: Report) -> Sequence[Shop]:
+def read_shops_of_report(connection: Connection, base: Report) -> Sequence[Shop]:
     """Return the client, the rivals with the most ads, and any other with a pinned offer."""
-    brief, checked = basis.brief, (entry.domain for entry in basis.standings)
-    all_domains = [*dict.fromkeys([brief.client, *checked, *basis.unchecked_names])]
-    with_pins = set(map(key_domain, brief.edits.pins))
+    options = base.options
+    checked = [entry.domain for entry in base.standings]
+    all_domains = [*dict.fromkeys([options.client, *checked, *base.unchecked_names])]
+    with_pins = set(map(key_domain, options.edits.pins))
     domains = [
         domain
         for index, domain in enumerate(all_domains)
         if index <= MAX_DETAILED_RIVALS or domain.name in with_pins
     ]
     selection = OfferSelection(
-        connection, domains, brief.period, brief.user_id, clients=[brief.client]
+        connection, domains, options.period, options.user_id, clients=[options.client]
     )
-    # Legacy links without acts keep the lowest prices: their authors could untick no others.
-    select = selection.current if brief.with_acts else selection.best
+    # Older legacy links keep the lowest prices: their authors could untick no others.
+    select = selection.current if options.with_acts else selection.best
     # Both are keyed by (domain, topic). Pinned offers are added first, so that they lead.
     pins, rows = {}, {}
     for domain in domains:
-        for key, row in sorted(select_pinned(selection, domain, brief.edits.pins).items()):
-            pins[row.domain, row.topic], rows[row.domain, row.topic] = key, row
+        for key, row in sorted(select_pinned(selection, domain, options.edits.pins).items()):
+            pins[row.domain, row.topic] = key
+            rows[row.domain, row.topic] = row
     top_rows = select(domains, _MAX_PER_BENEFIT)
-    rows |= {
-        (row.domain, row.topic): row
-        for row in (_drop_rare_offers(top_rows) if brief.is_concise else top_rows)
-    }
-    names = {**brief.edits.names, brief.client.name: brief.client_name}
-    return [
-        replace(
-            shop,
-            name=names.get(shop.domain.name) or shop.name,
-            offers=tuple(
-                replace(current, pin=pins.get((shop.domain.name, current.offer.topic), ""))
-                for current in shop.offers
-            ),
+    if options.is_concise:
+        top_rows = _drop_rare_offers(top_rows)
+    rows |= {(row.domain, row.topic): row for row in top_rows}
+    names = {**options.edits.names, options.client.name: options.client_name}
+    shops = []
+    for shop in _build_shops(selection, domains, list(rows.values())):
+        offers = tuple(
+            replace(current, pin=pins.get((shop.domain.name, current.offer.topic), ""))
+            for current in shop.offers
         )
-        for shop in _build_shops(selection, domains, list(rows.values()))
-    ]
+        shops.append(replace(shop, name=names.get(shop.domain.name) or shop.name, offers=offers))
+    return shops
 
 
 def _drop_rare_offers(rows: Sequence[Row[Any]]) -> list[Row[Any]]:
@@ -192,11 +191,11 @@ def _drop_rare_offers(rows: Sequence[Row[Any]]) -> list[Row[Any]]:
 
 
 def find_offers(
-    connection: Connection, brief: Brief, domain: DomainName, words: str
+    connection: Connection, options: ReportOptions, domain: DomainName, words: str
 ) -> tuple[Sequence[CurrentOffer], int]:
     """Search a shop's current offers for all `words`. Return matches and the number omitted."""
     selection = OfferSelection(
-        connection, [domain], brief.period, brief.user_id, clients=[brief.client]
+        connection, [domain], options.period, options.user_id, clients=[options.client]
     )
     rows = selection.find(domain, words=words, most=_MAX_SEARCH_RESULTS)
     [shop] = _build_shops(selection, [domain], rows)
@@ -216,30 +215,22 @@ def fill_shops(
     checked_rows = connection.execute(
         _SELECT_CHECKED_DOMAINS, {"domains": list(map(str, domains)), "start": period.start}
     )
-    checked, tracked_since = (
-        {row.domain: row for row in checked_rows},
-        read_tracking_began(connection, domains),
-    )
-    by_topic, rows_by_domain = (
-        {(offer.domain.name, offer.topic): offer for offer in offers},
-        defaultdict(list),
-    )
-    for offer in current:
-        rows_by_domain[offer.domain].append(offer)
+    checked = {row.domain: row for row in checked_rows}
+    tracked_since = read_tracking_began(connection, domains)
+    by_topic = {(offer.domain.name, offer.topic): offer for offer in offers}
+    rows_by_domain = defaultdict(list)
+    for offer_row in current:
+        rows_by_domain[offer_row.domain].append(offer_row)
     shops = []
     for domain in domains:
         name = names[domain.name]
-        if row := checked.get(domain.name):
-            shop = Shop(
-                domain,
-                name,
-                archive_day(row.checked_at),
-                tracked_since.get(row.domain),
-                row.is_read,
-            )
-            shops.append(_with_offers(shop, rows_by_domain[domain.name], by_topic, period.last))
-        else:
+        row = checked.get(domain.name)
+        if row is None:
             shops.append(Shop(domain, name))
+            continue
+        checked_on = archive_day(row.checked_at)
+        shop = Shop(domain, name, checked_on, tracked_since.get(row.domain), row.is_read)
+        shops.append(_with_offers(shop, rows_by_domain[domain.name], by_topic, period.last))
     return shops
 
 
@@ -247,16 +238,21 @@ def _with_offers(
     shop: Shop, rows: Sequence[Row[Any]], by_topic: Mapping[tuple[str, int], Offer], day: date
 ) -> Shop:
     """Return the shop with its confirmed offers as of `day`, and with its offer counts."""
-    # A doubted offer may be misread. `alike` counts the offers with a row's benefit and doubt.
-    confirmed, current = [row for row in rows if not row.is_doubted], []
+    # An unconfirmed offer may be misread. `alike` counts the offers that have the same `benefit`
+    # and `is_doubted` as the row.
+    confirmed = [row for row in rows if not row.is_doubted]
+    current = []
     for row in confirmed:
-        if (offer := by_topic.get((row.domain, row.topic))) and offer.run:
-            value_unit_written, since = measure_terms(offer.terms)[1:], offer.run.since
-            is_inferred = (since or date.min) < (shop.tracked_since or date.max)
-            benefit = Benefit(row.benefit)
-            entry = CurrentOffer(offer, benefit, *value_unit_written, since, is_inferred, row.rank)
-            has_paused = offer.last_day < min(day, shop.checked_on or day) - ARCHIVE_LAG
-            current.append(replace(entry, last_seen=offer.last_day) if has_paused else entry)
+        offer = by_topic.get((row.domain, row.topic))
+        if offer is None or offer.run is None:
+            continue
+        _benefit, value, unit, written = measure_terms(offer.terms)
+        since = offer.run.since
+        is_inferred = (since or date.min) < (shop.tracked_since or date.max)
+        benefit = Benefit(row.benefit)
+        entry = CurrentOffer(offer, benefit, value, unit, written, since, is_inferred, row.rank)
+        has_paused = offer.last_day < min(day, shop.checked_on or day) - ARCHIVE_LAG
+        current.append(replace(entry, last_seen=offer.last_day) if has_paused else entry)
     return replace(
         shop,
         offers=tuple(current),

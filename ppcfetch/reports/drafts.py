@@ -11,7 +11,7 @@ from datetime import date, timedelta
 
 from ppcfetch.reports.edits import Edits
 from ppcfetch.reports.period import ReportPeriod
-from ppcfetch.reports.report import Brief
+from ppcfetch.reports.report import ReportOptions
 
 MAX_DRAFTS = 50
 """A user can keep this many drafts per client of a list."""
@@ -37,9 +37,9 @@ class ReportDraft:
     edits: Edits
 
     @classmethod
-    def of(cls, brief: Brief) -> "ReportDraft":
-        """Extract the draft from a report's parameters."""
-        return cls(brief.period, brief.comment, frozenset(brief.ticked or ()), brief.edits)
+    def of(cls, options: ReportOptions) -> "ReportDraft":
+        """Extract the draft from the report options."""
+        return cls(options.period, options.comment, frozenset(options.ticked or ()), options.edits)
 
     @classmethod
     def of_fields(cls, period: ReportPeriod, fields: Fields) -> "ReportDraft":
@@ -126,7 +126,8 @@ def merge_fields(saved: Fields, was: Fields, now: Fields) -> tuple[Fields, Field
         theirs, before, ours = (version.get(field, "") for version in (saved, was, now))
         if field in SET_FIELDS:
             old, new = set(before.split()), set(ours.split())
-            merged[field] = join_keys(set(theirs.split()) - (old - new) | (new - old))
+            removed, added = old - new, new - old
+            merged[field] = join_keys((set(theirs.split()) - removed) | added)
         elif ours != before:
             merged[field] = ours
             if is_text(field) and theirs != before and theirs not in ours:

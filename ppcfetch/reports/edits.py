@@ -112,11 +112,11 @@ def parse_edits(typed: Edits) -> Edits:
     wordings = _parse_texts(typed.wordings, MAX_WORDING, row_error)
     if len(wordings) > _MAX_REWORDED:
         raise NotAllowedNow(_("At most {} rows can be reworded.").format(_MAX_REWORDED))
-    require_few_pins(typed.pins, _("Pin at most {} offers of {}."))
+    check_pin_limit(typed.pins, _("Pin at most {} offers of {}."))
     return replace(typed, names=_parse_texts(typed.names, MAX_NAME, name_error), wordings=wordings)
 
 
-def require_few_pins(pins: Collection[str], refusal: str) -> None:
+def check_pin_limit(pins: Collection[str], refusal: str) -> None:
     """Raise NotAllowedNow with `refusal.format(limit, domain)` if a domain has too many pins."""
     for domain, count in Counter(map(key_domain, pins)).items():
         if count > MAX_PINS:
@@ -146,8 +146,8 @@ def redact_texts(connection: Connection, list_id: int, typed: Collection[str]) -
 
 
 def _parse_texts(texts: Mapping[str, str], max_length: int, error: str) -> dict[str, str]:
-    return {
-        key: line
+    lines = {
+        key: parse_line(words, max_length, error.format(key_domain(key)))
         for key, words in texts.items()
-        if (line := parse_line(words, max_length, error.format(key_domain(key))))
     }
+    return {key: line for key, line in lines.items() if line}

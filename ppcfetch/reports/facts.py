@@ -1,14 +1,15 @@
 """Read a domain's basic figures ("facts") for a period: running ads, chart markers, sample ads.
 
-List pages, the inbox and client reports show these even for a domain without news. An act is a
-launch, stop or similar change in the number of ads (see `ppcfetch.ad_volume`). `viewer` is the ID
-of the user whose verdicts apply, which say whether an advertiser belongs to a domain's owner.
+List pages, the inbox and client reports show these even for a domain without news. The markers are
+volume changes, such as launches and stops (see `ppcfetch.ad_volume`). `viewer` is the ID of the
+user whose verdicts apply, which say whether an advertiser belongs to a domain's owner.
 """
 
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from functools import cached_property
+from math import ceil
 
 from sqlalchemy import Connection, text
 
@@ -127,7 +128,7 @@ def read_facts_page(
         *roles.clients,
         *sorted(roles.rivals, key=lambda rival: -ad_counts.get(rival.name, 0)),
     ]
-    pages = max(1, -(-len(ranked) // _PAGE_SIZE))
+    pages = max(1, ceil(len(ranked) / _PAGE_SIZE))
     page = min(max(1, page), pages)
     domains = ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
     facts = read_facts(connection, domains, period, viewer, is_over=is_over)
@@ -167,7 +168,8 @@ def read_averages(
     connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, *, is_over: bool
 ) -> Mapping[str, Sequence[int | None]]:
     """Return each counted domain's rounded average of a period, and of the period before."""
-    earlier, averages = baseline_period(period.first, period.last, is_over=is_over), {}
+    earlier = baseline_period(period.first, period.last, is_over=is_over)
+    averages = {}
     for domain, activity in read_each_activity(connection, domains):
         average = activity.average(period.first, period.last)
         is_comparable = activity.completeness.covers(*earlier)
@@ -188,9 +190,8 @@ def read_facts(
     activity = read_activity(connection, domains)
     with_gap = [name for name, counts in activity.items() if counts.completeness.is_lower_bound]
     extents = read_extents(connection, list(map(DomainName, with_gap)))
-    acts = group_events(
-        read_chart_events(connection, domains, period.last, viewer), lambda act: act.domain
-    )
+    chart_events = read_chart_events(connection, domains, period.last, viewer)
+    volume_changes = group_events(chart_events, lambda event: event.domain)
     taken_down = {
         event.domain for event in read_takedowns(connection, domains) if event.day <= period.last
     }
@@ -198,7 +199,7 @@ def read_facts(
         domain: Facts(
             activity[domain.name],
             period,
-            acts.get(domain, ()),
+            volume_changes.get(domain, ()),
             domain in taken_down,
             is_over=is_over,
             extent=extents.get(domain, Extent()),
@@ -211,11 +212,11 @@ def read_facts(
 def read_chart_events(
     connection: Connection, domains: Sequence[DomainName], last: date, viewer: int | None
 ) -> Sequence[Event]:
-    """Return the major acts in the year up to `last`, which charts show as markers."""
+    """Return the major volume changes in the year up to `last`, which charts show as markers."""
     span = EventFilter(first_day=last - timedelta(days=HORIZON), last_day=last)
     events = read_events(connection, domains, span, viewer, kinds=ACT_KINDS)
-    acts = [event for event in events if not is_minor(event)]
-    return acts and with_details(connection, acts, ads=0)
+    major = [event for event in events if not is_minor(event)]
+    return with_details(connection, major, ads=0) if major else []
 
 
 def with_newest_ads(  # noqa: PLR0913 - options with defaults
@@ -224,14 +225,14 @@ def with_newest_ads(  # noqa: PLR0913 - options with defaults
     rivals: Collection[DomainName],
     viewer: int | None,
     *,
-    sift: Callable[[Sequence[StoredAd]], Sequence[StoredAd]] = list,
+    filter_ads: Callable[[Sequence[StoredAd]], Sequence[StoredAd]] = list,
     featured: Sequence[StoredAd] = (),
     clients: Collection[DomainName] | None = None,
     with_longest: bool = False,
 ) -> Mapping[DomainName, Facts]:
     """Return `facts` with the newest distinct ads of each of `rivals`, excluding resellers' ads.
 
-    `sift` gets the candidates of all rivals, and returns the ads that may be shown.
+    `filter_ads` gets the candidates of all rivals, and returns the ads that may be shown.
     `featured` ads come before the newest ones, even if they have ended.
     At `clients` (default: the viewer's), a new advertiser's ads need a verdict to be shown.
     """
@@ -244,7 +245,7 @@ def with_newest_ads(  # noqa: PLR0913 - options with defaults
     )
     # Filter all domains' candidates in one call, then choose each domain's ads from what is left.
     candidates = (card for pool in pools.values() for card in (*pool.newest, *pool.lasting))
-    allowed = {(card.domain, card.ad.creative_id) for card in sift([*featured, *candidates])}
+    allowed = {(card.domain, card.ad.creative_id) for card in filter_ads([*featured, *candidates])}
     for domain, pool in pools.items():
         featured_ads, newest, lasting = (
             [card for card in ads if (domain, card.ad.creative_id) in allowed]

@@ -19,7 +19,7 @@ from ppcfetch.news.queries.act_reading import without_third_parties
 from ppcfetch.reports.brand_use import BrandUse
 from ppcfetch.reports.current_offers import CurrentOffer, Shop
 from ppcfetch.reports.facts import Facts
-from ppcfetch.reports.report import Brief
+from ppcfetch.reports.report import ReportOptions
 from ppcfetch.reports.saved_ads import SavedAd
 from ppcfetch.text.folding import fold_text
 from ppcfetch.verdicts import Verdict
@@ -42,7 +42,7 @@ class HiddenDomains:
     """The hidden domains of one report, and filters for the parts that could reveal them."""
 
     connection: Connection
-    brief: Brief
+    options: ReportOptions
 
     def revealing_uses(self, uses: Sequence[BrandUse]) -> set[str]:
         """Return the targets of the brand uses that belong to a hidden domain, or name one."""
@@ -51,7 +51,7 @@ class HiddenDomains:
         advertisers = self._read_advertisers(use.target for use in uses)
         # The client's own name reveals nothing, even if oak.de is hidden in a report to oak.fr.
         labels = {_label_of(DomainName(domain)) for domain in self._domains}
-        labels -= set(map(_label_of, (self.brief.client, *(self.brief.rivals or ()))))
+        labels -= set(map(_label_of, (self.options.client, *(self.options.rivals or ()))))
         return {
             use.target
             for use in uses
@@ -66,7 +66,7 @@ class HiddenDomains:
         accounts = {str(ad.id): ad.key[:2] for ad in saved}
         advertisers = self._read_advertisers(account[1] for account in accounts.values())
         shared = {account for account in accounts.values() if account[1] in advertisers}
-        _verdicts, owners = read_verdicts_and_owners(self.connection, shared, self.brief.user_id)
+        _verdicts, owners = read_verdicts_and_owners(self.connection, shared, self.options.user_id)
         third_parties = shared.difference(owners)
         return {ad_id for ad_id, account in accounts.items() if account in third_parties}
 
@@ -111,9 +111,11 @@ class HiddenDomains:
 
     @cached_property
     def _domains(self) -> Sequence[str]:
-        if self.brief.listed_by or self.brief.rivals is None:  # A legacy link stays as it was sent.
+        if (
+            self.options.listed_by or self.options.rivals is None
+        ):  # A legacy link stays as it was sent.
             return []
-        return self.connection.scalars(_SELECT_HIDDEN_DOMAINS, self.brief.values).all()
+        return self.connection.scalars(_SELECT_HIDDEN_DOMAINS, self.options.values).all()
 
     def _read_advertisers(self, advertiser_ids: Iterable[str | None]) -> Collection[str]:
         """Return those advertisers that have ads to a hidden domain.
@@ -126,15 +128,18 @@ class HiddenDomains:
         parameters = {"advertisers": candidates, "domains": self._domains}
         rows = self.connection.execute(_SELECT_ADVERTISED_DOMAINS, parameters)
         accounts = [(row.domain, row.advertiser_id) for row in rows]
-        verdicts = read_given_verdicts(self.connection, accounts, self.brief.user_id)
+        verdicts = read_given_verdicts(self.connection, accounts, self.options.user_id)
         return {account[1] for account in accounts if verdicts.get(account) is not Verdict.OTHER}
 
 
 def read_revealing(
-    connection: Connection, brief: Brief, uses: Sequence[BrandUse], saved: Sequence[SavedAd]
+    connection: Connection,
+    options: ReportOptions,
+    uses: Sequence[BrandUse],
+    saved: Sequence[SavedAd],
 ) -> set[str]:
     """Return the brand uses (by target) and saved ads (by ID) that would reveal a hidden domain."""
-    hidden = HiddenDomains(connection, brief)
+    hidden = HiddenDomains(connection, options)
     return hidden.revealing_uses(uses) | hidden.revealing_ads(saved)
 
 

@@ -2,7 +2,7 @@
 
 A link stores the HTML that its author saw. If a price in it later proves to be misread, `open`
 returns the page without that claim, and with a correction. Legacy links have no stored page. They
-hold only the report's parameters (`Brief`), which `find` returns so that it can be rebuilt.
+hold only the report options, which `find` returns so that the report can be rebuilt.
 
 PostgreSQL generates each secret, and queries use its hash, so the secret is in no statement that
 could be logged. It is stored unhashed, so that the author can copy the link again.
@@ -31,12 +31,12 @@ from ppcfetch.reports.edits import (
     redact_texts,
     without_hidden_names,
 )
-from ppcfetch.reports.grounds import read_move_kinds
+from ppcfetch.reports.grounds import read_copy_change_kinds
 from ppcfetch.reports.period import ReportPeriod
-from ppcfetch.reports.report import Brief, not_in_list_error, require_rivals
+from ppcfetch.reports.report import ReportOptions, not_in_list_error, require_rivals
 from ppcfetch.reports.saved_ads import SavedAd, read_saved
 from ppcfetch.reports.stored_page import StoredPage
-from ppcfetch.reports.withdrawals import read_losses
+from ppcfetch.reports.withdrawals import read_invalid_parts
 
 MAX_LINKS = 200
 """A user can have this many links per domain list."""
@@ -75,7 +75,7 @@ WHERE picture = ANY(CAST(:pictures AS bytea[]))
 # Erases from the new link every advertiser name that an operator has hidden. The same SQL function
 # erases a name that is hidden later from existing links, including legacy links.
 _REDACT_HIDDEN_NAMES = text("""
-SELECT hide_in_links(advertiser_id, :id) FROM (SELECT DISTINCT advertiser_id FROM hidden_names) one
+SELECT hide_in_links(advertiser_id, :id) FROM (SELECT DISTINCT advertiser_id FROM hidden_names) ids
 """)
 
 _SELECT_PAGE = text("""
@@ -93,27 +93,26 @@ _SELECT_USER_LINKS = text(
 
 # The user's links that may need a correction, so that the form need not open every link. Stored
 # HTML names the facts that it depends on by keys, which this query searches for.
-# The first EXISTS finds `idle:oak.example/2026-09-22` ("no ads since that day") where the domain's
-# last day with ads is now another. The second finds claims that were revised after the link was
-# created, less an hour because the report was read a little earlier. Its CASE means:
-# - A launch or stop (`act`) by the period's end always counts, since figures depend on it.
-# - A misread ad (`ad:<ID>`) counts if the page quotes that rival naming the client (`mention:`).
-# - An event found after the link was created cannot be on the page.
-# - Any other claim counts if the page has its key, such as `event:12`.
 _SELECT_AFFECTED_LINKS = text("""
 SELECT reports.* FROM reports JOIN report_pages ON report_id = id
 WHERE user_id = :user AND list_id = :list AND (EXISTS (
+    -- The page says "no ads since" a day, but the last day with ads has changed.
     SELECT FROM regexp_matches(markup, 'idle:([^/]+)/([0-9-]+)', 'g') AS idle
     JOIN domain_activity ON domain = idle[1]
     WHERE last_shown_on IS DISTINCT FROM CAST(idle[2] AS date)
 ) OR EXISTS (
+    -- A claim was revised after the link was created, less an hour as the report was read earlier.
     SELECT FROM revised_claims revised
     LEFT JOIN events ON events.id = CAST(substring(claim FROM ':([0-9]+)$') AS bigint)
     WHERE revised.domain = ANY(rivals || client) AND revised_at > created_at - interval '1 hour'
         AND CASE
+            -- A volume change by the end of the period always counts, since figures depend on it.
             WHEN act IS NOT NULL THEN day <= last_day
+            -- A misread ad counts if the page quotes that rival naming the client.
             WHEN starts_with(claim, 'ad:') THEN strpos(markup, 'mention:' || revised.domain) > 0
+            -- An event found after the link was created cannot be on the page.
             WHEN known_at > created_at THEN false
+            -- Any other claim counts if the page has its key.
             ELSE strpos(markup, coalesce('event:' || events.id, claim)) > 0
         END
 ))
@@ -133,7 +132,7 @@ class ReportLink:
     """A report that anybody with the secret can read."""
 
     id: int
-    brief: Brief
+    options: ReportOptions
     secret: str = field(repr=False)
 
 
@@ -145,7 +144,7 @@ class _OpenedLink:
     page: StoredPage
     style: bytes
     """The hash of its stylesheet."""
-    fallen: Collection[str]
+    removed: Collection[str]
     """The keys of the page's parts to omit, such as `elm.example` if that rival left the list."""
     pictures: Collection[bytes]
     """The hashes of the page's pictures that are still stored."""
@@ -159,76 +158,78 @@ class ReportLinks:
     def __init__(self, engine: Engine) -> None:
         self._engine = engine
 
-    def create(self, brief: Brief, page: StoredPage | None = None, css: str = "") -> None:
+    def create(self, options: ReportOptions, page: StoredPage | None = None, css: str = "") -> None:
         """Store a new link, with its page and that page's stylesheet. Raises: NotAllowedNow.
 
         Without a page, the link's report is rebuilt on each visit.
         """
-        edits = msgspec.json.encode(brief.edits, order="sorted").decode()
+        edits = msgspec.json.encode(options.edits, order="sorted").decode()
         parameters = {
-            **brief.values,  # user, list, client, rivals
-            "sender": brief.sender,
-            "comment": brief.comment,
-            "changes": brief.with_changes,
-            "acts": brief.with_acts,  # Whether launches and stops are listed.
-            "edits": edits if brief.is_concise else None,  # NULL marks the older, longer layout.
-            "title": brief.title,
-            "notes": json.dumps({ad.id: ad.note for ad in brief.saved}),
-            "findings": sorted(brief.findings),
-            "client_name": brief.client_name,
+            **options.values,  # user, list, client, rivals
+            "sender": options.sender,
+            "comment": options.comment,
+            "changes": options.with_changes,
+            "acts": options.with_acts,  # Whether launches and stops are listed.
+            "edits": edits if options.is_concise else None,  # NULL marks the older, longer layout.
+            "title": options.title,
+            "notes": json.dumps({ad.id: ad.note for ad in options.saved}),
+            "findings": sorted(options.findings),
+            "client_name": options.client_name,
             # The keys of the rows that the author excluded, and of the opt-in rows they included.
-            "unticked": sorted(brief.unticked),
-            "ticked": None if brief.ticked is None else sorted(brief.ticked),
-            "first": brief.period.first,
-            "last": brief.period.last,
+            "unticked": sorted(options.unticked),
+            "ticked": None if options.ticked is None else sorted(options.ticked),
+            "first": options.period.first,
+            "last": options.period.last,
         }
         with translate_db_errors(), self._engine.begin() as connection:
             lock_hidden_names(connection)
-            lock_user_limits(connection, brief.user_id)
+            lock_user_limits(connection, options.user_id)
             if not connection.scalar(_LOCK_CLIENT_ENTRY, parameters):
-                raise not_in_list_error(brief.client)
-            require_rivals(connection, brief)
+                raise not_in_list_error(options.client)
+            require_rivals(connection, options)
             link_id = connection.scalar(_INSERT_LINK, parameters)
             if link_id is None:
                 sentence = _("You already have {} links for this list. Revoke one first.")
                 raise NotAllowedNow(sentence.format(MAX_LINKS))
             if page:
-                _add_page(connection, brief.values | {"id": link_id}, page, css)
+                _add_page(connection, options.values | {"id": link_id}, page, css)
             connection.execute(_REDACT_HIDDEN_NAMES, {"id": link_id})
 
-    def without_hidden_names(self, brief: Brief) -> Brief:
-        """Redact hidden advertiser names from a brief's texts, as storing a link would."""
-        texts = [brief.title, brief.comment, brief.sender, brief.client_name]
-        texts += [ad.note for ad in brief.saved]
+    def without_hidden_names(self, options: ReportOptions) -> ReportOptions:
+        """Redact hidden advertiser names from the author's texts, as storing a link would."""
+        texts = [options.title, options.comment, options.sender, options.client_name]
+        texts += [ad.note for ad in options.saved]
         with translate_db_errors(), self._engine.connect() as connection:
-            redacted = redact_texts(connection, brief.list_id, texts)
+            redacted = redact_texts(connection, options.list_id, texts)
         return replace(
-            brief,
-            title=redacted[brief.title],
-            comment=redacted[brief.comment],
-            sender=redacted[brief.sender],
-            client_name=redacted[brief.client_name],
-            saved=[replace(ad, note=redacted[ad.note]) for ad in brief.saved],
+            options,
+            title=redacted[options.title],
+            comment=redacted[options.comment],
+            sender=redacted[options.sender],
+            client_name=redacted[options.client_name],
+            saved=[replace(ad, note=redacted[ad.note]) for ad in options.saved],
         )
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[ReportLink]:
         """Return a user's links for a list, newest first, without their saved ads."""
         with translate_db_errors(), self._engine.connect() as connection:
             rows = connection.execute(_SELECT_USER_LINKS, {"list": list_id, "user": user_id})
-            return [ReportLink(row.id, _brief_from_row(row), row.secret) for row in rows]
+            return [ReportLink(row.id, _options_from_row(row), row.secret) for row in rows]
 
-    def find(self, secret: str) -> Brief | None:
-        """Return a link's brief; None if the link is unknown or its author has lost access."""
+    def find(self, secret: str) -> ReportOptions | None:
+        """Return a link's options; None if the link is unknown or its author has lost access."""
         with translate_db_errors(), self._engine.connect() as connection:
             row = connection.execute(_SELECT_BY_HASH, {"hash": token_hash(secret)}).one_or_none()
             if row is None:
                 return None
             saved = read_saved(connection, row.list_id, row.user_id) if row.notes else ()
-            included = [ad for ad in saved if str(ad.id) in row.notes]
-            brief = _brief_from_row(
-                row, [replace(ad, note=row.notes[str(ad.id)]) for ad in included]
+            included = [
+                replace(ad, note=row.notes[str(ad.id)]) for ad in saved if str(ad.id) in row.notes
+            ]
+            options = _options_from_row(row, included)
+            return replace(
+                options, edits=without_hidden_names(connection, row.list_id, options.edits)
             )
-            return replace(brief, edits=without_hidden_names(connection, row.list_id, brief.edits))
 
     def open(self, secret: str) -> _OpenedLink | None:
         """Return a link's corrected page; None for a legacy link, or where `find` returns None."""
@@ -265,7 +266,7 @@ def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
     if stored is None:
         return None
     page = StoredPage(stored.markup, stored.texts)
-    invalid = read_losses(connection, _brief_from_row(link), page, stored.moves)
+    invalid = read_invalid_parts(connection, _options_from_row(link), page, stored.moves)
     page, corrections = correct_page(page, invalid)
     return _OpenedLink(
         link.user_id, page, stored.style, invalid.removed, stored.pictures, corrections
@@ -282,15 +283,15 @@ def _add_page(
         "markup": page.markup,
         "texts": list(page.texts),
         # Record what kind of change each event is now ("price_cut"), to detect later revisions.
-        "moves": json.dumps(read_move_kinds(connection, page.grounds)),
+        "moves": json.dumps(read_copy_change_kinds(connection, page.dependencies)),
         "pictures": list(page.pictures),
     }
     for statement in (_ADD_STYLE, _ADD_PAGE, _ADD_PICTURES):
         connection.execute(statement, parameters)
 
 
-def _brief_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> Brief:
-    return Brief(
+def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOptions:
+    return ReportOptions(
         user_id=row.user_id,
         list_id=row.list_id,
         client=DomainName(row.client),

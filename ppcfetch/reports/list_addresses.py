@@ -5,6 +5,7 @@ A URL ("address") opens a report or a CSV file. The owner sees who made it, but 
 
 from collections.abc import Sequence
 from enum import StrEnum
+from math import ceil
 from typing import Any, NamedTuple
 
 from sqlalchemy import Engine, Row, text
@@ -63,7 +64,7 @@ class ListAddresses:
         """Return a page of a list's URLs, newest first. Only the list's owner gets any."""
         with translate_db_errors(), self._engine.connect() as connection:
             rows = connection.execute(_SELECT_LINKS, {"list": list_id, "owner": user_id}).all()
-        pages = -(-len(rows) // _PAGE_SIZE)
+        pages = ceil(len(rows) / _PAGE_SIZE)
         number = max(min(number, pages), 1)
         return _Page(rows[(number - 1) * _PAGE_SIZE : number * _PAGE_SIZE], number, pages)
 

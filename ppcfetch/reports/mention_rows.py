@@ -19,7 +19,7 @@ from ppcfetch.formatting import _, isolate_bidi, sanitise_text
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.news.sentences.line import fill_template
 from ppcfetch.reports.changes import RivalChange, RivalChanges
-from ppcfetch.reports.report import Brief
+from ppcfetch.reports.report import ReportOptions
 
 _MENTION_RANK = -1
 """Mentions sort before all other rows, and are recognised by this rank."""
@@ -38,31 +38,33 @@ class MentionRows:
     """The quotations that the author has not ticked, including the omitted ones."""
 
 
-def read_mentions_of_client(connection: Connection, brief: Brief) -> Sequence[Mention]:
+def read_mentions_of_client(connection: Connection, options: ReportOptions) -> Sequence[Mention]:
     """Return each quotation in which any rival of the list named the client in the period."""
-    span = EventFilter(first_day=brief.period.first, last_day=brief.period.last)
-    mentions = read_mentions(connection, brief.user_id, span, brief.list_id, by_quote=True)
+    span = EventFilter(first_day=options.period.first, last_day=options.period.last)
+    mentions = read_mentions(connection, options.user_id, span, options.list_id, by_quote=True)
     return sorted(
-        (mention for mention in mentions if mention.client == brief.client),
+        (mention for mention in mentions if mention.client == options.client),
         key=lambda mention: -mention.ads,
     )
 
 
 def read_mention_rows(
-    connection: Connection, brief: Brief, names: Mapping[str, str]
+    connection: Connection, options: ReportOptions, names: Mapping[str, str]
 ) -> Sequence[MentionRows]:
     """Return the mention rows of each rival in `names`, which maps domains to display names."""
-    by_rival, result = defaultdict(list), []
-    for mention in read_mentions_of_client(connection, brief):
+    by_rival = defaultdict(list)
+    for mention in read_mentions_of_client(connection, options):
         if mention.rival.name in names:
             by_rival[mention.rival].append(mention)
+    ticked = options.ticked or ()
+    result = []
     for rival, mentions in by_rival.items():
-        rows = [_build_row(mention, names[rival.name]) for mention in mentions]
+        all_rows = [_build_row(mention, names[rival.name]) for mention in mentions]
         # Keep only the first row of each excerpt.
-        rows = list({row.key: row for row in reversed(rows)}.values())[::-1]
-        unticked = [row.words for row in rows if row.key not in (brief.ticked or ())]
-        rows[_MAX_ROWS:] = [row for row in rows[_MAX_ROWS:] if row.key in (brief.ticked or ())]
-        result.append(MentionRows(rival, rows, len(mentions) - len(rows), unticked))
+        rows = list({row.key: row for row in reversed(all_rows)}.values())[::-1]
+        unticked = [row.words for row in rows if row.key not in ticked]
+        offered = rows[:_MAX_ROWS] + [row for row in rows[_MAX_ROWS:] if row.key in ticked]
+        result.append(MentionRows(rival, offered, len(mentions) - len(offered), unticked))
     return result
 
 
@@ -70,7 +72,8 @@ def with_mentions(
     changes: Sequence[RivalChanges], mentions: Sequence[MentionRows], ticked: Collection[str]
 ) -> Sequence[RivalChanges]:
     """Return the rivals' changes with the ticked mentions before all other rows."""
-    others, mentioning = {rival.domain: rival for rival in changes}, []
+    others = {rival.domain: rival for rival in changes}
+    mentioning = []
     for rival in mentions:
         if rows := [row for row in rival.rows if row.key in ticked]:
             rival_changes = others.pop(rival.domain, RivalChanges(rival.domain, (), 0))

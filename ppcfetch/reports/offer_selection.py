@@ -2,12 +2,12 @@
 
 A row of `offer_runs` is a run: one advertiser showed one offer (`topic`), say "Tents $80", from
 `first_day` to `last_day`. It counts as ended from `ends_on`, up to 30 days later; both are
-'infinity' while it is shown. `moves` has its launch and changes, dated by `move_days`. Its
-`benefit` is a price, discount, trial or perk, and a lower `cost` is better for the buyer.
+'infinity' while it is shown. `moves` has its copy changes, such as its launch or a price cut, dated
+by `move_days`. Its `benefit` is a price, discount, trial or perk. A lower `cost` suits the buyer.
 
 Most of a retailer's runs are *steady*: nothing about them changed in the period. They are only
-counted and sorted by stored columns, so a page's cost depends mainly on what changed. Ads and moves
-are looked up only for the rows returned.
+counted and sorted by stored columns, so a page's cost depends mainly on what changed. Ads and copy
+changes are looked up only for the rows returned.
 
 Two idioms only steer the planner: `domain || ''` chooses the index on that expression and rules out
 others, and `OFFSET 0` keeps a subquery from being merged into the outer query.
@@ -53,7 +53,7 @@ SELECT name, string_to_array(accounts, ' ') AS owners, checked_on, removed_on,
     (SELECT all_read_on FROM phrase_rules WHERE domain = name),
     CASE WHEN removed_on IS NULL THEN least(CAST(:steady_by AS date), checked_on)
         ELSE '-infinity' END AS steady_by
-FROM unnest(CAST(:domains AS text[]), CAST(:owners AS text[])) AS asked (name, accounts)
+FROM unnest(CAST(:domains AS text[]), CAST(:owners AS text[])) AS requested (name, accounts)
 CROSS JOIN LATERAL (
     SELECT {archive_day_sql(DATES_AS_OF_SQL)} AS checked_on
     FROM domains WHERE domain = name OFFSET 0
@@ -70,16 +70,18 @@ SELECT *, advertiser_id = ANY(owners) IS true AS is_owners FROM offer_runs
 WHERE domain || '' = name AND ends_on = 'infinity' AND steady_from <= steady_by
 """
 
-# One row per run of one shop that is not steady, with its ad count and last move in the period.
-# `started` and `stopped` are running totals of ads for each of `days`, and `width_bucket` finds a
-# day's index in that array. For some days after a removal or a change of amount (`cut_off`), a run
-# still looks open; it `is_cut_off` if none of its ads has been shown since.
+# One row per run of one shop that is not steady, with its ad count and its last copy change in the
+# period (`move`).
 _CHANGING_SQL = f"""
 SELECT *, advertiser_id = ANY(owners) IS true AS is_owners,
+    -- started and stopped are running totals of ads for each of days, and width_bucket finds the
+    -- index of a day in that array.
     started[width_bucket(:last, days)]
         - coalesce(stopped[width_bucket(least(:first, last_day), days)], 0) AS ads,
     CASE WHEN move_days[width_bucket(:last, move_days)] >= :first
         THEN moves -> width_bucket(:last, move_days) - 1 END AS move,
+    -- For some days after a removal or a change of amount (cut_off), a run still looks open. It is
+    -- cut off if none of its ads has been shown since.
     cut_off IS NOT NULL AND NOT EXISTS (
         SELECT FROM offer_ads shown
         WHERE domain = name AND topic = run.topic AND advertiser_id = run.advertiser_id
@@ -96,12 +98,12 @@ WHERE domain || '' = name AND ends_on > :first AND first_day <= :last AND steady
     AND (last_day >= :first OR ends_on > checked_on)
 """
 
-# One row per offer of one shop: its latest run, preferably the owner's, with its state and the move
-# or ending (`told`) that caused it. An offer whose only news is being replaced is omitted.
+# One row per offer of one shop: its latest run, preferably the owner's, with its state and the copy
+# change or ending (`news`) that caused it. An offer whose only news is being replaced is omitted.
 _OFFERS_SQL = f"""
 SELECT *, CASE WHEN move IS NULL THEN CASE WHEN has_ended THEN 'ended' ELSE 'running' END
         WHEN CAST(move -> 'is_change' AS boolean) THEN 'changed' ELSE 'new' END AS state,
-    coalesce(move, CASE WHEN has_ended AND NOT is_cut_off THEN ending END) AS told
+    coalesce(move, CASE WHEN has_ended AND NOT is_cut_off THEN ending END) AS news
 FROM (
     SELECT DISTINCT ON (topic) topic, advertiser_id, first_day, is_owners, is_offer, is_cut_off,
         ending, move, ads,
@@ -115,27 +117,26 @@ FROM (
 WHERE move IS NOT NULL OR NOT is_replaced
 """
 
-# The `:most` top-ranked offers, each with the totals of all. `offers` has the changing offers, and
-# `steady` the others. After a cut from $80 to $60, only the $60 offer is listed (`is_story`).
-# `weighed` marks an offer as minor if a reseller made it, or its move is of a minor kind or has
-# little effect. `points` is a move's size times the fraction of ads affected.
+# One row for each of the `:most` top-ranked offers, with the totals of all offers.
 _SELECT_TOP_STORIES = planned_once(f"""
 WITH shops AS MATERIALIZED ({_SHOPS_SQL}), offers AS MATERIALIZED (
+    -- The changing offers. After a cut from 80 to 60, only the offer at 60 is listed (is_story).
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, has_ended, ads,
-        state, told, is_offer AND NOT is_replaced AS is_story
+        state, news, is_offer AND NOT is_replaced AS is_story
     FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) own
 ), steady AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, last_ads, is_offer
     FROM shops CROSS JOIN LATERAL ({_STEADY_SQL} OFFSET 0) own
 ), weighed AS NOT MATERIALIZED (
-    SELECT *, NOT is_owners OR CAST(told -> 'is_minor' AS boolean) IS true AS is_minor
+    -- Minor are offers of resellers, and changes of a minor kind or with little effect.
+    SELECT *, NOT is_owners OR CAST(news -> 'is_minor' AS boolean) IS true AS is_minor
     FROM offers
 )
 SELECT domain, topic, advertiser_id, is_owners, has_ended, ads,
-    state, CAST(told -> 'id' AS bigint) AS event_id, is_story, counted.*, (
+    state, CAST(news -> 'id' AS bigint) AS event_id, is_story, counted.*, (
         SELECT jsonb_object_agg(state, count) FROM (
             SELECT state, count(*) FROM weighed
-            WHERE told IS NOT NULL AND is_story AND NOT is_minor
+            WHERE news IS NOT NULL AND is_story AND NOT is_minor
                 AND domain = ANY(CAST(:rivals AS text[]))
             GROUP BY state
         ) states
@@ -151,7 +152,8 @@ FROM (
             LIMIT :most
         )
     ) candidates
-    ORDER BY is_story DESC, is_minor, CAST(told -> 'points' AS real) DESC NULLS LAST, ads DESC,
+    -- The points of a change are its size times the fraction of ads affected.
+    ORDER BY is_story DESC, is_minor, CAST(news -> 'points' AS real) DESC NULLS LAST, ads DESC,
         first_day DESC, domain, topic
     LIMIT :most
 ) first
@@ -159,14 +161,14 @@ CROSS JOIN (
     SELECT count(*) AS offers, count(*) FILTER (WHERE is_story) AS stories
     FROM (SELECT is_story FROM offers UNION ALL SELECT is_offer FROM steady) every
 ) counted
-ORDER BY is_story DESC, is_minor, CAST(told -> 'points' AS real) DESC NULLS LAST, ads DESC,
+ORDER BY is_story DESC, is_minor, CAST(news -> 'points' AS real) DESC NULLS LAST, ads DESC,
     first_day DESC, domain, topic
 """)
 
 _SELECT_ALL_OFFERS = planned_once(f"""
 WITH shops AS MATERIALIZED ({_SHOPS_SQL})
 SELECT name AS domain, topic, advertiser_id, is_owners, has_ended,
-    state, CAST(told -> 'id' AS bigint) AS event_id
+    state, CAST(news -> 'id' AS bigint) AS event_id
 FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) own
 """)
 
@@ -270,10 +272,6 @@ ORDER BY ads DESC, cost, topic LIMIT :most
 """)
 
 # One row per requested offer (`number` is its topic, `payer` its advertiser), in the given order.
-# `run` is its latest run. `began` extends its start back across short gaps that were reported as
-# neither an end nor a replacement. `shown` has parallel arrays about its 16 latest ads, and `event`
-# is the requested move, or else its last. Runs count an ad twice if it dropped the offer and
-# resumed it (`previous_day`), so `ads` subtracts those duplicates.
 _SELECT_OFFER_DETAILS = planned_once(f"""
 SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity') AS since,
     shown.*, event.*,
@@ -288,6 +286,7 @@ SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity
         WHERE domain = name AND topic = number AND first_day <= :last
             AND last_day >= least(:first, run.last_day)
     ) - (
+        -- Runs count an ad twice if it dropped the offer and resumed it (previous_day).
         SELECT count(*) FROM offer_ads
         WHERE topic = number AND domain || '' = name AND previous_day >= :first
             AND first_day <= :last
@@ -295,13 +294,15 @@ SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity
 FROM unnest(
     CAST(:domains AS text[]), CAST(:topics AS integer[]), CAST(:payers AS text[]),
     CAST(:events AS bigint[])
-) WITH ORDINALITY AS asked (name, number, payer, event_id, place)
+) WITH ORDINALITY AS requested (name, number, payer, event_id, place)
 CROSS JOIN LATERAL (
+    -- The latest run of the offer.
     SELECT first_day, last_day, move_days, moves FROM offer_runs
     WHERE domain = name AND topic = number AND advertiser_id = payer AND first_day <= :last
     ORDER BY first_day DESC LIMIT 1
 ) run
 CROSS JOIN LATERAL (
+    -- Its start, extended back across short gaps reported as neither an end nor a replacement.
     SELECT max(first_day) AS since FROM (
         SELECT first_day, lag(CASE WHEN ending IS NULL AND NOT is_replaced THEN last_day END)
             OVER (ORDER BY first_day) AS paused_on
@@ -311,6 +312,7 @@ CROSS JOIN LATERAL (
     WHERE (first_day <= paused_on + {ACTIVE_PERIOD.days}) IS NOT true
 ) began
 CROSS JOIN LATERAL (
+    -- Parallel arrays about its 16 latest ads.
     SELECT array_agg(phrase_id) AS phrase_ids, array_agg(creative_id) AS creative_ids,
         array_agg(last_day >= least(:last, run.last_day)) AS are_shown,
         array_agg(greatest(first_day, since, '0001-01-01')) AS first_days,
@@ -327,6 +329,7 @@ CROSS JOIN LATERAL (
     ) latest
 ) shown
 LEFT JOIN LATERAL (
+    -- The requested copy change, or else the last one of the run.
     SELECT day, is_doubted, creative_ids[1] AS creative_id, CAST(move AS text) AS move
     FROM events
     WHERE id = coalesce(
@@ -351,7 +354,8 @@ class OfferSelection:
         clients: Collection[DomainName] | None = None,
     ) -> None:
         self.connection, self.period, self.viewer = connection, period, viewer
-        self._domains, self._days = domains, {"first": period.first, "last": period.last}
+        self._domains = domains
+        self._days = {"first": period.first, "last": period.last}
         names = list(map(str, domains))
         candidates = connection.execute(_SELECT_OWNER_CANDIDATES, {"domains": names, **self._days})
         keys = {*map(tuple, candidates), *read_user_verdicts(connection, names, viewer)}
@@ -366,9 +370,9 @@ class OfferSelection:
         return self._select(_SELECT_ALL_OFFERS, self._domains, "-infinity")
 
     def stories(self, most: int, rivals: Collection[DomainName]) -> Sequence[Row[Any]]:
-        """Return up to `most` offers: major moves, then running offers, then minor moves.
+        """Return up to `most` offers: major changes, then running offers, then minor changes.
 
-        Every row also has the totals `offers`, `stories` and `of_rivals` (major moves by state).
+        Every row also has the totals `offers`, `stories` and `of_rivals` (major changes by state).
         """
         before, names = self.period.first - DAY, list(map(str, rivals))
         return self._select(
@@ -404,18 +408,16 @@ class OfferSelection:
         )
 
     def details(self, offers: Sequence[Row[Any]]) -> Sequence[Row[Any]]:
-        """Return the days, the latest ads and the last move of each of these offers."""
+        """Return the days, the latest ads and the last copy change of each of these offers."""
+        if not offers:
+            return []
         parameters = {
             "domains": [offer.domain for offer in offers],
             "topics": [offer.topic for offer in offers],
             "payers": [offer.advertiser_id for offer in offers],
             "events": [offer.event_id for offer in offers],
         }
-        rows = (
-            self.connection.execute(_SELECT_OFFER_DETAILS, parameters | self._days).all()
-            if offers
-            else ()
-        )
+        rows = self.connection.execute(_SELECT_OFFER_DETAILS, parameters | self._days).all()
         return list(as_named_tuples(rows))
 
     def _select(

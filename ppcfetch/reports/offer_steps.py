@@ -1,8 +1,8 @@
 """Read an offer's price or discount history for a step chart, such as $80, then $60, then $80.
 
-List overviews and ad pages show these charts. A topic is an offer's ID, a move is a change to the
-offer, and a story is a chain of moves. Only moves with a direction (claim level 1) make a step: a
-cut, a rise, or a bigger or smaller discount. See `ppcfetch.ad_copy`.
+List overviews and ad pages show these charts. A topic is an offer's ID, and a story is a chain of
+copy changes to one offer. Only changes with a direction (claim level 1) make a step: a cut, a rise,
+or a bigger or smaller discount. See `ppcfetch.ad_copy`.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -38,7 +38,7 @@ SELECT name, payer, creative, number, phrase_id, nullif(first_day, '-infinity') 
 FROM unnest(
     CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
     CAST(:topics AS integer[])
-) AS asked (name, payer, creative, number)
+) AS requested (name, payer, creative, number)
 CROSS JOIN LATERAL (
     SELECT phrase_id, first_day FROM offer_ads
     WHERE creative_id = creative AND advertiser_id = payer AND domain || '' = name
@@ -73,7 +73,7 @@ SELECT name, payer, creative, number, own.id, ARRAY(
 FROM unnest(
     CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
     CAST(:topics AS integer[]), CAST(:phrases AS integer[])
-) AS asked (name, payer, creative, number, phrase)
+) AS requested (name, payer, creative, number, phrase)
 CROSS JOIN LATERAL (
     SELECT * FROM events
     WHERE domain || '' = name AND CAST(move ->> 'topic' AS integer) = number
@@ -147,36 +147,41 @@ def read_steps(
     stories = _read_stories(connection, sightings, period)
     # A chart ends with the offer's latest successor, which may be in another ad.
     final_offers = {offer: _offer_after(story[-1]) for offer, story in stories.items()}
-    latest = sightings | _read_sightings(
-        connection, list({*final_offers.values()} - {*sightings}), period
-    )
+    successors = set(final_offers.values()) - set(sightings)
+    latest = sightings | _read_sightings(connection, list(successors), period)
     phrase_keys = {(offer.domain, row.phrase_id) for offer, row in latest.items()}
     for offer, story in stories.items():
         phrase_keys |= {
             (offer.domain, event.move.old_phrase_id or 0) for event in story if event.move
         }
-    phrases, charts = read_phrases_by_key(connection, phrase_keys), {}
+    phrases = read_phrases_by_key(connection, phrase_keys)
     tracked_since = (
         read_tracking_began(connection, {offer.domain for offer in sightings}) if sightings else {}
     )
     # Build each chart from its final amount backwards.
+    charts = {}
     for offer in sightings:
         row = latest.get(final_offers.get(offer, offer))
-        if not (row and (phrase := phrases.get((offer.domain, row.phrase_id)))):
+        if row is None:
             continue
-        if amount := _single_amount(phrase):
-            since, until = offers[offer], min(row.last_day, period.last)
-            days = since or row.first_day or period.first, until
-            last_step = OfferStep(
-                amount, *days, row.creative, is_doubted=False, has_start=bool(since)
-            )
-            steps = list(_steps_backwards(last_step, stories.get(offer, ()), phrases, period))
-            fields = (
-                steps[:_MAX_STEPS][::-1],
-                len(steps[_MAX_STEPS:]),
-                tracked_since.get(offer.domain, date.max),
-            )
-            charts[offer] = OfferSteps(phrase.excerpt, offer.advertiser_id, *fields)
+        phrase = phrases.get((offer.domain, row.phrase_id))
+        amount = _single_amount(phrase)
+        if phrase is None or amount is None:
+            continue
+        since = offers[offer]
+        first_day = since or row.first_day or period.first
+        last_day = min(row.last_day, period.last)
+        last_step = OfferStep(
+            amount, first_day, last_day, row.creative, is_doubted=False, has_start=bool(since)
+        )
+        steps = list(_steps_backwards(last_step, stories.get(offer, ()), phrases, period))
+        charts[offer] = OfferSteps(
+            quote=phrase.excerpt,
+            advertiser_id=offer.advertiser_id,
+            shown=steps[:_MAX_STEPS][::-1],
+            earlier=len(steps[_MAX_STEPS:]),
+            tracked_since=tracked_since.get(offer.domain, date.max),
+        )
     return charts
 
 
@@ -188,15 +193,16 @@ def read_steps_of_ad(
     parameters = dict(zip(("domain", "advertiser", "creative"), key, strict=True))
     topics = connection.scalars(_SELECT_AD_TOPICS, parameters)
     offers = dict.fromkeys(OfferInAd(*key, topic) for topic in topics)
-    return [chart for chart in read_steps(connection, offers, period).values() if chart.shown[1:]]
+    charts = read_steps(connection, offers, period).values()
+    return [chart for chart in charts if len(chart.shown) > 1]
 
 
 def _read_sightings(
     connection: Connection, offers: Sequence[OfferInAd], period: ReportPeriod
 ) -> dict[OfferInAd, Row[Any]]:
-    rows = (
-        connection.execute(_SELECT_SIGHTINGS, _query_parameters(offers, period)) if offers else ()
-    )
+    if not offers:
+        return {}
+    rows = connection.execute(_SELECT_SIGHTINGS, _query_parameters(offers, period))
     return {OfferInAd(*row[:4]): row for row in rows}
 
 
@@ -236,22 +242,26 @@ def _steps_backwards(
     step: OfferStep, story: Sequence[Event], phrases: _Phrases, period: ReportPeriod
 ) -> Iterator[OfferStep]:
     """Yield steps from the latest back, until an amount is missing or in another currency."""
-    for change, move in ((event, event.move) for event in reversed(story) if event.move):
+    for event in reversed(story):
+        change = event.move
+        if change is None:
+            continue
         yield replace(
             step,
-            first_day=change.day,
-            last_day=max(change.day, step.last_day),
-            is_doubted=change.is_doubted,
+            first_day=event.day,
+            last_day=max(event.day, step.last_day),
+            is_doubted=event.is_doubted,
             has_start=True,
-            has_rough_start=change.has_rough_day,
+            has_rough_start=event.has_rough_day,
         )
-        amount = _single_amount(phrases.get((change.domain.name, move.old_phrase_id or 0)))
+        amount = _single_amount(phrases.get((event.domain.name, change.old_phrase_id or 0)))
         if amount is None or amount.currency != step.amount.currency:
             return
-        began = None if move.old_first_day == date.min else move.old_first_day
-        last = min(move.old_last_day or date.max, change.day - DAY)
-        days, ad = (min(last, began or period.first), last), change.old_creative_id or ""
-        step = OfferStep(amount, *days, ad, is_doubted=False, has_start=bool(began))
+        began = None if change.old_first_day == date.min else change.old_first_day
+        last = min(change.old_last_day or date.max, event.day - DAY)
+        first = min(last, began or period.first)
+        creative_id = event.old_creative_id or ""
+        step = OfferStep(amount, first, last, creative_id, is_doubted=False, has_start=bool(began))
     yield step
 
 

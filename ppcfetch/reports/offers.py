@@ -2,7 +2,7 @@
 
 List overviews, exports and client reports show these. An offer is a phrase that promises a buyer
 something ("20% off"), and its terms are the parsed amounts. Equivalent phrases share an ID, the
-topic. A move is a change to an offer, such as a price cut. See `ppcfetch.ad_copy`.
+topic. A copy change launches or alters an offer, as a price cut does. See `ppcfetch.ad_copy`.
 """
 
 from collections import Counter
@@ -86,7 +86,7 @@ class Offer:
     terms: Terms | None = None
     old_terms: Terms | None = None
     move: Move | None = None
-    """The latest move that the offer has made in the period."""
+    """The offer's latest copy change in the period."""
     variants: Sequence[str] = ()
     """The text of other ads with this offer, for example for other towns."""
     former_topics: Collection[int] = ()
@@ -135,7 +135,8 @@ class Offer:
         now = new.amounts[0]
         # Without an older phrase, use the former price that the ad itself states.
         is_cut_by_ad = self.state is OfferState.CHANGED and not old
-        return OfferTerm(now.role, new.former) if is_cut_by_ad and new.former else None, now
+        before = OfferTerm(now.role, new.former) if is_cut_by_ad and new.former else None
+        return before, now
 
 
 def read_all_offers(selection: OfferSelection, current: Sequence[Row[Any]]) -> list[Offer]:
@@ -158,25 +159,23 @@ def offers_from_rows(
 def _load_offers(
     selection: OfferSelection, rows: Sequence[Row[Any]], current: Sequence[Row[Any]]
 ) -> Iterator[Offer]:
-    # Load everything in batches: each offer's latest ads and move, their phrases, and advertisers.
+    # Load in batches: each offer's latest ads and copy change, their phrases, and advertisers.
     connection, details = selection.connection, selection.details(rows)
-    moves = [_MOVE_DECODER.decode(detail.move) if detail.move else None for detail in details]
-    keys = {
-        (row.domain, phrase_id)
-        for row, detail, move in zip(rows, details, moves, strict=True)
-        for phrase_id in (
-            *detail.phrase_ids,
-            *((move.phrase_id, move.old_phrase_id) if move else ()),
-        )
-        if phrase_id
-    }
+    changes = [_MOVE_DECODER.decode(detail.move) if detail.move else None for detail in details]
+    keys: set[tuple[str, int]] = set()
+    for row, detail, change in zip(rows, details, changes, strict=True):
+        phrase_ids = list(detail.phrase_ids)
+        if change:
+            phrase_ids += [change.phrase_id, change.old_phrase_id]
+        keys.update((row.domain, phrase_id) for phrase_id in phrase_ids if phrase_id)
     phrases = read_phrases_by_key(connection, keys)
     third_parties = {(row.domain, row.advertiser_id) for row in rows if not row.is_owners}
     verdicts = read_given_verdicts(connection, third_parties, selection.viewer)
     names = read_advertiser_names(connection, {advertiser for _domain, advertiser in third_parties})
     doubted_by_topic = {(row.domain, row.topic): row.is_doubted for row in current}
-    for row, detail, move in zip(rows, details, moves, strict=True):
-        if not (ranked := _rank_phrases(row.domain, detail, phrases)):
+    for row, detail, change in zip(rows, details, changes, strict=True):
+        ranked = _rank_phrases(row.domain, detail, phrases)
+        if not ranked:
             continue  # A rule upgrade deleted the offer's phrases, and will store them again.
         offer = _build_offer(row, detail, ranked)
         if not row.is_owners:
@@ -185,11 +184,12 @@ def _load_offers(
             offer = replace(offer, paid_by=advertiser, is_by_other=is_by_other)
         elif name := selection.payers.get((row.domain, row.advertiser_id)):
             offer = replace(offer, payer=name)
-        if move and row.event_id:
-            offer = _with_move(offer, detail, move, phrases)
-        if (is_doubted := doubted_by_topic.get((row.domain, row.topic))) is not None:
-            # The offer still runs. It dates from its last move, if that has the quoted text.
-            move_phrase = phrases.get((row.domain, move.phrase_id)) if move else None
+        if change and row.event_id:
+            offer = _with_copy_change(offer, detail, change, phrases)
+        is_doubted = doubted_by_topic.get((row.domain, row.topic))
+        if is_doubted is not None:
+            # The offer still runs. It dates from its last change, if that has the quoted text.
+            move_phrase = phrases.get((row.domain, change.phrase_id)) if change else None
             is_dated = move_phrase and move_phrase.excerpt == offer.headline
             since = detail.day if is_dated else _first_day(ranked[0], row.domain, detail, phrases)
             offer = replace(offer, run=LatestOfferRun(since, detail.last_day, is_doubted))
@@ -214,11 +214,8 @@ def _may_be_reworded(phrase: Phrase, other: Phrase) -> bool:
     """
     is_price = bool(phrase.terms and phrase.terms.of_role(AmountRole.PRICE))
     is_same_sentence = phrase.place is Place.DESCRIPTION and phrase.text == other.text
-    if (
-        not phrase.is_for_a_thing
-        or is_same_sentence
-        or (is_price and phrase.headline == other.headline)
-    ):
+    is_same_priced_headline = is_price and phrase.headline == other.headline
+    if not phrase.is_for_a_thing or is_same_sentence or is_same_priced_headline:
         return True
     fewer, more = sorted((phrase.subject, other.subject), key=len)
     return not fewer or 2 * len(fewer & more) > len(fewer)
@@ -226,9 +223,9 @@ def _may_be_reworded(phrase: Phrase, other: Phrase) -> bool:
 
 def _rank_phrases(domain: str, details: Row[Any], phrases: _Phrases) -> list[Phrase]:
     """Rank the phrases of the latest ads: untruncated first, then by ad count, then headlines."""
-    ad_counts = Counter(compress(details.phrase_ids, details.are_shown)) or {
-        details.phrase_ids[0]: 1
-    }
+    ad_counts = Counter(compress(details.phrase_ids, details.are_shown))
+    if not ad_counts:
+        ad_counts[details.phrase_ids[0]] = 1
     return sorted(
         (phrases[domain, phrase_id] for phrase_id in ad_counts if (domain, phrase_id) in phrases),
         key=lambda phrase: (
@@ -262,16 +259,17 @@ def _build_offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -
     )
 
 
-def _with_move(offer: Offer, event: Row[Any], move: Move, phrases: _Phrases) -> Offer:
-    """Return an offer with the words and the day of the move that has launched or changed it."""
-    phrase = phrases.get((offer.domain.name, move.phrase_id))
+def _with_copy_change(offer: Offer, event: Row[Any], change: Move, phrases: _Phrases) -> Offer:
+    """Return an offer with the words and the day of the change that launched or altered it."""
+    phrase = phrases.get((offer.domain.name, change.phrase_id))
     if phrase is None or offer.state is OfferState.ENDED:
-        return replace(offer, move=move)
-    old_id = move.old_phrase_id if offer.state is OfferState.CHANGED else None
-    old, headline = phrases.get((offer.domain.name, old_id or 0)), phrase.excerpt
+        return replace(offer, move=change)
+    old_id = change.old_phrase_id if offer.state is OfferState.CHANGED else None
+    old = phrases.get((offer.domain.name, old_id or 0))
+    headline = phrase.excerpt
     if offer.state is OfferState.NEW and headline not in {offer.headline, *offer.variants}:
         # The first ad has stopped, and may have been for another product.
-        return replace(offer, first_day=event.day, is_doubted=event.is_doubted, move=move)
+        return replace(offer, first_day=event.day, is_doubted=event.is_doubted, move=change)
     is_in_other_ad = headline != offer.headline and event.creative_id
     return replace(
         offer,
@@ -279,13 +277,13 @@ def _with_move(offer: Offer, event: Row[Any], move: Move, phrases: _Phrases) -> 
         creative_id=event.creative_id if is_in_other_ad else offer.creative_id,
         first_day=event.day,
         was=old.excerpt if old else "",
-        was_since=move.old_first_day if old else None,
+        was_since=change.old_first_day if old else None,
         is_doubted=event.is_doubted,
         phrase=sanitise_text(phrase.text),
         place=phrase.place,
         terms=phrase.terms,
         old_terms=old.terms if old else None,
-        move=move,
+        move=change,
         variants=[text for text in (offer.headline, *offer.variants) if text != headline],
     )
 

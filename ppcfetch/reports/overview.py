@@ -1,13 +1,14 @@
 """Read the overview page of a domain list with rivals: its news and offers for a period.
 
 `viewer` is the ID of the user who opens the page; callers must already have checked their access to
-the list. A move is a change to an offer, such as a price cut, and a topic is an offer's ID.
+the list. A topic is an offer's ID.
 """
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from math import ceil
 
 from sqlalchemy import Connection, text
 
@@ -84,7 +85,7 @@ class ListOffers:
     more: int = 0
     """How many further offers could be listed, not counting those replaced by a later offer."""
     of_rivals: Mapping[OfferState, int] = field(default_factory=dict)
-    """How many of the rivals' offers had a major move, by state."""
+    """How many of the rivals' offers had a major change, by state."""
     steps: Mapping[tuple[str, int], OfferSteps] = field(default_factory=dict)
     """The charts of prices and discounts, by domain and topic."""
 
@@ -106,7 +107,7 @@ class ListOverview:
     is_unfinished: bool
     """Whether ads are still being read, or history is being backfilled."""
     opening: Event | None = None
-    """The news that opens the page: a rival's biggest move, or else the first eligible row."""
+    """The news that opens the page: a rival's biggest change, or else the first eligible row."""
     further: Mapping[DomainName, int] = field(default_factory=dict)
     """For each domain with any change, the number of updates that no page lists; descending."""
 
@@ -153,7 +154,7 @@ def read_overview(
 ) -> ListOverview:
     """Return a list's overview, with one page of its news.
 
-    `offers` limits how many offers are loaded, the biggest moves first; the others are counted.
+    `offers` limits how many offers are loaded, the biggest changes first; the others are counted.
     `is_over` says that the period has ended in the viewer's time zone.
     """
     if offers is None:
@@ -161,12 +162,10 @@ def read_overview(
         list_offers = replace(list_offers, shops=list_offers.shops[:_MAX_CHARTS])
     else:
         list_offers = _read_top_offers(connection, list_id, period, viewer, limit=offers)
-    roles, page = list_offers.roles, min(max(1, page), _MAX_PAGE)
-    domains, compared, rivals = (
-        {*roles.clients, *roles.rivals},
-        _compared_domains(roles),
-        set(roles.rivals),
-    )
+    roles = list_offers.roles
+    domains = {*roles.clients, *roles.rivals}
+    compared = _compared_domains(roles)
+    rivals = set(roles.rivals)
     # Rank the domains' news together with the findings of the viewer's brand alerts (`beside`).
     span = EventFilter(first_day=period.first, last_day=period.last)
     news = read_ranked_news(
@@ -185,8 +184,8 @@ def read_overview(
     ranked = _in_fair_order(listed)
     extra_counts = Counter(row.domain.name for row in further)
     extra_counts.update(name for name, _kind in news.further.elements())
-    pages = max(1, -(-len(ranked) // _PAGE_SIZE))
-    page = min(page, pages)
+    pages = max(1, ceil(len(ranked) / _PAGE_SIZE))
+    page = min(max(1, page), _MAX_PAGE, pages)
     [events] = news.detailed(ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE])
     minor_domains = (row.domain.name for row in news.rows if is_minor(row))
     changed = sorted(
@@ -195,8 +194,10 @@ def read_overview(
     active_ads = count_active_ads(connection, compared[:_MAX_CHARTS], period)
     # Choose the top story, preferably a rival's. A row that `is_only_listed` is not eligible.
     opening = news.opening(row for row in ranked if row.domain in rivals)
-    if opening is None and (leading := [row for row in ranked if not row.is_only_listed]):
-        [[opening]] = news.detailed(leading[:1])
+    if opening is None:
+        eligible = [row for row in ranked if not row.is_only_listed]
+        if eligible:
+            [[opening]] = news.detailed(eligible[:1])
     return ListOverview(
         period=period,
         listed=list_offers,
@@ -231,18 +232,13 @@ def _read_top_offers(
     domains = _compared_domains(roles)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
     shops = read_main_offers(selection, domains[:_MAX_CHARTS], 1)
-    list_offers = ListOffers(
-        roles, (), len(roles.clients) + len(roles.rivals) - len(domains), shops
-    )
-    if not (rows := selection.stories(limit, roles.rivals)):
+    left_out = len(roles.clients) + len(roles.rivals) - len(domains)
+    list_offers = ListOffers(roles, (), left_out, shops)
+    rows = selection.stories(limit, roles.rivals)
+    if not rows:
         return list_offers
     offers = offers_from_rows(selection, [row for row in rows if row.is_story])
-    first_days = {
-        OfferInAd(
-            offer.domain.name, offer.advertiser_id, offer.creative_id, offer.topic
-        ): offer.first_day
-        for offer in offers
-    }
+    first_days = {OfferInAd(*offer.ad_key, offer.topic): offer.first_day for offer in offers}
     steps = read_steps(connection, first_days, period.charted)
     return replace(
         list_offers,

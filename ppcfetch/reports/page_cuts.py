@@ -4,8 +4,8 @@ Suppose a row reports a launch and, after a semicolon, quotes one of its offers.
 offer, only that clause goes. If we withdraw the launch, the row's opening claim, the whole row
 goes, together with its summary sentence, its ad and the totals that count it.
 
-An element's `data-rests-on` lists its grounds, the keys of the claims that it depends on, such as
-`event:12`. The patterns and CSS classes here match stored HTML, and must not change.
+An element's `data-rests-on` lists its dependencies, the keys of the claims that it relies on, such
+as `event:12`. The patterns and CSS classes here match stored HTML, and must not change.
 `corrections` calls this module for those pages, and `clause_cuts` for all others.
 """
 
@@ -16,11 +16,11 @@ from typing import NamedTuple
 from lxml.html import HtmlElement
 
 from ppcfetch.ad_copy.moves import ENDINGS
-from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.formatting import _, number
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reports.repeats import EXAMPLES_XPATH, contains_phrase, cut_repeated_phrase
-from ppcfetch.reports.stored_page import dependent_elements, element_grounds
+from ppcfetch.reports.stored_page import dependent_elements, element_dependencies
 from ppcfetch.reports.withdrawals import ReportedClaim
 
 _ROWS_XPATH = ".//*[@class='changes']//li[@data-rests-on]"
@@ -33,10 +33,12 @@ _PAID_FOR = _(", paid for by {}").format("")
 _PUNCTUATION_XPATH = (
     "../span[@class='vh' or .=';' or .=','] | following-sibling::span[@class='dim']"
 )
-_QUOTE_PATTERN = re.compile("“[^”]*”")
-_LATER_CLAUSE_PATTERN = re.compile(r"“[^”]*”|(;(?:“[^”]*”|(?!\.†?\s*$)[^;“])*)")
+_QUOTE = "“[^”]*”"
+_QUOTE_PATTERN = re.compile(_QUOTE)
+_FINAL_FULL_STOP = r"\.†?\s*$"
+_LATER_CLAUSE_PATTERN = re.compile(rf"{_QUOTE}|(;(?:{_QUOTE}|(?!{_FINAL_FULL_STOP})[^;“])*)")
 """Captures a clause that starts with a semicolon, skipping semicolons inside quotations."""
-_FIRST_STEP_PATTERN = re.compile(r"(?:“[^”]*”|(?! for )[^;,])*")
+_FIRST_STEP_PATTERN = re.compile(rf"(?:{_QUOTE}|(?! for )[^;,])*")
 """Matches the text after a quoted offer, up to where later changes or other wordings begin."""
 
 
@@ -52,33 +54,35 @@ class _Cut(NamedTuple):
 
 
 def cut_claims(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -> None:
-    """Remove the withdrawn claims from a page's body, in place. `claims` is keyed by ground."""
-    withdrawn = {ground: claim for ground, claim in claims.items() if claim.withdrawn_on}
-    # Decide which rows survive. A row is identified by its set of grounds.
+    """Remove the withdrawn claims from a page, in place. `claims` is keyed by dependency."""
+    withdrawn = {dependency: claim for dependency, claim in claims.items() if claim.withdrawn_on}
+    # Decide which rows survive. A row is identified by its set of dependencies.
     surviving, dropped = {}, []
     for row in body.xpath(_ROWS_XPATH):
-        grounds = element_grounds(row)
-        row_claims = [claims[ground] for ground in grounds & claims.keys()]
+        dependencies = element_dependencies(row)
+        row_claims = [claims[dependency] for dependency in dependencies & claims.keys()]
         if _row_survives(row, row_claims):
-            surviving[grounds] = _plan_cut(
-                row, [claim for claim in row_claims if claim.withdrawn_on]
-            )
+            row_withdrawn = [claim for claim in row_claims if claim.withdrawn_on]
+            surviving[dependencies] = _plan_cut(row, row_withdrawn)
         else:
-            dropped.append(grounds)
+            dropped.append(dependencies)
     # Then shorten or drop each element that depends on a withdrawn claim.
     examples = set(body.xpath(EXAMPLES_XPATH))
     for part in body.findall(".//*[@data-rests-on]"):
-        grounds = element_grounds(part)
-        lost = [withdrawn[ground] for ground in sorted(grounds & withdrawn.keys())]
-        # `row <= grounds` means that the element covers that whole row, as a total does.
-        surviving_grounds = {ground for row in surviving if row <= grounds for ground in row}
-        if not lost or (part in examples and all(claim.kind in ENDINGS for claim in lost)):
+        dependencies = element_dependencies(part)
+        lost = dependencies & withdrawn.keys()
+        loses_only_endings = all(withdrawn[key].kind in ENDINGS for key in lost)
+        if not lost or (part in examples and loses_only_endings):
             continue
-        # Whether all of the element's withdrawn claims belong to rows that survive.
-        is_covered = surviving_grounds.issuperset(grounds & withdrawn.keys())
-        if grounds in surviving and part not in examples:
-            _shorten(part, surviving[grounds])
-        elif not is_covered or any(row <= grounds for row in dropped if grounds not in surviving):
+        if dependencies in surviving and part not in examples:
+            _shorten(part, surviving[dependencies])
+            continue
+        # `row <= dependencies` means that the element covers that whole row, as a total does.
+        in_surviving_rows = {key for row in surviving if row <= dependencies for key in row}
+        covers_dropped_row = dependencies not in surviving and any(
+            row <= dependencies for row in dropped
+        )
+        if covers_dropped_row or not in_surviving_rows.issuperset(lost):
             part.drop_tree()
     for claim in withdrawn.values():
         for part in dependent_elements(body, claim.domain):
@@ -88,9 +92,8 @@ def cut_claims(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -> None:
 def find_quoted(parts: Iterable[HtmlElement], phrase: str) -> str:
     """Return the shortest quotation in the elements that contains `phrase`, with quote marks."""
     quotations = (quote for part in parts for quote in _QUOTE_PATTERN.findall(part.text_content()))
-    return str(
-        min((quote for quote in quotations if contains_phrase(quote, phrase)), key=len, default="")
-    )
+    matching = (quote for quote in quotations if contains_phrase(quote, phrase))
+    return str(min(matching, key=len, default=""))
 
 
 def _split_at_subject(row: HtmlElement) -> tuple[str, str]:
@@ -108,8 +111,9 @@ def _row_survives(row: HtmlElement, claims: Sequence[ReportedClaim]) -> bool:
         opening = [claim for claim in quoted if claim.kind not in ENDINGS] or quoted
         return bool(opening) and not any(claim.withdrawn_on for claim in opening)
     # Claims without a phrase are launches, stops and the like.
-    if acts := [claim for claim in claims if not claim.phrase]:
-        return not any(claim.withdrawn_on for claim in acts)
+    volume_changes = [claim for claim in claims if not claim.phrase]
+    if volume_changes:
+        return not any(claim.withdrawn_on for claim in volume_changes)
     return not all(claim.withdrawn_on for claim in claims)  # The row counts many price changes.
 
 
@@ -158,7 +162,7 @@ def _shorten(part: HtmlElement, cut: _Cut) -> None:
 def _cut_repeats(
     part: HtmlElement, claim: ReportedClaim, claims: Mapping[str, ReportedClaim]
 ) -> None:
-    """Remove content that repeats a withdrawn claim without listing it as a ground."""
+    """Remove content that repeats a withdrawn claim without listing it as a dependency."""
     if claim.kind in FALL_KINDS:
         _cut_fall(part, is_stop=claim.kind == Kind.ADS_STOPPED)
     else:

@@ -96,6 +96,5 @@ class ReportPeriod:
     @property
     def values(self) -> dict[str, date]:
         """Parameters for `RECENT_COUNTS_SQL` to count the ads that ran or began in the period."""
-        return {"until": self.last} | dict.fromkeys(
-            ("recent", "quiet", "quieter"), self.first - DAY
-        )
+        before = self.first - DAY
+        return {"until": self.last, "recent": before, "quiet": before, "quieter": before}

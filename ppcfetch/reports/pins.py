@@ -19,15 +19,16 @@ PIN_PATTERN = re.compile(r"([\w.-]{1,253})/running([1-9]\d{0,8}|0)", re.ASCII)
 """Matches a pin such as `oak.example/running7`, and captures its domain and topic."""
 
 # One row per pinned topic and topic that it became: the pinned topic itself first, then the newest.
-# The three branches give the pin, its topics under newer rules, and each change of amount from
-# there. `domain || ''` and `OFFSET 0` make the planner use the index on `old_topic`.
 _SELECT_SUCCESSORS = text(f"""
 WITH RECURSIVE followed (pinned, topic) AS (
     SELECT pinned, pinned FROM unnest(CAST(:topics AS integer[])) AS pinned
     UNION
+    -- The topics of the pin under newer rules.
     SELECT unnest(former_topics), topic FROM phrases
     WHERE domain = :domain AND former_topics && CAST(:topics AS integer[])
     UNION
+    -- Each change of amount from there. The concatenation to domain and OFFSET 0 make the planner
+    -- use the index on old_topic.
     SELECT pinned, CAST(move ->> 'topic' AS integer) FROM followed CROSS JOIN LATERAL (
         SELECT move FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = followed.topic

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from lxml.html import HtmlElement
 
 from ppcfetch.ad_copy.moves import ENDINGS
-from ppcfetch.reports.stored_page import element_grounds
+from ppcfetch.reports.stored_page import element_dependencies
 from ppcfetch.reports.withdrawals import ReportedClaim
 
 EXAMPLES_XPATH = "(.//ul[@class='ads' or @class='newest'] | .//td/ul)/li[@data-rests-on]"
@@ -29,7 +29,9 @@ def cut_repeated_phrase(
         return
     for entry in part.xpath(EXAMPLES_XPATH):
         words = " ".join(entry.xpath(".//text() | .//@alt"))
-        entry_claims = [claims[ground] for ground in element_grounds(entry) & claims.keys()]
+        entry_claims = [
+            claims[dependency] for dependency in element_dependencies(entry) & claims.keys()
+        ]
         shows_other_claim = (
             any(other.phrase for other in entry_claims) and claim not in entry_claims
         )

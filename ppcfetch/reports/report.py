@@ -1,4 +1,4 @@
-"""A client report's parameters (`Brief`), and the ad counts of the client and its rivals.
+"""A client report's options, and the ad counts of the client and its rivals.
 
 `competitor_report` builds the full report on these counts. The simpler `Report` is shown only by
 legacy links: shared links without a stored page, whose report is rebuilt on each visit. A report's
@@ -67,10 +67,10 @@ ORDER BY counted.active DESC, domain
 """)
 
 _COUNT_EARLIER_ADS = text(f"""
-SELECT domain, counted.active FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+SELECT domain, counted.active FROM unnest(CAST(:domains AS text[])) AS requested (domain)
 CROSS JOIN LATERAL (
     SELECT {RECENT_COUNTS_SQL} FROM ad_days
-    WHERE domain = asked.domain AND advertiser_id = '' AND day > :quiet
+    WHERE domain = requested.domain AND advertiser_id = '' AND day > :quiet
 ) counted
 """)
 
@@ -83,8 +83,8 @@ EXCEPT SELECT domain FROM ({listed_domains_sql(":user")}) listed WHERE list_id =
 
 
 @dataclass(frozen=True, slots=True)
-class Brief:
-    """The parameters of a report: client, rivals, period, and the author's choices in the form."""
+class ReportOptions:
+    """The options of a report: client, rivals, period, and the author's choices in the form."""
 
     user_id: int
     """The author, whose verdicts (own account, partner, somebody else) apply to advertisers."""
@@ -149,7 +149,7 @@ class DomainInPeriod:
 class Report:
     """The ad counts of a client and its rivals, optionally with a chapter about each domain."""
 
-    brief: Brief
+    options: ReportOptions
     made_at: datetime
     standings: Sequence[DomainInPeriod]
     """One entry per compared domain, by descending ad count."""
@@ -162,40 +162,43 @@ class Report:
     @property
     def client(self) -> DomainInPeriod | None:
         """The client's ad counts, or None if the client is unchecked."""
-        return next((entry for entry in self.standings if entry.domain == self.brief.client), None)
+        return next(
+            (entry for entry in self.standings if entry.domain == self.options.client), None
+        )
 
 
-def read_report(connection: Connection, brief: Brief) -> Report:
+def read_report(connection: Connection, options: ReportOptions) -> Report:
     """Return a report with chapters. Raises: NotAllowedNow if a domain is not in the list."""
-    report = read_base_report(connection, brief)
-    rivals = [entry.domain for entry in report.standings if entry.domain != brief.client][
-        :MAX_DETAILED_RIVALS
-    ]
+    report = read_base_report(connection, options)
+    rivals = [entry.domain for entry in report.standings if entry.domain != options.client]
+    detailed = {options.client, *rivals[:MAX_DETAILED_RIVALS]}
     standings = [
-        replace(entry, chapter=read_chapter(connection, entry.domain, brief.period, brief.user_id))
-        if entry.domain in {brief.client, *rivals}
+        replace(
+            entry, chapter=read_chapter(connection, entry.domain, options.period, options.user_id)
+        )
+        if entry.domain in detailed
         else entry
         for entry in report.standings
     ]
     return replace(report, standings=standings)
 
 
-def read_base_report(connection: Connection, brief: Brief) -> Report:
+def read_base_report(connection: Connection, options: ReportOptions) -> Report:
     """Return a report with only the ad counts, and no chapters. Raises: NotAllowedNow."""
     parameters = {
-        **brief.values,
-        "listed_by": brief.listed_by,
-        "start": start_of(brief.period.first),
-        **brief.period.values,
+        **options.values,
+        "listed_by": options.listed_by,
+        "start": start_of(options.period.first),
+        **options.period.values,
     }
     summary = connection.execute(_COUNT_DOMAINS, parameters).one()
     if not summary.has_client:
-        raise not_in_list_error(brief.client)
-    if brief.listed_by is None:
-        require_rivals(connection, brief)
+        raise not_in_list_error(options.client)
+    if options.listed_by is None:
+        require_rivals(connection, options)
     rows = connection.execute(_COUNT_ADS, parameters).all()
     # Compare with the previous period only if the archive still had its ads when tracking began.
-    earlier = brief.period.before
+    earlier = options.period.before
     extents = read_extents(connection, [DomainName(row.domain) for row in rows])
     comparable = [
         row.domain
@@ -207,37 +210,37 @@ def read_base_report(connection: Connection, brief: Brief) -> Report:
     earlier_counts = {row.domain: row.active for row in earlier_rows}
     standings = [
         DomainInPeriod(
-            DomainName(row.domain),
-            row.checked_at,
-            row.active,
-            row.new,
-            None,
-            earlier_counts.get(row.domain),
-            extents[DomainName(row.domain)],
+            domain=DomainName(row.domain),
+            checked_at=row.checked_at,
+            ads=row.active,
+            new=row.new,
+            chapter=None,
+            before=earlier_counts.get(row.domain),
+            extent=extents[DomainName(row.domain)],
         )
         for row in rows
     ]
     names = [DomainName(name) for name in summary.names or ()]
-    return Report(brief, summary.made_at, standings, summary.listed, summary.unchecked, names)
+    return Report(options, summary.made_at, standings, summary.listed, summary.unchecked, names)
 
 
-def read_ticked_ads(connection: Connection, brief: Brief) -> Sequence[SavedAd]:
+def read_ticked_ads(connection: Connection, options: ReportOptions) -> Sequence[SavedAd]:
     """Return the ticked saved ads, except those of a rival that has left the list."""
-    domains = read_report_domains(connection, brief) if brief.saved else set()
-    return [ad for ad in brief.saved if ad.domain.name in domains]
+    domains = read_report_domains(connection, options) if options.saved else set()
+    return [ad for ad in options.saved if ad.domain.name in domains]
 
 
-def read_report_domains(connection: Connection, brief: Brief) -> set[str]:
+def read_report_domains(connection: Connection, options: ReportOptions) -> set[str]:
     """Return the client and those rivals of a report that have not left the list."""
-    parameters = brief.values | {"listed_by": brief.listed_by, "start": brief.period.start}
+    parameters = options.values | {"listed_by": options.listed_by, "start": options.period.start}
     return set(connection.scalars(_SELECT_DOMAINS, parameters))
 
 
-def require_rivals(connection: Connection, brief: Brief) -> None:
+def require_rivals(connection: Connection, options: ReportOptions) -> None:
     """Make sure that the rivals are in the list, and not too many. Raises: NotAllowedNow."""
-    if len(brief.rivals or ()) >= MAX_COMPARED:
+    if len(options.rivals or ()) >= MAX_COMPARED:
         raise NotAllowedNow(_("Choose at most {} rivals.").format(MAX_COMPARED - 1))
-    if missing := connection.scalar(_SELECT_UNLISTED_RIVALS, brief.values):
+    if missing := connection.scalar(_SELECT_UNLISTED_RIVALS, options.values):
         raise not_in_list_error(DomainName(missing))
 
 

@@ -7,12 +7,12 @@ format is stored data, and may only be extended:
   tag. The markup has the slot `{7}` for text 7. A partly bold quotation or a multi-line text is
   stored in one piece, so that no name is split: `{7:4:9:20}` means `texts[7][4:9]`, provided that
   the text still has 20 characters.
-- `data-rests-on` lists an element's *grounds*, the keys of the facts that it depends on, such as
+- `data-rests-on` lists an element's *dependencies*, the keys of the facts it relies on, such as
   `event:12`. The element is dropped once a user removes any of them, or we withdraw one. With
   `data-shared`, it stays until we have withdrawn all its events.
 - The class `quotation` marks text that a correction can quote. The first remaining item of a
   `series` loses its `joint` (the comma or "and" before it).
-- A page without `data-clauses` has grounds only for whole rows, which `page_cuts` shortens.
+- A page without `data-clauses` has dependencies only for whole rows, which `page_cuts` shortens.
 - An element with `data-group` is dropped once it contains no `data-rests-on`.
 - An `img` has `data-picture` with the hash of an ad's picture, or `data-logo`.
 - A URL that begins with a slash is relative to the site's path prefix.
@@ -28,7 +28,7 @@ from lxml.html import HtmlElement, document_fromstring, tostring
 from ppcfetch.formatting import _
 
 _SLOT_PATTERN = re.compile(r"\{(\d+)(?::(\d+):(\d+):(\d+))?\}")
-_GROUNDS_PATTERN = re.compile(r' data-rests-on="([^"]*)"')
+_DEPENDENCIES_PATTERN = re.compile(r' data-rests-on="([^"]*)"')
 _PICTURE_HASH_PATTERN = re.compile(r' data-picture="(\w+)"')
 _PICTURE_URL_PATTERN = re.compile(r"/pictures/([0-9a-f]{64})\.webp")
 _TEXT_ATTRIBUTE_PATTERN = re.compile(
@@ -48,10 +48,10 @@ class StoredPage:
     """The text of each slot. Text 0 is the page's title."""
 
     @property
-    def grounds(self) -> set[str]:
-        """The grounds of all elements of the page."""
+    def dependencies(self) -> set[str]:
+        """The dependencies of all elements of the page."""
         return {
-            ground for value in _GROUNDS_PATTERN.findall(self.markup) for ground in value.split()
+            key for value in _DEPENDENCIES_PATTERN.findall(self.markup) for key in value.split()
         }
 
     @property
@@ -84,18 +84,18 @@ def store_page(document: str, root: str) -> StoredPage:
 
 
 def show_page(
-    page: StoredPage, *, fallen: Collection[str], pictures: Collection[bytes], root: str, logo: str
+    page: StoredPage, *, removed: Collection[str], pictures: Collection[bytes], root: str, logo: str
 ) -> str:
-    """Render a snapshot's `body`, dropping elements that depend on invalid (`fallen`) grounds.
+    """Render a snapshot's `body`, without the elements that depend on a key in `removed`.
 
     `pictures` are the hashes of the pictures still stored. `logo` is the author's logo URL, if any.
     """
     body = document_fromstring(page.markup).body
-    drop_invalidated(body, fallen)
+    drop_invalidated(body, removed)
     for group in body.findall(".//*[@data-group]"):
         if group.find(".//*[@data-rests-on]") is None:
             group.drop_tree()
-    for element in body.iter():  # Grounds are internal IDs, and may name a removed rival.
+    for element in body.iter():  # Dependencies are internal IDs, and may name a removed rival.
         element.attrib.pop("data-rests-on", None)
         if element.get("href", "").startswith("/"):
             element.set("href", root + element.get("href"))
@@ -104,21 +104,21 @@ def show_page(
     return _fill_slots(_to_html(body), page.texts)
 
 
-def drop_invalidated(body: HtmlElement, fallen: Collection[str]) -> None:
-    """Remove the elements that depend on any of the invalidated grounds."""
-    for ground in fallen:
-        for element in dependent_elements(body, ground):
+def drop_invalidated(body: HtmlElement, removed: Collection[str]) -> None:
+    """Remove the elements that have any of the `removed` dependencies."""
+    for dependency in removed:
+        for element in dependent_elements(body, dependency):
             element.drop_tree()
 
 
-def dependent_elements(body: HtmlElement, ground: str) -> list[HtmlElement]:
-    """Return the elements that depend on a ground."""
+def dependent_elements(body: HtmlElement, dependency: str) -> list[HtmlElement]:
+    """Return the elements that have this dependency."""
     parts = body.iterfind(".//*[@data-rests-on]")
-    return [part for part in parts if ground in element_grounds(part)]
+    return [part for part in parts if dependency in element_dependencies(part)]
 
 
-def element_grounds(part: HtmlElement) -> frozenset[str]:
-    """Return the grounds that an element depends on."""
+def element_dependencies(part: HtmlElement) -> frozenset[str]:
+    """Return the dependencies that an element lists."""
     return frozenset(part.get("data-rests-on").split())
 
 

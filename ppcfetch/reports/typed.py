@@ -35,20 +35,20 @@ def clean_line(typed: str) -> str:
     return clean_lines(" ".join(typed.splitlines()))
 
 
-def parse_lines(typed: str, longest: int, refusal: str) -> str:
-    """Clean a multi-line text, and check that it has at most `longest` characters.
+def parse_lines(typed: str, max_length: int, refusal: str) -> str:
+    """Clean a multi-line text, and check that it has at most `max_length` characters.
 
     Raises: NotAllowedNow with `refusal.format(length, limit)`.
     """
     text = clean_lines(typed)
-    if len(text) > longest:
-        raise NotAllowedNow(refusal.format(number(len(text)), number(longest)))
+    if len(text) > max_length:
+        raise NotAllowedNow(refusal.format(number(len(text)), number(max_length)))
     return text
 
 
-def parse_line(typed: str, longest: int, refusal: str) -> str:
+def parse_line(typed: str, max_length: int, refusal: str) -> str:
     """Like `parse_lines`, but join the text into one line."""
-    return parse_lines(clean_line(typed), longest, refusal)
+    return parse_lines(clean_line(typed), max_length, refusal)
 
 
 def direction_of(line: str) -> str:
@@ -63,4 +63,8 @@ def direction_of(line: str) -> str:
 
 
 def _first_direction(word: str) -> str | None:
-    return next(filter(None, map(_DIRECTIONS.get, map(unicodedata.bidirectional, word))), None)
+    for char in word:
+        bidi_class = unicodedata.bidirectional(char)
+        if bidi_class in _DIRECTIONS:
+            return _DIRECTIONS[bidi_class]
+    return None

@@ -2,7 +2,7 @@
 
 If the author unticks "Elm cut $80 to $60", no chart, quotation or sample ad may reveal that cut.
 Rows, offers and ads are unticked by key, such as `elm.example/event12`; a row also answers to its
-`former_keys`. An act is a launch, stop or the like, and a topic is an offer's ID.
+`former_keys`. A volume change is a launch, stop or the like, and a topic is an offer's ID.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -31,25 +31,25 @@ from ppcfetch.reports.period import DAY
 _SELECT_AD_OFFERS = text("""
 SELECT domain, creative_id, replaced_on IS NULL AS is_current, offer.*
 FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    AS asked (domain, advertiser_id, creative_id)
+    AS requested (domain, advertiser_id, creative_id)
 JOIN ad_versions USING (domain, advertiser_id, creative_id)
 CROSS JOIN unnest(offer_phrase_ids) AS phrase_id
 CROSS JOIN LATERAL (
     SELECT text, topic, former_topics FROM phrases
-    WHERE domain = asked.domain AND id = phrase_id OFFSET 0
+    WHERE domain = requested.domain AND id = phrase_id OFFSET 0
 ) offer
 """)
 
 _CONTENT_COLUMNS = "headline, description, picture_text, picture, look"
 
 _SELECT_AD_CONTENT = text(f"""
-SELECT asked.domain, asked.creative_id, said.*
-FROM unnest(CAST(:domains AS text[]), CAST(:creatives AS text[])) AS asked (domain, creative_id)
+SELECT requested.domain, requested.creative_id, said.*
+FROM unnest(CAST(:domains AS text[]), CAST(:creatives AS text[])) AS requested (domain, creative_id)
 CROSS JOIN LATERAL (
     SELECT {_CONTENT_COLUMNS}, jsonb_path_query_array(earlier, '$[*].headline') AS earlier_headlines
-    FROM ad_content WHERE creative_id = asked.creative_id AND domain = asked.domain OFFSET 0
+    FROM ad_content WHERE creative_id = requested.creative_id AND domain = requested.domain OFFSET 0
 ) said
-ORDER BY asked.creative_id
+ORDER BY requested.creative_id
 """)
 
 _SELECT_LAUNCH_CONTENT = text(f"""
@@ -73,10 +73,13 @@ def read_repeats(
 ) -> Mapping[str, str]:
     """Map the key of each ad that duplicates an unticked ad to the unticked ad's key."""
     domains = {ad.domain.name for ad in ads}
-    pairs = [(domain, suffix) for domain, _, suffix in (key.partition("/") for key in unticked)]
-    pairs = [pair for pair in pairs if pair[0] in domains]
-    parameters = {"domains": [pair[0] for pair in pairs], "creatives": [pair[1] for pair in pairs]}
-    rows = connection.execute(_SELECT_AD_CONTENT, parameters) if pairs else ()
+    parameters: dict[str, list[str]] = {"domains": [], "creatives": []}
+    for key in unticked:
+        domain, _slash, suffix = key.partition("/")
+        if domain in domains:
+            parameters["domains"].append(domain)
+            parameters["creatives"].append(suffix)
+    rows = connection.execute(_SELECT_AD_CONTENT, parameters) if parameters["domains"] else ()
     return {
         key_of_ad(ad): f"{row.domain}/{row.creative_id}"
         for row in rows
@@ -108,22 +111,21 @@ def _is_duplicate(stored: StoredAd, other: Row[Any]) -> bool:
 
 @dataclass(frozen=True)
 class Unticked:
-    """A filter for a report: the excluded keys, and all rows and acts that they may refer to."""
+    """A filter for a report: the excluded keys, and the rows and events that they may refer to."""
 
     keys: Collection[str]
     changes: Sequence[RivalChanges]
-    acts: Sequence[Event] = ()
+    volume_changes: Sequence[Event] = ()
     quotes: Mapping[DomainName, Collection[str]] = field(default_factory=dict)
     """By rival: the texts that name the client, and that the author has not ticked."""
 
-    def hides_act(self, act: Event) -> bool:
+    def hides_event(self, event: Event) -> bool:
         """Return whether the row of a launch, a stop or the like is left out."""
-        key = f"{act.domain.name}/event{act.id}"
-        return key in self.keys or any(
-            key in row.former_keys for row in self._hidden_rows.get(act.domain, ())
-        )
+        key = f"{event.domain.name}/event{event.id}"
+        hidden_rows = self._hidden_rows.get(event.domain, ())
+        return key in self.keys or any(key in row.former_keys for row in hidden_rows)
 
-    def sift(self, connection: Connection, ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
+    def filter_ads(self, connection: Connection, ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
         """Return the ads that show no excluded offer or phrase, and are in no excluded launch."""
         ads = [stored for stored in ads if not self._names_client(stored)]
         if not self.keys:
@@ -155,17 +157,15 @@ class Unticked:
 
         def shorten(current: CurrentOffer) -> CurrentOffer:
             offer = current.offer
+            hidden_texts = {words for ad_id, words in hidden if ad_id == offer.creative_id}
             # The parts of an abridged quotation cannot be matched, so keep only the offer itself.
-            if QUOTE_ELLIPSIS in offer.headline and any(
-                ad == offer.creative_id for ad, _text in hidden
-            ):
-                return replace(
-                    current, offer=replace(offer, headline=f"…{QUOTE_JOINER}{offer.phrase}")
-                )
-            parts = (
-                "…" if part != offer.phrase and (offer.creative_id, part) in hidden else part
-                for part in offer.headline.split(QUOTE_JOINER)
-            )
+            if hidden_texts and QUOTE_ELLIPSIS in offer.headline:
+                parts = ["…", offer.phrase]
+            else:
+                parts = [
+                    "…" if part != offer.phrase and part in hidden_texts else part
+                    for part in offer.headline.split(QUOTE_JOINER)
+                ]
             return replace(current, offer=replace(offer, headline=QUOTE_JOINER.join(parts)))
 
         return [replace(shop, offers=tuple(map(shorten, shop.offers))) for shop in shops]
@@ -210,29 +210,26 @@ class Unticked:
         """Return whether an ad contains the old or new phrase of an excluded row."""
         words = stored.content.words
         ad_text = ocr_key(f"{words.headline or ''} {words.description or ''}")
-        moves = [row for row in self._hidden_rows.get(stored.domain, ()) if row.topics]
-        return any(
-            ocr_key(phrase) in ad_text for row in moves for phrase in (row.words, row.was) if phrase
-        )
+        rows = [row for row in self._hidden_rows.get(stored.domain, ()) if row.topics]
+        phrases = [phrase for row in rows for phrase in (row.words, row.was) if phrase]
+        return any(ocr_key(phrase) in ad_text for phrase in phrases)
 
     def _read_launched(self, connection: Connection, ads: Sequence[StoredAd]) -> list[StoredAd]:
         """Return the ads of launches that are left out, and later ads that repeat one of those."""
         matches = []
-        for event in self.acts:
-            if event.act and event.kind not in FALL_KINDS and self.hides_act(event):
-                first, last = act_date_range(event.kind, event.day, event.act)
-                start, end = start_of(first), start_of(last + DAY)
-                parameters = {"domain": event.domain.name, "start": start, "end": end}
-                rows = connection.execute(
-                    _SELECT_LAUNCH_CONTENT, parameters | {"formats": format_codes(None)}
-                )
-                launched = rows.all()
-                matches += [
-                    stored
-                    for stored in ads
-                    if stored.domain == event.domain
-                    and (began := stored.ad.first_shown)
-                    and began >= start
-                    if began < end or any(_is_duplicate(stored, row) for row in launched)
-                ]
+        for event in self.volume_changes:
+            if not event.act or event.kind in FALL_KINDS or not self.hides_event(event):
+                continue
+            first, last = act_date_range(event.kind, event.day, event.act)
+            start, end = start_of(first), start_of(last + DAY)
+            parameters = {"domain": event.domain.name, "start": start, "end": end}
+            launched = connection.execute(
+                _SELECT_LAUNCH_CONTENT, parameters | {"formats": format_codes(None)}
+            ).all()
+            for stored in ads:
+                began = stored.ad.first_shown
+                if stored.domain != event.domain or began is None or began < start:
+                    continue
+                if began < end or any(_is_duplicate(stored, row) for row in launched):
+                    matches.append(stored)
         return matches

@@ -1,15 +1,14 @@
 """Work out which statements in a shared report are no longer valid, and why; called by `links`.
 
-A stored report lists its grounds, the keys of the facts that it depends on, such as `event:12`. An
-invalidated ground has one of three causes:
+A stored report lists its dependencies, the keys of the facts that it relies on, such as `event:12`.
+An invalid dependency has one of three causes:
 
 - We have withdrawn the claim. The report loses the claim, and shows a correction.
 - A user has removed or hidden something. The report loses that part silently.
 - An ad was edited later, or another event now reports the same change. The claim stays.
 
-A move is a change to an offer or phrase, and a fall is a stop or cutback in advertising. Withdrawal
-dates are in `revised_claims`. That table, events and mentions are never pruned, so corrections
-last.
+A fall is a stop or cutback in advertising. Withdrawal dates are in `revised_claims`. That table,
+events and mentions are never pruned, so corrections last.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -31,11 +30,11 @@ from ppcfetch.reports.grounds import (
     FALL,
     IDLE,
     keys_of_kind,
-    read_invalid_grounds,
+    read_invalid_dependencies,
     supports_claim,
 )
 from ppcfetch.reports.mention_rows import find_quotation
-from ppcfetch.reports.report import Brief
+from ppcfetch.reports.report import ReportOptions
 from ppcfetch.reports.stored_page import StoredPage
 
 MENTION, BRAND_USE = "mention", "use"
@@ -56,32 +55,33 @@ LEFT JOIN phrases phrase
 WHERE events.id = ANY(CAST(:ids AS bigint[]))
 """)
 
-# One row per withdrawn move (`told`) and event at about the same time that replaces it (`later`).
-# Re-evaluating the move's phrase (`quoted`, now `reread`) may give it a new topic, the ID of
-# equivalent phrases. In the CASE, `away_since` marks an ending:
-# - An ending may be replaced by a change from that topic: "$80 ended" became "$80 cut to $60".
-# - Otherwise the successor has that topic, and both or neither are endings. Products with one price
-#   share a topic, so a change (`old_creative_id` is set) must also share an ad with it.
+# One row per withdrawn copy change (`reported`) and event at about the same time that replaces it
+# (`later`). Re-evaluating the change's phrase (`quoted`, now `reread`) may give it a new topic, the
+# ID of equivalent phrases. `away_since` marks an ending.
 _SELECT_SUCCESSORS = text(f"""
-SELECT told.id, later.is_withdrawn, later.is_doubted, later.move ->> 'kind' AS move
-FROM events told
+SELECT reported.id, later.is_withdrawn, later.is_doubted, later.move ->> 'kind' AS move
+FROM events reported
 JOIN phrases quoted
-    ON quoted.domain = told.domain AND quoted.id = CAST(told.move ->> 'phrase_id' AS integer)
-JOIN phrases reread ON reread.domain = told.domain AND reread.id >= quoted.id
+    ON quoted.domain = reported.domain
+    AND quoted.id = CAST(reported.move ->> 'phrase_id' AS integer)
+JOIN phrases reread ON reread.domain = reported.domain AND reread.id >= quoted.id
     AND (reread.advertiser_id, reread.text) = (quoted.advertiser_id, quoted.text)
-JOIN events later ON later.domain = told.domain AND NOT later.is_withdrawn
-    AND later.day BETWEEN told.day - {(REPLACEMENT_GRACE + RECENT_PERIOD).days}
-        AND told.day + {RECENT_PERIOD.days}
-WHERE told.id = ANY(CAST(:ids AS bigint[])) AND told.is_withdrawn AND (
-    reread.topic <> quoted.topic OR later.move -> 'phrase_id' = told.move -> 'phrase_id'
+JOIN events later ON later.domain = reported.domain AND NOT later.is_withdrawn
+    AND later.day BETWEEN reported.day - {(REPLACEMENT_GRACE + RECENT_PERIOD).days}
+        AND reported.day + {RECENT_PERIOD.days}
+WHERE reported.id = ANY(CAST(:ids AS bigint[])) AND reported.is_withdrawn AND (
+    reread.topic <> quoted.topic OR later.move -> 'phrase_id' = reported.move -> 'phrase_id'
 ) AND CASE
-    WHEN told.away_since IS NOT NULL AND later.away_since IS NULL
+    -- An ending may be replaced by a change from that topic, as "80 ended" by "80 cut to 60".
+    WHEN reported.away_since IS NOT NULL AND later.away_since IS NULL
         THEN CAST(later.move ->> 'old_topic' AS integer) = reread.topic
             AND later.move ->> 'kind' = ANY(CAST(:replacing AS text[]))
+    -- Otherwise the successor has that topic, and both or neither are endings.
     ELSE CAST(later.move ->> 'topic' AS integer) = reread.topic
-        AND (later.away_since IS NULL) = (told.away_since IS NULL)
-        AND later.day >= told.day - {RECENT_PERIOD.days}
-        AND (told.old_creative_id IS NULL OR later.creative_ids && told.creative_ids)
+        AND (later.away_since IS NULL) = (reported.away_since IS NULL)
+        AND later.day >= reported.day - {RECENT_PERIOD.days}
+        -- Products with one price share a topic, so a change must also share an ad with it.
+        AND (reported.old_creative_id IS NULL OR later.creative_ids && reported.creative_ids)
 END
 """)
 
@@ -102,12 +102,12 @@ ORDER BY revised_at DESC
 # When we first found an ad that ran on a day reported as having none: the end of that check, from
 # `fetches` or, once pruned, `fetch_times`. NOT EXISTS skips ads that merely shift a stop's date.
 _SELECT_LATE_AD_TIME = text(f"""
-SELECT min(coalesce(kept.finished_at, pruned.finished_at)) FROM ads
-LEFT JOIN fetches kept ON kept.id = first_fetch_id
+SELECT min(coalesce(checks.finished_at, pruned.finished_at)) FROM ads
+LEFT JOIN fetches checks ON checks.id = first_fetch_id
 LEFT JOIN fetch_times pruned ON pruned.fetch_id = first_fetch_id
 WHERE ads.format = ANY(CAST(:formats AS smallint[])) AND ads.domain = :domain
     AND last_shown >= :shown_from AND first_shown < :begun_before
-    AND coalesce(kept.finished_at, pruned.finished_at) > :created
+    AND coalesce(checks.finished_at, pruned.finished_at) > :created
     AND NOT EXISTS (
         SELECT FROM events
         WHERE domain = :domain AND kind = '{Kind.ADS_STOPPED}' AND NOT is_withdrawn
@@ -118,7 +118,7 @@ WHERE ads.format = ANY(CAST(:formats AS smallint[])) AND ads.domain = :domain
 
 _SELECT_MISREAD_USES = text("""
 SELECT claim, revised_at FROM revised_claims
-WHERE domain = :client AND claim = ANY(CAST(:grounds AS text[])) AND revised_at > :created
+WHERE domain = :client AND claim = ANY(CAST(:claims AS text[])) AND revised_at > :created
 """)
 
 
@@ -128,7 +128,7 @@ class ReportedClaim:
 
     domain: str
     kind: str
-    """The kind of claim. For a move, this is its kind when the author shared the report."""
+    """The kind of claim. For a copy change, this is its kind when the report was shared."""
     phrase: str = ""
     withdrawn_on: date | None = None
     is_backdated: bool = False
@@ -142,33 +142,38 @@ class InvalidatedParts:
     """The parts of a stored report that have become invalid since its link was created."""
 
     removed: Collection[str] = ()
-    """The grounds that users have removed, such as a rival deleted from the list."""
+    """The dependencies that users have removed, such as a rival deleted from the list."""
     claims: Mapping[str, ReportedClaim] = field(default_factory=dict)
-    """By ground: the withdrawn claims, and the events that may share a row with one of those."""
+    """By dependency: the withdrawn claims, and the events that may share a row with those."""
 
 
-def read_losses(
-    connection: Connection, brief: Brief, page: StoredPage, told_moves: Mapping[str, str]
+def read_invalid_parts(
+    connection: Connection,
+    options: ReportOptions,
+    page: StoredPage,
+    reported_kinds: Mapping[str, str],
 ) -> InvalidatedParts:
-    """Return a stored report's invalid parts. `told_moves` maps event IDs to reported kinds."""
-    grounds = page.grounds
-    invalid = read_invalid_grounds(connection, brief, grounds, told_moves)
-    removed = {ground for ground in invalid if not ground.startswith(("event:", "mention:"))}
-    claims = dict(_read_withdrawn_falls(connection, brief, grounds))
-    withdrawn_ids = _read_withdrawn_ids(connection, invalid, told_moves)
-    ids = list(map(int, keys_of_kind("event", grounds)))
-    parameters = {"ids": ids, "first": brief.period.first, "created": brief.listed_by}
+    """Return a stored report's invalid parts. `reported_kinds` is keyed by event ID."""
+    dependencies = page.dependencies
+    invalid = read_invalid_dependencies(connection, options, dependencies, reported_kinds)
+    removed = {
+        dependency for dependency in invalid if not dependency.startswith(("event:", "mention:"))
+    }
+    claims = dict(_read_withdrawn_falls(connection, options, dependencies))
+    withdrawn_ids = _read_withdrawn_ids(connection, invalid, reported_kinds)
+    ids = list(map(int, keys_of_kind("event", dependencies)))
+    parameters = {"ids": ids, "first": options.period.first, "created": options.listed_by}
     for event in connection.execute(_SELECT_EVENTS, parameters):
-        reported_kind = told_moves.get(str(event.id))
+        reported_kind = reported_kinds.get(str(event.id))
         claim = _build_claim(event, reported_kind, is_withdrawn=event.id in withdrawn_ids)
         claims.setdefault(f"event:{event.id}", claim)
-    claims.update(_read_misread_uses(connection, brief, grounds))
+    claims.update(_read_misread_uses(connection, options, dependencies))
     # A quotation naming the client is gone. Its ads show whether it was edited or misread.
     for key in keys_of_kind(MENTION, invalid):
         rival, quote = key.partition("/")[0], find_quotation(key, page.texts)
-        pair = brief.client.name, rival
+        pair = options.client.name, rival
         reread_times = read_ads_that_said(
-            connection, brief.user_id, brief.list_id, pair, quote=quote
+            connection, options.user_id, options.list_id, pair, quote=quote
         )
         # No ads left means that a user dismissed them. An ad has a time only if it was misread.
         if not reread_times:
@@ -180,19 +185,21 @@ def read_losses(
 
 
 def _read_withdrawn_ids(
-    connection: Connection, invalid: Collection[str], move_kinds: Mapping[str, str]
+    connection: Connection, invalid: Collection[str], reported_kinds: Mapping[str, str]
 ) -> set[int]:
     """Return the IDs of the invalidated events whose claim no other event has taken over."""
     ids = set(map(int, keys_of_kind("event", invalid)))
     parameters = {"ids": list(ids), "replacing": list(map(str, REPLACING_KINDS))}
     successors = connection.execute(_SELECT_SUCCESSORS, parameters) if ids else ()
-    return ids - {row.id for row in successors if supports_claim(row, move_kinds.get(str(row.id)))}
+    return ids - {
+        row.id for row in successors if supports_claim(row, reported_kinds.get(str(row.id)))
+    }
 
 
 def _build_claim(
     event: Row[Any], reported_kind: str | None, *, is_withdrawn: bool
 ) -> ReportedClaim:
-    """Return an event's claim. A major move that predates the period counts as withdrawn."""
+    """Return an event's claim. A major change that predates the period counts as withdrawn."""
     claim = ReportedClaim(event.domain, reported_kind or event.kind, sanitise_text(event.phrase))
     if is_withdrawn:
         return replace(claim, withdrawn_on=event.revised_on)
@@ -202,26 +209,29 @@ def _build_claim(
 
 
 def _read_withdrawn_falls(
-    connection: Connection, brief: Brief, grounds: Collection[str]
+    connection: Connection, options: ReportOptions, dependencies: Collection[str]
 ) -> Iterator[tuple[str, ReportedClaim]]:
-    """Yield (ground, claim) for withdrawn stops and cutbacks, and for figures that show them."""
-    parameters = {"domains": list(grounds), "last": brief.period.last, "created": brief.listed_by}
+    """Yield (dependency, claim) for withdrawn stops and cutbacks, and figures that show them."""
+    parameters = {
+        "domains": list(dependencies),
+        "last": options.period.last,
+        "created": options.listed_by,
+    }
     falls = connection.execute(_SELECT_WITHDRAWN_FALLS, parameters).all()
     for row in falls:
         day = archive_day(row.revised_at)
-        yield (
-            row.claim,
-            ReportedClaim(row.domain, row.kind, withdrawn_on=day, is_cutback=row.is_cutback),
-        )
-        if not row.is_cutback and (ground := f"{FALL}:{row.domain}") in grounds:
-            yield ground, ReportedClaim(row.domain, FALL, withdrawn_on=day)
-    for key in keys_of_kind(IDLE, grounds):
-        if claim := _read_disproved_idle_claim(connection, brief, key, falls):
+        fall = ReportedClaim(row.domain, row.kind, withdrawn_on=day, is_cutback=row.is_cutback)
+        yield row.claim, fall
+        dependency = f"{FALL}:{row.domain}"
+        if dependency in dependencies and not row.is_cutback:
+            yield dependency, ReportedClaim(row.domain, FALL, withdrawn_on=day)
+    for key in keys_of_kind(IDLE, dependencies):
+        if claim := _read_disproved_idle_claim(connection, options, key, falls):
             yield f"{IDLE}:{key}", claim
 
 
 def _read_disproved_idle_claim(
-    connection: Connection, brief: Brief, key: str, withdrawn_falls: Sequence[Row[Any]]
+    connection: Connection, options: ReportOptions, key: str, withdrawn_falls: Sequence[Row[Any]]
 ) -> ReportedClaim | None:
     """Return a "no ads since" claim as withdrawn if ads listed later disprove it, else None."""
     # `oak.example/2026-09-22/2026-10-01` claims that on 1 October no ad had run since 22 September.
@@ -233,7 +243,7 @@ def _read_disproved_idle_claim(
         "since": since,
         "shown_from": start_of(max(since + timedelta(days=1), counted_on - ARCHIVE_LAG)),
         "begun_before": start_of(counted_on),
-        "created": brief.listed_by,
+        "created": options.listed_by,
     }
     withdrawal_times = (
         fall.revised_at
@@ -246,15 +256,15 @@ def _read_disproved_idle_claim(
 
 
 def _read_misread_uses(
-    connection: Connection, brief: Brief, grounds: Collection[str]
+    connection: Connection, options: ReportOptions, dependencies: Collection[str]
 ) -> Iterator[tuple[str, ReportedClaim]]:
-    """Yield (ground, claim) for each brand use that has no ads left after an OCR correction."""
-    uses = [f"{BRAND_USE}:{target}" for target in keys_of_kind(BRAND_USE, grounds)]
-    parameters = {"client": brief.client.name, "grounds": uses, "created": brief.listed_by}
-    for ground, revised_at in (
-        connection.execute(_SELECT_MISREAD_USES, parameters).all() if uses else ()
-    ):
-        remaining = read_brand_uses(connection, brief, keys_of_kind(BRAND_USE, [ground]))
+    """Yield (dependency, claim) for each brand use with no ads left after an OCR correction."""
+    uses = [f"{BRAND_USE}:{target}" for target in keys_of_kind(BRAND_USE, dependencies)]
+    if not uses:
+        return
+    parameters = {"client": options.client.name, "claims": uses, "created": options.listed_by}
+    for dependency, revised_at in connection.execute(_SELECT_MISREAD_USES, parameters).all():
+        remaining = read_brand_uses(connection, options, keys_of_kind(BRAND_USE, [dependency]))
         if not any(use.ads for use in remaining):
             day = archive_day(revised_at)
-            yield ground, ReportedClaim(brief.client.name, BRAND_USE, withdrawn_on=day)
+            yield dependency, ReportedClaim(options.client.name, BRAND_USE, withdrawn_on=day)

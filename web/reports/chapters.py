@@ -17,7 +17,7 @@ from ppcfetch.reports.mention_rows import is_mention
 @dataclass(frozen=True, slots=True)
 class _Row:
     change: RivalChange
-    is_told: bool = True
+    is_included: bool = True
     """Whether the row is in the report that the client sees."""
     has_fields: bool = False
     """Whether the form shows a checkbox and a rewording field beside the row."""
@@ -32,7 +32,7 @@ class _Chapter:
     further: RivalChanges | None = None
     """In the form: the rival's changes, if its collapsed rows have a common checkbox."""
     has_ads: bool = False
-    is_told: bool = True
+    is_included: bool = True
 
 
 def chapters_of(
@@ -42,22 +42,23 @@ def chapters_of(
     included = {rival.domain: rival for rival in report.changes}
     offered = {rival.domain: rival for rival in report.choices} if in_form else {}
     with_ads = [domain for domain, facts in report.facts.items() if facts.ads]
-    rivals = [domain for domain in report.facts if domain != report.brief.client]
-    if not report.brief.with_acts:  # The author of this legacy link saw only rows.
+    rivals = [domain for domain in report.facts if domain != report.options.client]
+    if not report.options.with_acts:  # The author of this legacy link saw only rows.
         rivals = []
-    first = report.brief.period.first
+    first = report.options.period.first
     with_news = [
         domain for domain in included if not _has_only_earlier_removal(included[domain], first)
     ]
     chapters = {}
     for domain in dict.fromkeys((*with_news, *rivals, *included, *offered)):
         chapter = _client_chapter(included.get(domain) or RivalChanges(domain, (), 0))
-        if choices := offered.get(domain):
+        if domain in offered:
+            choices = offered[domain]
             is_group_ticked = choices.key_of_further not in report.left_out
             chapter = _form_chapter(chapter, choices, is_group_ticked=is_group_ticked)
         is_included = domain in included or domain in rivals or bool(ticked_ads.get(domain))
         if is_included or in_form:
-            chapters[domain] = replace(chapter, has_ads=domain in with_ads, is_told=is_included)
+            chapters[domain] = replace(chapter, has_ads=domain in with_ads, is_included=is_included)
     return chapters
 
 
@@ -70,7 +71,8 @@ def _has_only_earlier_removal(changes: RivalChanges, first: date) -> bool:
 
 def _client_chapter(included: RivalChanges) -> _Chapter:
     """Return the client's view. A single extra row is listed: counting it would save no space."""
-    listed, further = [*map(_Row, included.listed)], [*map(_Row, included.further)]
+    listed = [_Row(change) for change in included.listed]
+    further = [_Row(change) for change in included.further]
     if included.more == len(further) == 1:
         return _Chapter(listed + further, (), 0)
     return _Chapter(listed, further, included.more)
@@ -83,10 +85,14 @@ def _form_chapter(included: _Chapter, offered: RivalChanges, *, is_group_ticked:
     included_keys = {row.change.key for row in (*included.listed, *included.folded)}
     is_short = is_group_ticked and offered.more == len(offered.further) <= 1
     listed = [row for row in included.listed if is_mention(row.change)]
-    collapsed, with_fields = list[_Row](), set[str]()
+    collapsed = []
+    with_fields: set[str] = set()
     for index, change in enumerate((*offered.listed, *offered.further)):
         row = _Row(change, change.key in included_keys, change.key not in with_fields)
         with_fields.add(change.key)
-        is_listed = index < len(offered.listed) or is_short or (row.is_told and not included.more)
-        (listed if is_listed else collapsed).append(row)
+        is_main = index < len(offered.listed)
+        if is_main or is_short or (row.is_included and not included.more):
+            listed.append(row)
+        else:
+            collapsed.append(row)
     return replace(included, listed=listed, folded=collapsed, further=None if is_short else offered)

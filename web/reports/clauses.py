@@ -1,7 +1,7 @@
-"""Split a report's sentences into clauses with their grounds, for `reports/clauses.html`.
+"""Split a report's sentences into clauses with their dependencies, for `reports/clauses.html`.
 
-A ground is the key of a fact that a clause depends on, such as `event:12`. If we later withdraw
-that fact, the clause is removed from the shared report.
+A dependency is the key of a fact that a clause relies on, such as `event:12`; `Clause.grounds`
+lists them. If we later withdraw that fact, the clause is removed from the shared report.
 """
 
 from collections.abc import Sequence
@@ -12,7 +12,7 @@ from ppcfetch.formatting import with_one_full_stop
 from ppcfetch.news.sentences.clause import Clause
 from ppcfetch.news.sentences.line import DOUBT_MARK
 from ppcfetch.reports.changes import RivalChange
-from ppcfetch.reports.grounds import grounds_of_row
+from ppcfetch.reports.grounds import row_dependencies
 from ppcfetch.reports.repeats import contains_phrase
 from web.rendering.facts import ShownFacts
 
@@ -21,38 +21,37 @@ _MAX_SUMMARY_LENGTH = 190
 
 
 def row_clause(domain: DomainName, row: RivalChange) -> Clause:
-    """Return an empty clause with the grounds on which the row as a whole depends."""
+    """Return an empty clause with the dependencies of the row as a whole."""
     if clause := row.line.clause:
         return Clause((), (domain.name, *clause.grounds), clause.is_shared)
-    return Clause((), grounds_of_row(domain, row))
+    return Clause((), row_dependencies(domain, row))
 
 
-def opening_grounds(domain: DomainName, row: RivalChange) -> Sequence[str]:
-    """Return the grounds of a row's opening claim, on which its date and details also depend."""
+def opening_dependencies(domain: DomainName, row: RivalChange) -> Sequence[str]:
+    """Return the dependencies of a row's opening claim, which its date and details share."""
     frame = row_clause(domain, row)
-    # A shared clause covers several events. Its first two grounds are the domain and first event.
+    # A shared clause covers several events. Its first two keys are the domain and first event.
     return frame.grounds[:2] if frame.is_shared else frame.grounds
 
 
-def quoted_grounds(row: RivalChange, words: str) -> Sequence[str]:
-    """Return the grounds of the row's phrases that occur in `words`."""
-    return [ground for ground, phrase in row.phrases.items() if contains_phrase(words, phrase)]
+def quoted_dependencies(row: RivalChange, words: str) -> Sequence[str]:
+    """Return the dependencies of the row's phrases that occur in `words`."""
+    return [key for key, phrase in row.phrases.items() if contains_phrase(words, phrase)]
 
 
-def counted_grounds(domain: DomainName, row: RivalChange) -> Sequence[str]:
-    """Return the grounds of events that a row only counts. They too may need a correction."""
+def counted_dependencies(domain: DomainName, row: RivalChange) -> Sequence[str]:
+    """Return the keys of the events that a row only counts. They too may need a correction."""
     clauses = (row_clause(domain, row), row.line.clause or Clause(), *row.line.folded_clauses)
-    in_clauses = {ground for clause in clauses for ground in clause.all_grounds()}
-    return [ground for ground in grounds_of_row(domain, row) if ground not in in_clauses]
+    in_clauses = {key for clause in clauses for key in clause.all_grounds()}
+    return [key for key in row_dependencies(domain, row) if key not in in_clauses]
 
 
 def summary_clause(domain: DomainName, row: RivalChange, own_words: str) -> Clause:
     """Return a row's sentence for the report's summary, or the author's `own_words` if given."""
     frame, line = row_clause(domain, row), row.line
     if own_words:
-        return Clause(
-            (own_words,), [*opening_grounds(domain, row), *quoted_grounds(row, own_words)]
-        )
+        dependencies = [*opening_dependencies(domain, row), *quoted_dependencies(row, own_words)]
+        return Clause((own_words,), dependencies)
     if line.clause is None:
         return replace(frame, parts=(row.sentence or with_one_full_stop(f"{line}."),))
     parts = line.clause.parts

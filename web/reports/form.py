@@ -1,4 +1,4 @@
-"""Prefill the client report form, and parse it into a `Brief` (the report's parameters).
+"""Prefill the client report form, and parse it into `ReportOptions`.
 
 The author ticks the news rows, saved ads and findings (third parties that used the client's brand)
 to include. `views` passes in three lists of checkbox keys: `ticked` has the ordinary boxes,
@@ -23,13 +23,13 @@ from ppcfetch.lists.roles import Roles
 from ppcfetch.news.queries.selection import read_ads_by_key
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.choices import Choices
-from ppcfetch.reports.edits import Edits, parse_edits, require_few_pins
+from ppcfetch.reports.edits import Edits, check_pin_limit, parse_edits
 from ppcfetch.reports.hidden_domains import read_revealing
 from ppcfetch.reports.mention_rows import read_mentions_of_client
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import (
     MAX_COMPARED,
-    Brief,
+    ReportOptions,
     parse_client_name,
     parse_comment,
     parse_sender,
@@ -60,9 +60,9 @@ class Box:
 
 @dataclass(frozen=True, slots=True)
 class CheckboxState:
-    """The state of the form's checkboxes, and the brief that results from it."""
+    """The state of the form's checkboxes, and the report options that result from it."""
 
-    brief: Brief
+    options: ReportOptions
     saved: Sequence[Box]
     findings: Sequence[Box]
     more_findings: int
@@ -81,7 +81,8 @@ def prefill_form(
 
     Fields missing from the URL come from the client's last report, or else from the domain list.
     """
-    user, default = require_user(), ReportPeriod.until(archive_today())
+    user = require_user()
+    default = ReportPeriod.until(archive_today())
     earlier = _earlier_choices(list_id)
     clients = roles.clients or roles.rivals
     candidates = [*(entry.client for entry in earlier if entry.client in clients), *clients]
@@ -92,9 +93,8 @@ def prefill_form(
     form = MultiDict({"client": client, "from": str(default.first), "to": str(default.last)})
     if not is_posted:
         form["title"] = previous.title if previous else ""
-        form["client_name"] = (previous and previous.client_name) or _suggested_name(
-            client, clients
-        )
+        previous_name = previous.client_name if previous else ""
+        form["client_name"] = previous_name or _suggested_name(client, clients)
         form["sender"] = (
             previous.sender if previous else services().report_choices.latest_sender(user.id)
         )
@@ -109,13 +109,13 @@ def prefill_form(
     return form, previous.unticked if previous else ()
 
 
-def parse_brief(list_id: int, form: MultiDict[str, str]) -> Brief:
-    """Return a brief without saved ads and findings. Raises: InvalidDomain, NotAllowedNow."""
+def parse_options(list_id: int, form: MultiDict[str, str]) -> ReportOptions:
+    """Parse all options but the saved ads and findings. Raises: InvalidDomain, NotAllowedNow."""
     if doubt := describe_doubt(form.get("rivals", "")):
         raise InvalidDomain(doubt)
     client = DomainName.parse(form.get("client", ""))
     period = ReportPeriod.parse(form.get("from", ""), form.get("to", ""), archive_today())
-    return Brief(
+    return ReportOptions(
         user_id=require_user().id,
         list_id=list_id,
         client=client,
@@ -135,33 +135,30 @@ def rivals_in(form: MultiDict[str, str]) -> Sequence[str]:
 
 
 def read_checkboxes(
-    brief: Brief, form: MultiDict[str, str], unticked: Collection[str], *, suggests: bool
+    options: ReportOptions, form: MultiDict[str, str], unticked: Collection[str], *, suggests: bool
 ) -> CheckboxState:
     """Combine the form's checkboxes with the keys `unticked` earlier. Raises: NotAllowedNow.
 
     `suggests` also ticks recently saved ads and confirmed findings, unless they were unticked.
     """
     # Collect the saved ads and the findings (`uses` of the brand) that get a checkbox.
-    read, domains = services().catalogue.read, {brief.client, *(brief.rivals or ())}
-    all_saved = services().saved_ads.of_list(brief.list_id, brief.user_id)
+    read = services().catalogue.read
+    domains = {options.client, *(options.rivals or ())}
+    all_saved = services().saved_ads.of_list(options.list_id, options.user_id)
     saved = {str(ad.id): ad for ad in all_saved if ad.domain in domains}
-    all_uses = read(read_brand_uses, brief)
-    if all_uses:  # A rival that only names the client has its box at the top of the form.
-        mentions = read(read_mentions_of_client, brief)
-        rivals = {
-            key for mention in mentions for key in (mention.advertiser_id, mention.rival.name)
-        }
-        all_uses = [use for use in all_uses if use.to_client or use.target not in rivals]
+    all_uses = _read_findings(options)
     uses = {use.target: use for use in all_uses[:_MAX_FINDINGS]}
+
     # Whatever reveals an unticked rival needs a tick under a key of its own, so that no tick counts
     # which was given while the report still named the rival.
-    revealing = read(read_revealing, brief, list(uses.values()), list(saved.values()))
-    opt_in_keys = {target: _opt_in_key(brief.client, "use", target) for target in uses}
-    opt_in_keys |= {target: _opt_in_key(brief.client, "hidden", target) for target in revealing}
+    revealing = read(read_revealing, options, list(uses.values()), list(saved.values()))
+    opt_in_keys = {target: _opt_in_key(options.client, "use", target) for target in uses}
+    opt_in_keys |= {target: _opt_in_key(options.client, "hidden", target) for target in revealing}
     # Findings accuse somebody, so only those marked "somebody else" are ticked by default.
     preticked = {use.target for use in all_uses[:_MAX_PRETICKED] if use.is_other} - revealing
     opt_ins = {target: key for target, key in opt_in_keys.items() if target not in preticked}
     _confirm_new_ticks(form, opt_ins)
+
     # Read the ticks. An opt-in finding arrives under its key, and is mapped back to its target.
     confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
     if len(confirmed) > _MAX_KEYS:
@@ -173,19 +170,20 @@ def read_checkboxes(
     # been unticked. Ignore that tick, but record no untick.
     suggested = (ticked & opt_ins.keys()) - opted_in
     ticked = (ticked - suggested) | opted_in
-    was_ticked = (was_ticked - suggested) | {
-        target for target, key in opt_in_keys.items() if key in was_ticked
-    }
+    was_opted_in = {target for target, key in opt_in_keys.items() if key in was_ticked}
+    was_ticked = (was_ticked - suggested) | was_opted_in
     ticked = _with_collapsed_rows(form, ticked, was_ticked)
-    rows = set(filter(ROW_KEY.fullmatch, was_ticked)).difference(opt_in_keys.values())
+
     # Left out: unticked earlier or in this submission, and not ticked again.
-    left_out = {*unticked, *was_ticked & {*saved, *uses, *rows}} - ticked
+    rows = set(filter(ROW_KEY.fullmatch, was_ticked)).difference(opt_in_keys.values())
+    shown_as_ticked = was_ticked & {*saved, *uses, *rows}
+    left_out = {*unticked, *shown_as_ticked} - ticked
     if len(left_out) > _MAX_KEYS:
         raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_MAX_KEYS)))
     ads = read(read_ads_by_key, [ad.key for ad in saved.values()])
     if suggests:
         recent = {
-            key for key, ad in saved.items() if _fits_period(ad, ads.get(ad.key), brief.period)
+            key for key, ad in saved.items() if _fits_period(ad, ads.get(ad.key), options.period)
         }
         ticked |= (recent | preticked) - left_out - revealing
 
@@ -197,8 +195,8 @@ def read_checkboxes(
         return Box(target, name, detail, target in ticked)
 
     return CheckboxState(
-        brief=replace(
-            brief,
+        options=replace(
+            options,
             saved=[ad for key, ad in saved.items() if key in ticked],
             findings=ticked & set(uses),
             unticked=set(filter(ROW_KEY.fullmatch, left_out)),
@@ -217,22 +215,32 @@ def read_checkboxes(
     )
 
 
-def require_same_notes(brief: Brief, form: MultiDict[str, str]) -> None:
+def require_same_notes(options: ReportOptions, form: MultiDict[str, str]) -> None:
     """Make sure that no ticked note has changed since the form was shown. Raises: NotAllowedNow."""
     shown_hashes = form.get("note_hashes", "").split()
-    if shown_hashes and any(_note_hash(ad) not in shown_hashes for ad in brief.saved):
+    if shown_hashes and any(_note_hash(ad) not in shown_hashes for ad in options.saved):
         raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
+
+
+def _read_findings(options: ReportOptions) -> Sequence[BrandUse]:
+    """Return the brand uses, except by rivals that only name the client: those have other boxes."""
+    read = services().catalogue.read
+    uses = read(read_brand_uses, options)
+    if not uses:
+        return uses
+    mentions = read(read_mentions_of_client, options)
+    rivals = {key for mention in mentions for key in (mention.advertiser_id, mention.rival.name)}
+    return [use for use in uses if use.to_client or use.target not in rivals]
 
 
 def _parse_edits(list_id: int, form: MultiDict[str, str]) -> Edits:
     """Validate the author's edits, counting pins that colleagues have added in the meantime."""
     edits, old_pins = parse_edits(edits_in(form)), presets_in(form).pins
     if edits.pins - old_pins:
-        concurrent_pins = (
-            services().report_choices.presets(list_id, require_user().id).pins - old_pins
-        )
+        presets = services().report_choices.presets(list_id, require_user().id)
+        concurrent_pins = presets.pins - old_pins
         refusal = _("With a colleague’s new pins, that is more than {} of {}. Reload the page.")
-        require_few_pins(edits.pins | concurrent_pins, refusal)
+        check_pin_limit(edits.pins | concurrent_pins, refusal)
     return services().report_choices.without_hidden_names(list_id, edits)
 
 

@@ -36,7 +36,7 @@ def search_offers(
     """Search the offers of the domain `shop`, and list the pins that are not in the table."""
     read = services().catalogue.read
     domain = next((domain for domain in report.compared if domain.name == shop), None)
-    matches, more = read(find_offers, report.brief, domain, words) if domain else ((), 0)
+    matches, more = read(find_offers, report.options, domain, words) if domain else ((), 0)
     shown_pins = {offer.pin for entry in report.shops for offer in entry.offers}
     unused = sorted(
         key for key in pins if key not in shown_pins and key_domain(key) in report.names

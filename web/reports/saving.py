@@ -6,7 +6,7 @@ only differences from the baseline are saved.
 
 Fields such as the title apply to all of a client's reports. Others, such as the comment, form the
 draft of one period, which the hidden field `draft_of` names. `ticks` holds the state of the
-checkboxes, and `ticks.brief` the report's parameters.
+checkboxes, and `ticks.options` the resulting report options.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -59,23 +59,14 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
         client = DomainName.parse(form["client"])
         period = ReportPeriod.parse(form["from"], form["to"], archive_today())
     except (InvalidDomain, NotAllowedNow):
-        _set_baseline(
-            form,
-            {key: value for key, value in _parse_fields(form).items() if _is_for_all_periods(key)},
-        )
+        _set_baseline(form, _fields_for_all_periods(_parse_fields(form)))
         return None
     saved = services().report_choices.read_form(_form_key(list_id, client, period, links))
     url_fields = {"rival" if field == "rivals" else field for field in request.args}
     baseline = _with_defaults(saved, form)
     _set_fields(form, baseline, skip=url_fields)
-    _set_baseline(
-        form,
-        {
-            key: value
-            for key, value in baseline.items()
-            if key not in url_fields or not is_text(key)
-        },
-    )
+    url_texts = set(filter(is_text, url_fields))
+    _set_baseline(form, {key: value for key, value in baseline.items() if key not in url_texts})
     form[_DRAFT_OF] = f"{period.first}/{period.last}"
     return saved
 
@@ -93,8 +84,9 @@ def save_changes(
     `unticked` has the keys that were unticked before. `always` saves even an unchanged form, which
     makes its client the most recently used one.
     """
-    brief, shown_period = ticks.brief, _shown_period(form)
-    baseline, current, period = _parse_fields(form, _WAS_PREFIX), _parse_fields(form), brief.period
+    options = ticks.options
+    period, shown_period = options.period, _shown_period(form)
+    baseline, current = _parse_fields(form, _WAS_PREFIX), _parse_fields(form)
     # If the author typed first, and then pressed a `period` button or changed the dates (the page's
     # script sends `typed_before_dates`), the text belongs to the period that was shown.
     if shown_period and ("period" in form or "typed_before_dates" in form):
@@ -106,14 +98,12 @@ def save_changes(
             if current.get(key) == value and not _is_for_all_periods(key)
         }
         current = {key: value for key, value in current.items() if key not in unchanged}
-        baseline = {key: value for key, value in baseline.items() if _is_for_all_periods(key)}
-    key = _form_key(brief.list_id, brief.client, period, links)
+        baseline = _fields_for_all_periods(baseline)
+    key = _form_key(options.list_id, options.client, period, links)
     if _DRAFT_OF not in form:  # A script sent the form, so its values overwrite the saved ones.
         saved = services().report_choices.read_form(key).fields
-        baseline = {
-            **baseline,
-            **{field: saved[field] for field in {*CLIENT_FIELDS, *current} & saved.keys()},
-        }
+        for field in {*CLIENT_FIELDS, *current} & saved.keys():
+            baseline[field] = saved[field]
     edit = replace(_changed_ticks(ticks, form, unticked), was=baseline, now=current)
     edit = replace(edit, discard=form.get("discard", ""), submission=_submission_id())
     if always or not edit.is_empty:
@@ -124,22 +114,20 @@ def save_changes(
 
 def save_ticks(ticks: CheckboxState, form: Form, unticked: Collection[str]) -> None:
     """Save only the checkboxes of a rejected form, since redisplaying it resets their baseline."""
-    edit, brief = _changed_ticks(ticks, form, unticked), ticks.brief
-    if not edit.is_empty:
-        baseline = {
-            key: value
-            for key, value in _parse_fields(form, _WAS_PREFIX).items()
-            if key in CLIENT_FIELDS
-        }
-        key = _form_key(brief.list_id, brief.client, _shown_period(form) or brief.period, ())
-        services().report_choices.save_form(key, replace(edit, was=baseline, now=baseline))
+    edit = _changed_ticks(ticks, form, unticked)
+    if edit.is_empty:
+        return
+    options = ticks.options
+    baseline = _client_fields(_parse_fields(form, _WAS_PREFIX))
+    key = _form_key(options.list_id, options.client, _shown_period(form) or options.period, ())
+    services().report_choices.save_form(key, replace(edit, was=baseline, now=baseline))
 
 
 def read_saved_form(ticks: CheckboxState, links: Sequence[ReportLink]) -> SavedForm:
     """Return what is saved for the client and the period of a report."""
-    brief = ticks.brief
+    options = ticks.options
     return services().report_choices.read_form(
-        _form_key(brief.list_id, brief.client, brief.period, links)
+        _form_key(options.list_id, options.client, options.period, links)
     )
 
 
@@ -150,11 +138,13 @@ def reload_form(
 
     Another tab may have saved something, or the form may have switched to another period.
     """
-    brief, current, saved = ticks.brief, _parse_fields(form), read_saved_form(ticks, links)
+    period = ticks.options.period
+    current = _parse_fields(form)
+    saved = read_saved_form(ticks, links)
     fields = _with_defaults(saved, form) if _DRAFT_OF in form else current
     _set_fields(form, fields)
     _set_baseline(form, fields)
-    form[_DRAFT_OF] = f"{brief.period.first}/{brief.period.last}"
+    form[_DRAFT_OF] = f"{period.first}/{period.last}"
     ticked = [key for key in form.getlist("ticked") if key not in saved.unticked]
     form.setlist("ticked", ticked)
     form.setlist("was_ticked", ticked)
@@ -168,29 +158,29 @@ def leads_to_saved_form(sent: Form) -> bool:
 
 def drafts_context(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
     """Return the template context of `reports/drafts.html`."""
-    period, drafts = _shown_period(form), saved.drafts if saved else ()
+    period = _shown_period(form)
+    drafts = saved.drafts if saved else ()
     texts = _period_texts(ReportDraft.of_fields(period, saved.fields)) if saved and period else {}
     is_full = len(drafts) >= MAX_DRAFTS and all(entry.draft.period != period for entry in drafts)
+    other_drafts = []
+    for entry in drafts:
+        other_texts = _period_texts(entry.draft)
+        if other_texts and other_texts != texts and entry.draft.period != period:
+            first_text = next(iter(other_texts.values()))
+            other_drafts.append((entry.draft.period, first_text))
+    baseline = sorted(_parse_fields(form, _WAS_PREFIX).items())
     return {
         "as_shown": [
-            pair
-            for pair in form.items(multi=True)
-            if pair[0] == _DRAFT_OF or (pair[0].startswith(_WAS_PREFIX) and pair[0] != "was_ticked")
+            (field, value)
+            for field, value in form.items(multi=True)
+            if field == _DRAFT_OF or _is_baseline(field)
         ],
         # Goes into a field's name, so that Chromium does not restore outdated text after Back.
-        "revision": sha256(
-            repr(sorted(_parse_fields(form, _WAS_PREFIX).items())).encode()
-        ).hexdigest()[:12],
+        "revision": sha256(repr(baseline).encode()).hexdigest()[:12],
         "replaced_texts": [
             (label_of(entry.field), entry) for entry in (saved.replaced if saved else ())
         ],
-        "other_drafts": [
-            (entry.draft.period, next(iter(words.values())))
-            for entry in drafts
-            if (words := _period_texts(entry.draft))
-            and words != texts
-            and entry.draft.period != period
-        ],
+        "other_drafts": other_drafts,
         "has_draft": bool(texts),
         "draft_to_go": draft_to_evict(drafts) if is_full else None,
         "max_drafts": MAX_DRAFTS,
@@ -201,13 +191,12 @@ def _form_key(
     list_id: int, client: DomainName, period: ReportPeriod, links: Sequence[ReportLink]
 ) -> FormKey:
     """Return the saved form's key, with the latest matching shared link as its fallback draft."""
-    briefs = (link.brief for link in links)
-    linked = next(
-        (brief for brief in briefs if (brief.client, brief.period) == (client, period)), None
-    )
-    return FormKey(
-        require_user().id, list_id, client, period, ReportDraft.of(linked) if linked else None
-    )
+    linked = None
+    for link in links:
+        if (link.options.client, link.options.period) == (client, period):
+            linked = ReportDraft.of(link.options)
+            break
+    return FormKey(require_user().id, list_id, client, period, linked)
 
 
 def _shown_period(form: Form) -> ReportPeriod | None:
@@ -220,6 +209,18 @@ def _shown_period(form: Form) -> ReportPeriod | None:
 
 def _is_for_all_periods(field: str) -> bool:
     return field in CLIENT_FIELDS or is_preset(field)
+
+
+def _is_baseline(field: str) -> bool:
+    return field.startswith(_WAS_PREFIX) and field != "was_ticked"
+
+
+def _fields_for_all_periods(fields: Fields) -> dict[str, str]:
+    return {field: value for field, value in fields.items() if _is_for_all_periods(field)}
+
+
+def _client_fields(fields: Fields) -> dict[str, str]:
+    return {field: value for field, value in fields.items() if field in CLIENT_FIELDS}
 
 
 def _period_texts(draft: ReportDraft) -> Fields:
@@ -251,7 +252,7 @@ def _parse_fields(full_form: Form, prefix: str = "") -> dict[str, str]:
 
 def _with_defaults(saved: SavedForm, form: Form) -> Fields:
     """Return the saved fields, plus the form's defaults if the client has no saved choices."""
-    defaults = {key: value for key, value in _parse_fields(form).items() if key in CLIENT_FIELDS}
+    defaults = _client_fields(_parse_fields(form))
     return saved.fields if saved.has_choices else {**defaults, **saved.fields}
 
 
@@ -266,7 +267,7 @@ def _set_fields(form: Form, fields: Fields, skip: Collection[str] = ()) -> None:
 
 
 def _set_baseline(form: Form, fields: Fields) -> None:
-    for field in [name for name in form if name.startswith(_WAS_PREFIX) and name != "was_ticked"]:
+    for field in [name for name in form if _is_baseline(name)]:
         del form[field]
     for field, value in fields.items():
         form.setlist(_WAS_PREFIX + field, _form_values(field, value))
@@ -279,9 +280,8 @@ def _form_values(field: str, value: str) -> list[str]:
 def _changed_ticks(ticks: CheckboxState, form: Form, before: Collection[str]) -> FormEdit:
     """Return the checkbox changes. A box left ticked does not undo another tab's untick."""
     untick = set(ticks.unticked).difference(before)
-    return FormEdit(
-        {}, {}, untick, set(before).difference(ticks.unticked, form.getlist("was_ticked"))
-    )
+    retick = set(before).difference(ticks.unticked, form.getlist("was_ticked"))
+    return FormEdit(was={}, now={}, untick=untick, retick=retick)
 
 
 def _submission_id() -> str:

@@ -1,6 +1,6 @@
 """Create the secret link to a client report, and show the report to whoever has the link.
 
-A link stores the rendered HTML, its stylesheet and the report's parameters (`Brief`). If we later
+A link stores the rendered HTML, its stylesheet and the report options. If we later
 withdraw a claim, such as a misread price, the page shows a dated correction instead.
 """
 
@@ -19,7 +19,7 @@ from ppcfetch.formatting import _, day_in_words
 from ppcfetch.news.queries.history import describe_wording_limit
 from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
 from ppcfetch.reports.corrections import Correction
-from ppcfetch.reports.report import Brief, read_report
+from ppcfetch.reports.report import ReportOptions, read_report
 from ppcfetch.reports.stored_page import show_page, store_page
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from web.http.assets import CACHE_FOREVER, FOLDER
@@ -38,11 +38,9 @@ _STYLESHEET_PATTERN = re.compile(r'<link rel="stylesheet" href="([^"]+)">')
 @blueprint.get("/reports/styles/<name>.css")
 def show_style(name: str) -> Response:
     """Send the stylesheet of stored reports. Its name is a hash of its content."""
-    css = (
-        services().reports.find_style(bytes.fromhex(name))
-        if _HASH_PATTERN.fullmatch(name)
-        else None
-    )
+    css = None
+    if _HASH_PATTERN.fullmatch(name):
+        css = services().reports.find_style(bytes.fromhex(name))
     if css is None:
         raise NotFound("there is no such stylesheet")
     return Response(css, mimetype="text/css", headers={"Cache-Control": CACHE_FOREVER})
@@ -57,9 +55,9 @@ def show(secret: str) -> tuple[str, int]:
         return _show_legacy_link(secret)
     logo_secret = services().logos.secret_of(link.author)
     logo = url_for("reports.show_logo", secret=logo_secret) if logo_secret else ""
-    # `fallen` names the parts to omit, such as a rival that has since left the author's list.
+    # `removed` names the parts to omit, such as a rival that has since left the author's list.
     body = show_page(
-        link.page, fallen=link.fallen, pictures=link.pictures, root=site().prefix, logo=logo
+        link.page, removed=link.removed, pictures=link.pictures, root=site().prefix, logo=logo
     )
     # A stored page keeps its texts apart from its markup, and the first is always its title.
     context = {"title": link.page.texts[0], "style": link.style, "logo": logo}
@@ -82,24 +80,26 @@ def _with_date_headings(corrections: Sequence[Correction]) -> Sequence[tuple[str
 
 def _show_legacy_link(secret: str) -> tuple[str, int]:
     """Rebuild the report of a link that has no stored page, or respond with 404."""
-    brief, read = services().reports.find(secret), services().catalogue.read
-    if brief is None:
+    options, read = services().reports.find(secret), services().catalogue.read
+    if options is None:
         return render_template("reports/shared.html", report=None), HTTPStatus.NOT_FOUND
-    if brief.with_changes:  # False in the oldest links, which have no news about rivals.
-        context = report_context(read(read_competitor_report, brief))
+    if options.with_changes:  # False in the oldest links, which have no news about rivals.
+        context = report_context(read(read_competitor_report, options))
     else:
-        context = {"report": read(read_report, brief), "verdicts": VERDICT_LABELS}
-    logo = services().logos.secret_of(brief.user_id)
+        context = {"report": read(read_report, options), "verdicts": VERDICT_LABELS}
+    logo = services().logos.secret_of(options.user_id)
     return render_template("reports/shared.html", logo=logo, **context), HTTPStatus.OK
 
 
-def create_link(brief: Brief) -> None:
+def create_link(options: ReportOptions) -> None:
     """Render a report and store it under a new link.
 
     The posted field `seen` is a fingerprint of the preview that the author read. Raises:
     NotAllowedNow if the report has changed since, or the link is refused.
     """
-    report = services().catalogue.read(read_competitor_report, brief, is_over=is_over(brief.period))
+    report = services().catalogue.read(
+        read_competitor_report, options, is_over=is_over(options.period)
+    )
     if has_changed(report, request.form.get("seen", "")):
         raise NotAllowedNow(
             _("The report has changed meanwhile. Read it, then create the link again.")
@@ -108,10 +108,10 @@ def create_link(brief: Brief) -> None:
     document = render_template(
         "reports/shared.html", logo=_LOGO_PLACEHOLDER, is_drill=False, **report_context(report)
     )
-    domains = {domain.name for domain in (brief.client, *(brief.rivals or ()))}
-    link_brief = replace(brief, edits=brief.edits.of_domains(domains))
+    domains = {domain.name for domain in (options.client, *(options.rivals or ()))}
+    link_options = replace(options, edits=options.edits.of_domains(domains))
     services().reports.create(
-        link_brief, store_page(document, site().prefix), _read_styles(document)
+        link_options, store_page(document, site().prefix), _read_styles(document)
     )
 
 
@@ -132,12 +132,13 @@ def report_context(report: CompetitorReport, *, in_form: bool = False) -> dict[s
     max_ads = max(report.compared.values(), default=0)
     limit_note = describe_wording_limit(site().previews, max_ads)
     # Take the fingerprint for `create_link`, then redact the author's texts and notes on ads.
-    seen, brief = fingerprint(report), services().reports.without_hidden_names(report.brief)
+    seen = fingerprint(report)
+    options = services().reports.without_hidden_names(report.options)
     notes = {
         original.note: redacted.note
-        for original, redacted in zip(report.brief.saved, brief.saved, strict=True)
+        for original, redacted in zip(report.options.saved, options.saved, strict=True)
     }
     examples = [replace(example, note=notes[example.note]) for example in report.examples]
-    report = replace(report, brief=brief, examples=examples)
+    report = replace(report, options=options, examples=examples)
     context = content_context(report, in_form=in_form)
     return {"report": report, "wording_limit": limit_note, "seen": seen, **context}

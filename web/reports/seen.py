@@ -23,13 +23,13 @@ def has_changed(report: CompetitorReport, seen: str) -> bool:
 
 def _content_hashes(report: CompetitorReport) -> dict[str, str]:
     """Map input hashes to content hashes, once without and once with the author's choices."""
-    brief, edits = report.brief, report.brief.edits
-    scope = brief.client, brief.period, brief.rivals
+    options, edits = report.options, report.options.edits
+    scope = options.client, options.period, options.rivals
     choices = [
-        *map(sorted, (brief.unticked, brief.ticked or (), brief.findings, edits.pins)),
+        *map(sorted, (options.unticked, options.ticked or (), options.findings, edits.pins)),
         sorted(edits.names.items()),
         sorted(edits.wordings),
-        sorted(ad.id for ad in brief.saved),
+        sorted(ad.id for ad in options.saved),
         edits.lead,
     ]
     return {
@@ -48,15 +48,12 @@ def _underlying_data(report: CompetitorReport) -> object:
         )
         for domain, facts in report.facts.items()
     ]
-    parents = (parent for rival in report.choices for parent in (*rival.listed, *rival.further))
-    return [*figures, *report.early_counts.items()], sorted(
-        {
-            event_id
-            for parent in parents
-            for row in (parent, *parent.under)
-            for event_id in row.event_ids
-        }
-    )
+    event_ids: set[int] = set()
+    for rival in report.choices:
+        for parent in (*rival.listed, *rival.further):
+            for row in (parent, *parent.under):
+                event_ids.update(row.event_ids)
+    return [*figures, *report.early_counts.items()], sorted(event_ids)
 
 
 def _selected_content(report: CompetitorReport) -> object:
@@ -66,7 +63,7 @@ def _selected_content(report: CompetitorReport) -> object:
     ads += [example.ad for example in report.examples]
     return (
         [(str(row.line), row.line.evidence, row.sentence) for row in rows],
-        [act.id for facts in report.facts.values() for act in facts.acts],
+        [event.id for facts in report.facts.values() for event in facts.acts],
         [(stored.ad.creative_id, stored.content.words, stored.content.picture) for stored in ads],
         [(entry.offer.headline, entry.since) for shop in report.shops for entry in shop.offers],
         report.brand_uses,

@@ -1,7 +1,7 @@
 """The views with which a user composes, previews and shares a report for a client.
 
 The report compares one domain of a list, the client, with its rivals. The author ticks what to
-include: `ticks` is the state of those checkboxes, `ticks.brief` the resulting report parameters,
+include: `ticks` is the state of those checkboxes, `ticks.options` the resulting report options,
 and `unticked` has the keys of the items that the author excluded on earlier visits.
 """
 
@@ -36,7 +36,7 @@ from web.reports import blueprint
 from web.reports.edit_fields import edits_in, unshown_fields
 from web.reports.form import (
     CheckboxState,
-    parse_brief,
+    parse_options,
     prefill_form,
     read_checkboxes,
     require_same_notes,
@@ -84,16 +84,18 @@ def share(list_id: int) -> BaseResponse | tuple[str, int]:
     roles = services().catalogue.read(read_roles, list_id)
     form, unticked = prefill_form(list_id, roles, request.form, is_posted=True)
     try:
-        ticks = read_checkboxes(parse_brief(list_id, request.form), form, unticked, suggests=False)
-        require_same_notes(ticks.brief, form)
+        ticks = read_checkboxes(
+            parse_options(list_id, request.form), form, unticked, suggests=False
+        )
+        require_same_notes(ticks.options, form)
         links = services().reports.of_list(list_id, require_user().id)
         save_changes(ticks, form, unticked, links, always=True)
-        create_link(ticks.brief)
+        create_link(ticks.options)
     except (InvalidDomain, NotAllowedNow) as error:
         return _handle_form(list_id, request.form, str(error))
-    g.back += f"&from={ticks.brief.period.first}&to={ticks.brief.period.last}"
+    g.back += f"&from={ticks.options.period.first}&to={ticks.options.period.last}"
     ready = _("The link is ready: it is the first one below.")
-    return _redirect_back(f"{ready} {describe_early_end(form['to'], ticks.brief.period)}".strip())
+    return _redirect_back(f"{ready} {describe_early_end(form['to'], ticks.options.period)}".strip())
 
 
 @blueprint.post("/lists/<int:list_id>/report/links/<int:link_id>/revoke")
@@ -143,7 +145,9 @@ def _handle_form(
     form, unticked = prefill_form(list_id, roles, submitted, is_posted=is_posted)
     links = services().reports.of_list(list_id, user.id)
     saved = None if is_posted else open_form(list_id, links, form)
-    report, ticks, search_text, is_rejected = None, None, "", False
+    report, ticks = None, None
+    search_text = ""
+    is_rejected = False
     logo = services().logos.secret_of(user.id)
     if domain_list.domains:
         try:
@@ -185,7 +189,7 @@ def _handle_form(
         rivals=rivals_in(form),
         periods=named_periods(user_local_date()),
         latest_day=archive_today() + DAY,
-        early_end=describe_early_end(form["to"], report.brief.period) if report else "",
+        early_end=describe_early_end(form["to"], report.options.period) if report else "",
         typed=edits,
         unshown=unshown_fields(form, report, box_keys),
         search=report and search_offers(report, form.get("find_in", ""), search_text, edits.pins),
@@ -214,11 +218,10 @@ def _build_report(
     list_id: int, form: MultiDict[str, str], unticked: Collection[str]
 ) -> tuple[CheckboxState, CompetitorReport]:
     """Return a form's checkbox state and its report. Raises: InvalidDomain, NotAllowedNow."""
-    ticks = read_checkboxes(
-        parse_brief(list_id, form), form, unticked, suggests="print" not in form
-    )
-    brief, read = ticks.brief, services().catalogue.read
-    return ticks, read(read_competitor_report, brief, is_over=is_over(brief.period))
+    options = parse_options(list_id, form)
+    ticks = read_checkboxes(options, form, unticked, suggests="print" not in form)
+    read = services().catalogue.read
+    return ticks, read(read_competitor_report, ticks.options, is_over=is_over(options.period))
 
 
 def _render_for_print(

@@ -1,8 +1,8 @@
 """Build the template context of a client report: summary, captions and sentences without jargon.
 
 A row is one piece of news about a rival, which the author can untick, and facts are a domain's ad
-counts and sample ads. Each part of the page lists its grounds, the keys of the data that it depends
-on (`event:12`), so that it can be removed from a shared report if that data is withdrawn.
+counts and sample ads. Each part of the page lists its dependencies, the keys of the data that it
+relies on (`event:12`), so that it can be removed from a shared report if that data is withdrawn.
 """
 
 import re
@@ -40,10 +40,10 @@ from web.rendering.facts import ShownFacts, axis_of_report, describe_top_rival, 
 from web.rendering.uncharted import Uncharted
 from web.reports.chapters import chapters_of
 from web.reports.clauses import (
-    counted_grounds,
+    counted_dependencies,
     figures_clause,
-    opening_grounds,
-    quoted_grounds,
+    opening_dependencies,
+    quoted_dependencies,
     row_clause,
     summary_clause,
 )
@@ -55,10 +55,10 @@ _MAX_SUMMARY_RIVALS = 3
 
 def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mapping[str, object]:
     """Return the context of `reports/competitors.html`. `in_form` adds the author's fields."""
-    brief, period = report.brief, report.brief.period
-    default_title = _("{} and its rivals on Google") if brief.rivals else _("Google ads to {}")
-    names, client = dict(report.names), brief.client
-    names[client.name] = brief.client_name or names.get(client.name) or client.unicode
+    options, period = report.options, report.options.period
+    default_title = _("{} and its rivals on Google") if options.rivals else _("Google ads to {}")
+    names, client = dict(report.names), options.client
+    names[client.name] = options.client_name or names.get(client.name) or client.unicode
     facts = _show_facts(report)
     counted = sorted([*facts, *report.early_counts], key=lambda domain: domain != client)
     ticked_ads = {
@@ -67,7 +67,7 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
     }
     return {
         "in_form": in_form,
-        "report_title": brief.title or default_title.format(names[client.name]),
+        "report_title": options.title or default_title.format(names[client.name]),
         "names": names,
         "facts": facts,
         "counted": {domain: facts.get(domain) for domain in counted},
@@ -95,42 +95,42 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
         "period_name": name_period(period),
         "rows": [row for rival in report.changes for row in (*rival.listed, *rival.further)],
         "unconfirmed": len(unconfirmed_keys(report.choices).intersection(report.left_out)),
-        "offers_of_unticked_rows": keys_of_offers(report.choices, brief.unticked),
+        "offers_of_unticked_rows": keys_of_offers(report.choices, options.unticked),
         "summary": _summary(report, facts),
-        # Functions that the template calls: first for formatting, then to list a part's grounds.
+        # Functions that the template calls: first for formatting, then to list dependencies.
         "short_day": partial(_short_day, period),
         "around": _split_around,
         "in_a_row": partial(format_list, locale=LOCALE),
         "frame_of": row_clause,
-        "quoted_grounds": quoted_grounds,
-        "counted_grounds": counted_grounds,
-        "grounds_of_rows": _grounds_of_rows,
-        "grounds_of_offer": partial(_grounds_of_offer, report),
-        "grounds_of_ad": partial(_grounds_of_ad, report),
-        "grounds_of_use": partial(_grounds_of_use, report),
+        "quoted_dependencies": quoted_dependencies,
+        "counted_dependencies": counted_dependencies,
+        "dependencies_of_rows": _dependencies_of_rows,
+        "offer_dependencies": partial(_offer_dependencies, report),
+        "ad_dependencies": partial(_ad_dependencies, report),
+        "use_dependencies": partial(_use_dependencies, report),
         "rivals_except": lambda shown: " ".join(_rivals_except(report, shown)),
     }
 
 
-def _grounds_of_rows(domain: DomainName, rows: Iterable[RivalChange]) -> str:
-    grounds = (ground for row in rows for ground in opening_grounds(domain, row))
-    return " ".join(dict.fromkeys((domain.name, *grounds)))
+def _dependencies_of_rows(domain: DomainName, rows: Iterable[RivalChange]) -> str:
+    keys = (key for row in rows for key in opening_dependencies(domain, row))
+    return " ".join(dict.fromkeys((domain.name, *keys)))
 
 
-def _grounds_of_example(domain: DomainName, row: RivalChange, words: str) -> str:
-    """Return the grounds of an ad or offer: the row's phrases in it, or else the opening claim.
+def _example_dependencies(domain: DomainName, row: RivalChange, words: str) -> str:
+    """Return what an ad or offer depends on: the row's phrases in it, or else the opening claim.
 
-    An offer's ending is not a ground, since withdrawing the ending leaves the example true.
+    An offer's ending is no dependency, since withdrawing the ending leaves the example true.
     """
-    quoted = () if row.under else quoted_grounds(row, words)
-    opening = () if row.is_ended_offer else opening_grounds(domain, row)
+    quoted = () if row.under else quoted_dependencies(row, words)
+    opening = () if row.is_ended_offer else opening_dependencies(domain, row)
     return " ".join(quoted or opening or [domain.name])
 
 
-def _grounds_of_offer(report: CompetitorReport, offer: Offer) -> str:
+def _offer_dependencies(report: CompetitorReport, offer: Offer) -> str:
     """Tie an offer in the table to the rows that report it, since its price may be misread."""
     return " ".join(
-        _grounds_of_example(rival.domain, row, offer.headline)
+        _example_dependencies(rival.domain, row, offer.headline)
         for rival in report.choices
         if rival.domain == offer.domain
         for parent in (*rival.listed, *rival.further)
@@ -139,25 +139,25 @@ def _grounds_of_offer(report: CompetitorReport, offer: Offer) -> str:
     )
 
 
-def _grounds_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
-    """Return the grounds that an ad takes from the rows that it illustrates."""
+def _ad_dependencies(report: CompetitorReport, stored: StoredAd) -> str:
+    """Return the dependencies that an ad takes from the rows that it illustrates."""
     key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
     rows = ((rival, row) for rival in report.changes for row in rival.listed if row.ad_key == key)
     headline = sanitise_text(stored.content.words.headline)
-    return " ".join(_grounds_of_example(rival.domain, row, headline) for rival, row in rows)
+    return " ".join(_example_dependencies(rival.domain, row, headline) for rival, row in rows)
 
 
-def _grounds_of_use(report: CompetitorReport, use: BrandUse) -> list[str]:
+def _use_dependencies(report: CompetitorReport, use: BrandUse) -> list[str]:
     rivals = [rival for rival in _rivals_except(report, ()) if rival == use.target]
     return [f"use:{use.target}", *rivals]
 
 
 def _rivals_except(report: CompetitorReport, shown: Collection[DomainName]) -> list[str]:
-    return [rival.name for rival in report.brief.rivals or () if rival not in shown]
+    return [rival.name for rival in report.options.rivals or () if rival not in shown]
 
 
 def _key_of_figures(report: CompetitorReport) -> str:
-    return f"{report.brief.client.name}/figures"
+    return f"{report.options.client.name}/figures"
 
 
 def _key_of_ad(report: CompetitorReport, stored: StoredAd) -> str:
@@ -172,7 +172,8 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     Why a rival runs no ads is left to its row, which the author may have unticked.
     """
     today = archive_day(report.made_at)
-    axis, displays = axis_of_report(report.brief.period, today), {}
+    axis = axis_of_report(report.options.period, today)
+    displays = {}
     with_ending = {rival.domain for rival in report.choices if any(map(_is_ending, rival.listed))}
     for domain, facts in report.facts.items():
         display = show_facts(facts, today, axis)
@@ -186,9 +187,9 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
         )
         # `rest` is the sentence after the count. Omit it where a row reports the stop.
         is_explained = domain in with_ending and facts.is_idle
-        displays[domain] = (
-            replace(display, rest="") if is_explained or not report.brief.with_acts else display
-        )
+        if is_explained or not report.options.with_acts:
+            display = replace(display, rest="")
+        displays[domain] = display
     return displays
 
 
@@ -200,7 +201,7 @@ def _summary(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
 ) -> Sequence[Sequence[Clause]]:
     """Return the summary's paragraphs: the top rivals' biggest changes, then counts of the rest."""
-    edits, began = report.brief.edits, report.brief.period.first
+    edits, began = report.options.edits, report.options.period.first
     rows = [(rival.domain, row) for rival in report.changes for row in rival.listed]
     rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].place))
     # Pick each rival's top change and, separately, its top mention of the client.
@@ -217,33 +218,30 @@ def _summary(
     ]
     if not sentences and _key_of_figures(report) not in report.left_out:
         sentences = [_summarise_figures(report, facts)]
-    # The last paragraph counts the remaining rivals and the brand uses, as (sentence, grounds).
-    others, uses = rivals[_MAX_SUMMARY_RIVALS:], [use for use in report.brand_uses if use.ads]
-    more = (
-        plural(
+    paragraphs = [[clause] for clause in sentences]
+
+    # The last paragraph counts the remaining rivals and the brand uses.
+    counts = []
+    others = rivals[_MAX_SUMMARY_RIVALS:]
+    if others:
+        words = plural(
             len(others), "{} other rival changed its ads.", "{} other rivals changed their ads."
-        ),
-        [
-            ground
-            for (domain, _is_mention), row in biggest.items()
-            if domain in others
-            for ground in opening_grounds(domain, row)
-        ],
-    )
-    brand = (
-        plural(
+        )
+        dependencies: list[str] = []
+        for (domain, _is_mention), row in biggest.items():
+            if domain in others:
+                dependencies += opening_dependencies(domain, row)
+        counts.append(Clause((words,), dependencies))
+    uses = [use for use in report.brand_uses if use.ads]
+    if uses:
+        words = plural(
             len(uses),
             "Your brand was used by {} advertiser.",
             "Your brand was used by {} advertisers.",
-        ),
-        [ground for use in uses for ground in _grounds_of_use(report, use)],
-    )
-    counted = [
-        Clause((words,), grounds)
-        for (words, grounds), members in ((more, others), (brand, uses))
-        if members
-    ]
-    return [*([clause] for clause in sentences), *filter(None, [counted])]
+        )
+        dependencies = [key for use in uses for key in _use_dependencies(report, use)]
+        counts.append(Clause((words,), dependencies))
+    return [*paragraphs, counts] if counts else paragraphs
 
 
 def _summarise_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> Clause:
@@ -251,14 +249,14 @@ def _summarise_figures(report: CompetitorReport, facts: Mapping[DomainName, Show
 
     A rival with an unticked row is passed over, since its figures may tell the same story.
     """
-    client, source = report.brief.client, _("Our source is Google’s public archive.")
+    client, source = report.options.client, _("Our source is Google’s public archive.")
     passed_over = {client} | {
         rival.domain
         for rival in report.choices
         if any(row.key in report.left_out for row in rival.listed)
     }
     rivals = {domain: shown for domain, shown in facts.items() if domain not in passed_over}
-    if report.brief.with_acts and (standout := describe_top_rival(rivals, report.names)):
+    if report.options.with_acts and (standout := describe_top_rival(rivals, report.names)):
         domain, sentence = standout
         clause = figures_clause(f"{sentence} {source}", facts[domain])
         return replace(clause, grounds=[domain.name, *clause.grounds])
@@ -281,15 +279,15 @@ def _describe_rivals_without_rows(
     with_rows = {rival.domain for rival in report.changes if rival.listed}
     changed = {rival.domain for rival in report.choices}
     sentences = {}
-    for domain in facts.keys() - with_rows - {report.brief.client}:
+    for domain in facts.keys() - with_rows - {report.options.client}:
         shown, name = facts[domain], isolate_bidi(report.names[domain.name])
         numbers = shown.facts.numbers
         if numbers.ads is None or numbers.is_outdated:
             words = _("We have no figures for {} in this period.").format(name)
         elif domain not in changed and _key_of_figures(report) not in report.left_out:
-            words = _("{} had {}.").format(name, shown.phrase) + (
-                shown.formats and f" {shown.formats}"
-            )
+            words = _("{} had {}.").format(name, shown.phrase)
+            if shown.formats:
+                words += f" {shown.formats}"
         elif numbers.ads or shown.facts.ads or shown.facts.unread_ads:
             words = _("{} advertised in this period.").format(name)
         else:
@@ -318,10 +316,9 @@ def _caption(period: ReportPeriod, stored: StoredAd, until: date) -> str:
     headline = sanitise_text(stored.content.words.headline, _MAX_QUOTE_LENGTH)
     is_hidden = headline and stored.content.picture and ad.format is not AdFormat.TEXT
     name = f"“{isolate_bidi(headline)}”" if is_hidden else AD_KIND_LABELS[ad.format]
-    years = (
-        period if first.year == last.year else ReportPeriod(first, last)
-    )  # Both days get a year.
-    return template.format(name, _short_day(period, first), _short_day(years, last))
+    # If the years differ, both days get a year.
+    last_period = period if first.year == last.year else ReportPeriod(first, last)
+    return template.format(name, _short_day(period, first), _short_day(last_period, last))
 
 
 def _short_day(period: ReportPeriod, day: date) -> str:
