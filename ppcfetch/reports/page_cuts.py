@@ -16,7 +16,7 @@ from typing import NamedTuple
 from lxml.html import HtmlElement
 
 from ppcfetch.ad_copy.moves import ENDINGS
-from ppcfetch.ad_volume.volume_changes import FALL_KINDS
+from ppcfetch.ad_volume.acts import FALL_KINDS
 from ppcfetch.formatting import _, number
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reports.repeats import EXAMPLES_XPATH, contains_phrase, cut_repeated_phrase
