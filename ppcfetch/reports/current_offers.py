@@ -153,7 +153,7 @@ def read_shops_of_report(connection: Connection, base: Report) -> Sequence[Shop]
     selection = OfferSelection(
         connection, domains, options.period, options.user_id, clients=[options.client]
     )
-    # Older legacy links keep the lowest prices: their authors could untick no others.
+    # Legacy links without `with_acts` keep the lowest prices: their authors could untick no others.
     select = selection.current if options.with_acts else selection.best
     # Both are keyed by (domain, topic). Pinned offers are added first, so that they lead.
     pins, rows = {}, {}

@@ -111,10 +111,8 @@ class HiddenDomains:
 
     @cached_property
     def _domains(self) -> Sequence[str]:
-        if (
-            self.options.listed_by or self.options.rivals is None
-        ):  # A legacy link stays as it was sent.
-            return []
+        if self.options.listed_by or self.options.rivals is None:
+            return []  # A legacy link stays as it was sent.
         return self.connection.scalars(_SELECT_HIDDEN_DOMAINS, self.options.values).all()
 
     def _read_advertisers(self, advertiser_ids: Iterable[str | None]) -> Collection[str]:

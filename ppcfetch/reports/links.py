@@ -92,7 +92,8 @@ _SELECT_USER_LINKS = text(
 )
 
 # The user's links that may need a correction, so that the form need not open every link. Stored
-# HTML names the facts that it depends on by keys, which this query searches for.
+# HTML names the facts that it depends on by keys, which this query searches for. The key
+# `idle:oak.example/2026-09-22` means "no ads since that day". A misread ad's claim is `ad:<ID>`.
 _SELECT_AFFECTED_LINKS = text("""
 SELECT reports.* FROM reports JOIN report_pages ON report_id = id
 WHERE user_id = :user AND list_id = :list AND (EXISTS (

@@ -3,7 +3,8 @@
 A row of `offer_runs` is a run: one advertiser showed one offer (`topic`), say "Tents $80", from
 `first_day` to `last_day`. It counts as ended from `ends_on`, up to 30 days later; both are
 'infinity' while it is shown. `moves` has its copy changes, such as its launch or a price cut, dated
-by `move_days`. Its `benefit` is a price, discount, trial or perk. A lower `cost` suits the buyer.
+by `move_days`. Its `benefit` is a price, discount, trial or perk, and a lower `cost` is better for
+the buyer.
 
 Most of a retailer's runs are *steady*: nothing about them changed in the period. They are only
 counted and sorted by stored columns, so a page's cost depends mainly on what changed. Ads and copy
@@ -128,7 +129,7 @@ WITH shops AS MATERIALIZED ({_SHOPS_SQL}), offers AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, last_ads, is_offer
     FROM shops CROSS JOIN LATERAL ({_STEADY_SQL} OFFSET 0) own
 ), weighed AS NOT MATERIALIZED (
-    -- Minor are offers of resellers, and changes of a minor kind or with little effect.
+    -- An offer is minor if a reseller made it, or its change has a minor kind or little effect.
     SELECT *, NOT is_owners OR CAST(news -> 'is_minor' AS boolean) IS true AS is_minor
     FROM offers
 )

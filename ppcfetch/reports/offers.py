@@ -189,8 +189,8 @@ def _load_offers(
         is_doubted = doubted_by_topic.get((row.domain, row.topic))
         if is_doubted is not None:
             # The offer still runs. It dates from its last change, if that has the quoted text.
-            move_phrase = phrases.get((row.domain, change.phrase_id)) if change else None
-            is_dated = move_phrase and move_phrase.excerpt == offer.headline
+            new_phrase = phrases.get((row.domain, change.phrase_id)) if change else None
+            is_dated = new_phrase and new_phrase.excerpt == offer.headline
             since = detail.day if is_dated else _first_day(ranked[0], row.domain, detail, phrases)
             offer = replace(offer, run=LatestOfferRun(since, detail.last_day, is_doubted))
         yield offer

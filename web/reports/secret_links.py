@@ -1,7 +1,7 @@
 """Create the secret link to a client report, and show the report to whoever has the link.
 
-A link stores the rendered HTML, its stylesheet and the report options. If we later
-withdraw a claim, such as a misread price, the page shows a dated correction instead.
+A link stores the rendered HTML, its stylesheet and the report options. If we later withdraw a
+claim, such as a misread price, the page shows a dated correction instead.
 """
 
 import re
