@@ -166,12 +166,12 @@ def inbox_domains_sql(user: str) -> str:
     """
 
 
-def clients_of(user: str) -> str:
+def client_domains_sql(user: str) -> str:
     """Return a query of the clients among `inbox_domains_sql`. A domain may be repeated."""
     return f"SELECT domain FROM ({_follows_sql(user)}) follows WHERE NOT is_rival"
 
 
-def rivals_of(user: str) -> str:
+def rival_domains_sql(user: str) -> str:
     """Return a query of the domains that are a rival in any of a user's lists or watches."""
     return f"SELECT domain FROM ({_follows_sql(user)}) follows WHERE is_rival"
 
@@ -191,14 +191,14 @@ SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain 
 """
 
 
-def is_wanted(domain: str) -> str:
+def is_wanted_sql(domain: str) -> str:
     """Return the condition that at least one user wants a domain kept up to date."""
     return (
         f"EXISTS (SELECT FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE wanted_by.domain = {domain})"
     )
 
 
-def is_in_a_list(domain: str) -> str:
+def is_in_a_list_sql(domain: str) -> str:
     """Return the condition that a domain is in a list whose owner is not disabled."""
     return f"""EXISTS (
         SELECT FROM list_domains JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id

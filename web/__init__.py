@@ -12,15 +12,15 @@ from web.accounts import password_links, second_factor
 from web.accounts import views as account
 from web.config import SiteConfig
 from web.domain_page.cache import PageCache
-from web.domain_page.watching import SharedProgress
+from web.domain_page.polling import SharedProgress
 from web.http import (
     after_restore,
     assets,
     double_clicks,
     errors,
+    flash,
     forms,
     health,
-    notes,
     origin,
     outdated,
     permissions,
@@ -68,7 +68,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     permissions.install(app)
     after_restore.install(app)
     forms.install(app)
-    notes.install(app)
+    flash.install(app)
     health.install(app, services)
     template_globals.install(app)
     targets.install(app)

@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 from ppcfetch.accounts.registration import Registration
 from ppcfetch.archive.sources import GOOGLE
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.checks.lifecycle.fetch import WalkScope
+from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import (
     EXAMPLE_DOMAINS,
@@ -52,7 +52,7 @@ class SiteConfig:
     """Whether anonymous visitors may see which domains have been checked here."""
     stale_window: timedelta = timedelta(hours=24)
     """The age at which a domain's last check counts as outdated."""
-    reach: WalkScope = field(default_factory=WalkScope)
+    reach: CheckDepth = field(default_factory=CheckDepth)
     """How far back in the archive a check reads."""
     session_length: timedelta = timedelta(days=14)
     limiter_storage: str = field(default="memory://", repr=False)

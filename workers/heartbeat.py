@@ -26,7 +26,7 @@ class Heartbeat:
 
     def __init__(self, ports: WorkerPorts, *, leases: ActiveLeases, limits: LeaseLimits) -> None:
         self._leases = leases
-        self._jobs = ports.beat_jobs
+        self._jobs = ports.heartbeat_jobs
         self._acks = ports.renewing_acks
         self._name_lock = ports.name
         self._limits = limits

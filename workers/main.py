@@ -11,7 +11,7 @@ from pathlib import Path
 from ppcfetch.infrastructure.memory import RELEASE_EVERY, limit_free_memory, release_memory
 from ppcfetch.operations.monitoring.background import repeat_in_background
 from ppcfetch.pool import Pool
-from ppcfetch.queue.liveness import FirstLook
+from ppcfetch.queue.liveness import StartupScan
 from ppcfetch.queue.worker_ports import WorkerPorts
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.worker import open_worker
@@ -29,12 +29,12 @@ def run_worker(
     threads: int,
     alive_file: Path | None = None,
     opening: Callable[..., AbstractContextManager[WorkerPorts]] = open_worker,
-    first_look: FirstLook | None = None,
+    startup_scan: StartupScan | None = None,
 ) -> int:
     """Run jobs until SIGTERM or SIGINT, requeue the running jobs, and return the exit code.
 
     A second signal exits immediately, which loses no job. `opening` opens and closes the worker's
-    connections; crash tests replace it to observe them. `first_look` is from `take_first_look`.
+    connections; crash tests replace it to observe them. `startup_scan` is from `run_startup_scan`.
     Raises: ConfigurationError if the database, Redis or the settings are unusable.
     """
     config = WorkerConfig(
@@ -60,9 +60,11 @@ def run_worker(
         opening(settings, pool=pool, threads=threads) as ports,
         repeat_in_background("memory", release_memory, RELEASE_EVERY),
     ):
-        worker = WorkerPool(replace(ports, first_look=first_look), config, system_threads, stopping)
+        worker = WorkerPool(
+            replace(ports, startup_scan=startup_scan), config, system_threads, stopping
+        )
         gc.freeze()  # Otherwise every full collection stops all jobs to look through the libraries.
         exit_code = worker.run()
         if exit_code != EXIT_OK:
-            ports.note_failure()
+            ports.record_crash()
         return exit_code

@@ -22,13 +22,13 @@ from ppcfetch.queue.lease import LeaseLimits, RunBudget
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLease, ActiveLeases
 from workers.admitter import Admitter
-from workers.caller import run_wake_loop
-from workers.consumer import JobRunner
 from workers.health import AliveFile, report_problems
 from workers.heartbeat import EXIT_STUCK, Heartbeat, beat_until
-from workers.leases import Leasing
+from workers.job_runner import JobRunner
+from workers.leasing import Leasing
 from workers.login_watcher import LoginWatcher
 from workers.pause_watcher import PauseWatcher
+from workers.permit_waker import run_wake_loop
 from workers.receiver import Receiver
 from workers.settler import Settler
 from workers.sign_of_life import SignOfLife
@@ -146,9 +146,9 @@ class WorkerPool:
         # Run the jobs, publish waiting jobs, wake rate-limited jobs, and record outcomes.
         self.slots.open(self._start_thread)
         self._start_thread("admitter", self._admitter.run)
-        if self._ports.call_next:
+        if self._ports.wake_next:
             wake_jobs = partial(
-                run_wake_loop, self._ports.call_next, woken=self._permit_wakeup, idle=config.sweep
+                run_wake_loop, self._ports.wake_next, woken=self._permit_wakeup, idle=config.sweep
             )
             self._start_thread("caller", wake_jobs)
         self._start_thread("settler", self._settler.run)

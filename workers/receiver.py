@@ -14,7 +14,7 @@ from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.lease import Delivery, DeliveryToken, LeaseLimits, PendingDelivery
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.active_leases import ActiveLeases
-from workers.deaths import GRACE_SECONDS, DeadWorkerDetector
+from workers.dead_workers import GRACE_SECONDS, DeadWorkerDetector
 from workers.repair import Repair
 
 PENDING_BATCH_SIZE = 100
@@ -43,7 +43,7 @@ class Receiver:
         self._startup_deadline: float | None = None
 
         # Confirming a death takes two scans, so the process may have run one while it was starting.
-        scan = ports.first_look
+        scan = ports.startup_scan
         if scan and self._clock.monotonic() - scan.ended_at <= _MAX_STARTUP_SCAN_AGE_SECONDS:
             self._dead_workers.continue_from(scan)
             self._next_scan_at = scan.ended_at + self._scan_interval

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from ppcfetch.queue.settle import EndedRun
 from workers.active_leases import ActiveLease
-from workers.consumer import JobRunner
+from workers.job_runner import JobRunner
 from workers.settler import Settler
 from workers.threads import Threads
 

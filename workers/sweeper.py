@@ -17,7 +17,7 @@ from ppcfetch.queue.sweep import (
     SWEEP_LOCK_ROUNDS,
     rebuild_after_loss,
     sweep,
-    try_chore,
+    try_task,
 )
 from ppcfetch.queue.worker_ports import WorkerPorts
 from workers.threads import Signal
@@ -45,7 +45,7 @@ class _BackgroundTask:
         return result
 
     def _run(self) -> None:
-        self._last_result = try_chore(self._name, self._task)
+        self._last_result = try_task(self._name, self._task)
 
 
 class Sweeper:
@@ -60,18 +60,18 @@ class Sweeper:
 
     def run(self, stopping: Signal) -> None:
         """Sweep until `stopping` is set. Runs in a daemon thread."""
-        try_chore("look for loss", self._rebuild_if_lost)
+        try_task("look for loss", self._rebuild_if_lost)
         while not stopping.wait(self._jittered_interval()):
             # The result is True after a sweep, 0 without the lock, or an error message.
-            result = try_chore("round", self._try_sweep)
+            result = try_task("round", self._try_sweep)
             error = result if isinstance(result, str) else None
-            self._ports.note_database(error)
+            self._ports.report_database(error)
             if result is True:  # The sweep has already checked Redis for data loss.
                 self._expects_empty_redis = False
                 # Start after the sweep, so that the alarm thread needs no second connection.
-                try_chore("alarms", self._start_alarm_check)
+                try_task("alarms", self._start_alarm_check)
             else:
-                try_chore("look for loss", self._rebuild_if_lost)
+                try_task("look for loss", self._rebuild_if_lost)
 
     def _jittered_interval(self) -> float:
         factor = 1 - SWEEP_JITTER + 2 * SWEEP_JITTER * self._ports.clock.random()
@@ -90,7 +90,7 @@ class Sweeper:
             queue_messages=ports.queue_messages,
             update_alerts=ports.update_alerts,
             judge_wordings=self._judge_wordings,
-            idle_chores=ports.idle_chores,
+            idle_tasks=ports.idle_tasks,
         )
         if report is None:
             return False
@@ -105,7 +105,7 @@ class Sweeper:
         if check_alarms is None or _is_running(self._alarm_thread):
             return
         self._alarm_thread = threading.Thread(
-            target=try_chore, args=["alarms", check_alarms], name="alarms", daemon=True
+            target=try_task, args=["alarms", check_alarms], name="alarms", daemon=True
         )
         self._alarm_thread.start()
 

@@ -17,7 +17,7 @@ from sqlalchemy import Engine, Row, TextClause, text
 
 from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.links import LINK_TTL, PasswordLinks, invitation_ttl
-from ppcfetch.accounts.mail_blame import is_recipients_fault, note_account_mail_sent
+from ppcfetch.accounts.mail_blame import is_recipients_fault, record_account_mail_sent
 from ppcfetch.accounts.passwords import INVITED, UNCONFIRMED
 from ppcfetch.accounts.undelivered import set_invitation_error
 from ppcfetch.accounts.users import EmailAddress, UserAccount, Users
@@ -186,7 +186,7 @@ class AccountMail:
         except (MessageNotSent, MessageRefused) as failure:
             return _TOKEN_PATTERN.sub("…", str(failure))
         with translate_db_errors(), self._engine.begin() as connection:
-            note_account_mail_sent(connection)
+            record_account_mail_sent(connection)
         return None
 
     def work(self, send: Callable[[Mail], None] | None, site: str) -> None:
@@ -261,7 +261,7 @@ class AccountMail:
             )
             return error
         with translate_db_errors(), self._engine.begin() as connection:
-            note_account_mail_sent(connection)
+            record_account_mail_sent(connection)
         return None
 
     def _find_or_register_account(self, queued: Row[Any]) -> UserAccount | None:

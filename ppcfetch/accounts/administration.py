@@ -19,8 +19,8 @@ from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, PostgresA
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.lists.attached_alerts import detach_alerts_of
 from ppcfetch.lists.cancelling import cancel_orphans
-from ppcfetch.lists.people import LAST_VISITS, lock_alerts, transfer_shared_lists
-from ppcfetch.lists.team import end_access_of, hand_over_team_lists, is_member
+from ppcfetch.lists.team import hand_over_team_lists, is_member, revoke_member_access
+from ppcfetch.lists.user_data import LAST_VISITS, lock_alerts, transfer_shared_lists
 from ppcfetch.verdicts.store import share_verdicts_with_team
 
 _SELECT_USERS = text(f"""
@@ -157,7 +157,7 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
             share_verdicts_with_team(connection, user_id)
         elif was_member:
             hand_over_team_lists(connection, user_id)
-            end_access_of(connection, user_id)
+            revoke_member_access(connection, user_id)
         if action.action is AuditAction.DISABLE_USER:
             connection.execute(SIGN_OUT, {"id": user_id})
             hand_over_team_lists(connection, user_id)

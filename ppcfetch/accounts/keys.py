@@ -15,7 +15,7 @@ from ppcfetch.accounts.users import User
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.places import lock_user_limits
+from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 
 API_KEY_PREFIX = "ppcfetch_"
 """Every key begins with this, so that people and secret scanners can recognise a leaked key."""

@@ -25,7 +25,7 @@ SELECT greatest(
 """)
 
 
-def note_account_mail_sent(connection: Connection) -> None:
+def record_account_mail_sent(connection: Connection) -> None:
     """Store that the mail server has just accepted a mail about an account."""
     connection.execute(_RECORD_SENT)
 

@@ -6,7 +6,7 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.lists.people import OWN_DATA
+from ppcfetch.lists.user_data import OWN_DATA
 
 SECRET_COLUMNS = (
     "user_id",

@@ -78,7 +78,7 @@ class Passwords:
 
     def hash(self, password: str) -> str:
         """Return the salted hash to store."""
-        with self._seat():
+        with self._hashing_slot():
             return self._hasher.hash(password)
 
     def verify(self, password_hash: str | None, password: str) -> bool:
@@ -86,7 +86,7 @@ class Passwords:
         # Truncating is safe: `check` never accepts an overlong password, so none can match.
         candidate = password[: MAX_PASSWORD_LENGTH + 1]
         password_hash = None if password_hash in NO_PASSWORD else password_hash
-        with self._seat():
+        with self._hashing_slot():
             try:
                 self._hasher.verify(password_hash or self._dummy_hash, candidate)
             except (VerificationError, InvalidHashError):
@@ -101,7 +101,7 @@ class Passwords:
             return True
 
     @contextmanager
-    def _seat(self) -> Iterator[None]:
+    def _hashing_slot(self) -> Iterator[None]:
         """Hold one of the hashing slots for the duration of the block."""
         if not self._slots.acquire(timeout=self._timeout.total_seconds()):
             raise NotAllowedNow(

@@ -15,7 +15,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.ad_content.store import derived_columns, domain_named_in, words_to_columns
 from ppcfetch.ad_content.window import MAX_TRIES
-from ppcfetch.archive.content import Words, WordsOrigin
+from ppcfetch.archive.content import TextOrigin, Words
 from ppcfetch.formatting import _
 
 BROKEN_PREVIEW_ERROR = _("The archive shows a broken screenshot in place of this ad.")
@@ -75,10 +75,10 @@ def restore_content(connection: Connection, ad: Row[Any], broken: bytes) -> None
     words = {
         field.name: previous[field.name] for field in fields(Words) if previous.get(field.name)
     }
-    source = WordsOrigin(previous["words_from"]) if "words_from" in previous else None
+    source = TextOrigin(previous["words_from"]) if "words_from" in previous else None
     banner = None
     if (
-        source is WordsOrigin.PICTURE and "headline" not in words
+        source is TextOrigin.PICTURE and "headline" not in words
     ):  # The history stores a banner's loose words as a description.
         banner, source = words.pop("description", None), None
     values = words_to_columns(Words(**words), source) | {"picture_text": banner}

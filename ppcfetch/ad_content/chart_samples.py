@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.ad_content.request import queue_content
 from ppcfetch.ad_content.window import AdKey, due_among, mark_opened
-from ppcfetch.ad_volume.acts import Act
+from ppcfetch.ad_volume.volume_changes import VolumeChange
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.ads import list_ads
 from ppcfetch.catalogue.cohort import Cohort
@@ -20,11 +20,11 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
-from ppcfetch.news.sentences.act_words import filters_for_act
+from ppcfetch.news.sentences.volume_changes import filters_for_volume_change
 
 _SAMPLE_SIZE = 4
 """Ads per marker: one row of cards. More would delay the news, which waits for the active ads."""
@@ -68,16 +68,16 @@ class ChartSampler:
 
 
 def _read_samples(connection: Connection, domain: DomainName) -> Iterator[AdKey]:
-    events = read_events(connection, [domain], EventFilter(), kinds=ACT_KINDS)
+    events = read_events(connection, [domain], EventFilter(), kinds=VOLUME_CHANGE_KINDS)
     for event in with_details(connection, events, ads=0):
         if event.act:
             for stored in list_ads(connection, _marker_query(event, event.act), _SAMPLE_SIZE).ads:
                 yield stored.ad.advertiser_id, stored.ad.creative_id
 
 
-def _marker_query(event: Event, act: Act) -> AdQuery:
+def _marker_query(event: Event, act: VolumeChange) -> AdQuery:
     """Return the query for the ads that an event's chart marker links to."""
-    filters = filters_for_act(event, act)
+    filters = filters_for_volume_change(event, act)
     if cohort := Cohort.parse(filters):
         ad_format = AdFormat(filters["format"]) if "format" in filters else None
         return cohort.narrow(AdQuery(event.domain, ad_format))

@@ -10,7 +10,7 @@ from collections.abc import Collection, Sequence
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.ad_content.line import update_backlog
+from ppcfetch.ad_content.preview_queue import update_backlog
 from ppcfetch.ad_content.window import DueAd, due_ads, due_among
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.lease import Lease

@@ -117,7 +117,7 @@ def detect_layout(lines: Sequence[OcrLine]) -> Parts | None:
     )
 
 
-def fields_of(lines: Sequence[OcrLine]) -> Words | None:
+def parse_ad_fields(lines: Sequence[OcrLine]) -> Words | None:
     """Return the fields of an ad; None if its lines are not laid out as one."""
     parts = detect_layout(lines)
     if parts is None or (address := find_display_url(lines[parts.address])) is None:

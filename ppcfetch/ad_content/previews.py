@@ -17,11 +17,11 @@ from sqlalchemy import Connection, Engine
 
 from ppcfetch.ad_content.broken import BROKEN_PREVIEW_ERROR, is_broken_address
 from ppcfetch.ad_content.copies import PreviewReservations
-from ppcfetch.ad_content.line import PREVIEW_SLOTS, read_competing_work, update_backlog
+from ppcfetch.ad_content.preview_queue import PREVIEW_SLOTS, read_competing_work, update_backlog
 from ppcfetch.ad_content.request import queue_successors
 from ppcfetch.ad_content.store import (
     PreviewResult,
-    store_readings,
+    store_preview_results,
     stored_picture,
     stored_script_content,
 )
@@ -313,7 +313,7 @@ class _PreviewRun:
 
     def _write(self, connection: Connection) -> None:
         domain = self._job.task["domain"]
-        store_readings(connection, domain, self._unsaved)
+        store_preview_results(connection, domain, self._unsaved)
         self._reservations.release(connection, [result.ad for result in self._unsaved])
         remaining_ads = [ad for queue in self._queues.values() for ads in queue for ad in ads]
         update_backlog(connection, domain, remaining_ads)

@@ -15,8 +15,8 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.ad_content.line import PREVIEW_SLOTS, enqueue_domain, take_next_domains
 from ppcfetch.ad_content.placements import max_search_pages, unknown_placements
+from ppcfetch.ad_content.preview_queue import PREVIEW_SLOTS, enqueue_domain, take_next_domains
 from ppcfetch.ad_content.window import (
     AdKey,
     PendingPreviews,

@@ -19,9 +19,9 @@ from ppcfetch.ad_content.layout import (
     OcrLine,
     Word,
     detect_layout,
-    fields_of,
     find_display_url,
     is_right_to_left,
+    parse_ad_fields,
 )
 from ppcfetch.ad_content.model import WRITING_SYSTEMS, installed_engines
 from ppcfetch.ad_content.ocr.choice import (
@@ -119,7 +119,7 @@ class PictureReader:
             words_by_row[index] = words if is_legible(words, MIN_CONFIDENCE) else ()
         is_rtl = _is_rtl([word for row in attempt.rows for word in row])
         lines = [_to_line(row, words_by_row.get(index, ())) for index, row in enumerate(rows)]
-        fields = fields_of([replace(line, is_right_to_left=is_rtl) for line in lines])
+        fields = parse_ad_fields([replace(line, is_right_to_left=is_rtl) for line in lines])
         if fields and fields.display_url and confidence_in(url_words) < MIN_URL_CONFIDENCE:
             # Drop a doubtful URL. In a non-Latin ad, blame the path and keep the host.
             host, slash, _ = fields.display_url.partition("/")

@@ -17,7 +17,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.ad_content.window import DueAd, Priority, lock_advertisers
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.archive.content import AdContent, Picture, Words, WordsOrigin
+from ppcfetch.archive.content import AdContent, Picture, TextOrigin, Words
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.infrastructure.database.notifications import notify
@@ -142,7 +142,9 @@ def store_pictures(connection: Connection, pictures: Sequence[Picture]) -> None:
         connection.execute(_INSERT_PICTURES, [asdict(picture) for picture in in_order])
 
 
-def store_readings(connection: Connection, domain: str, results: Sequence[PreviewResult]) -> None:
+def store_preview_results(
+    connection: Connection, domain: str, results: Sequence[PreviewResult]
+) -> None:
     """Store download results for a domain's ads, and notify OCR processes of new pictures."""
     pictures = [
         result.content.picture for result in results if result.content and result.content.picture
@@ -167,7 +169,7 @@ def store_readings(connection: Connection, domain: str, results: Sequence[Previe
         notify(connection, NEW_PICTURES)
 
 
-def words_to_columns(words: Words, source: WordsOrigin | None) -> dict[str, Any]:
+def words_to_columns(words: Words, source: TextOrigin | None) -> dict[str, Any]:
     """Convert an ad's text to column values of `ad_content`."""
     return {**asdict(words), "sitelinks": list(words.sitelinks), "source": source}
 
@@ -194,7 +196,7 @@ def says_the_same(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
 
     If either comes from OCR, which makes errors, only normalised text and digits are compared.
     """
-    if WordsOrigin.PICTURE in {one.get("source"), other.get("source")}:
+    if TextOrigin.PICTURE in {one.get("source"), other.get("source")}:
         return _wording_and_digits(one) == _wording_and_digits(other)
     return (one["headline"], one["description"]) == (other["headline"], other["description"])
 
@@ -249,9 +251,9 @@ def _merge_content(
     elif words is not None and (not same_address or before["picture"] is None):
         values |= {"picture": None, "look": None, "picture_text": None}
     if words is not None:
-        values |= words_to_columns(words, WordsOrigin.SCRIPT)
+        values |= words_to_columns(words, TextOrigin.SCRIPT)
     lacks_text = values["source"] is None and values["picture_text"] is None
-    if lacks_text or values["source"] == WordsOrigin.SCRIPT:
+    if lacks_text or values["source"] == TextOrigin.SCRIPT:
         values |= dict.fromkeys(_OCR_MODEL_COLUMNS)
     return values | {
         "landing_url": values["landing_url"] or before["landing_url"],
@@ -272,7 +274,7 @@ def _updated_history(
     old_text["description"] = old_text["description"] or before["picture_text"] or None
     # `_EXTRA_COLUMNS` are compared only if both texts are exact, not from OCR. Filling in one of
     # the `compared` columns for the first time is no change.
-    is_exact = before["source"] == after["source"] == WordsOrigin.SCRIPT
+    is_exact = before["source"] == after["source"] == TextOrigin.SCRIPT
     compared = ("landing_url", "picture_text", *(_EXTRA_COLUMNS if is_exact else ()))
     is_unchanged = says_the_same(before, after) and all(
         not before[name] or before[name] == after[name] for name in compared
@@ -283,6 +285,6 @@ def _updated_history(
     if is_unchanged or not had_text:
         return list(before["earlier"])
     version = {name: before[name] for name in _TEXT_COLUMNS if before[name]}
-    version["words_from"] = before["source"] or WordsOrigin.PICTURE
+    version["words_from"] = before["source"] or TextOrigin.PICTURE
     version["captured_at"] = before["captured_at"] and before["captured_at"].isoformat()
     return [*before["earlier"], {**version, **old_text, "until": now.isoformat()}]

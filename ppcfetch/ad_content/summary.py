@@ -19,7 +19,7 @@ WHERE domains.domain = :domain AND ads > :small AND kind = 'refresh' {MERGE_DAYS
 """)  # noqa: S608 -- our own text
 
 
-def finish_walk(
+def finish_check(
     connection: Connection,
     domain: str,
     *,
@@ -44,7 +44,7 @@ def finish_walk(
 def finish_queued(
     engine: Engine, length: timedelta, *, previews: int, placements: Sequence[str] = ()
 ) -> int:
-    """Spend up to `length` on work that `finish_walk` deferred; return the number of domains.
+    """Spend up to `length` on work that `finish_check` deferred; return the number of domains.
 
     Raises: DatabaseUnavailable.
     """

@@ -21,7 +21,7 @@ from ppcfetch.ad_content.store import (
     words_to_columns,
 )
 from ppcfetch.ad_content.window import lock_advertisers
-from ppcfetch.archive.content import Words, WordsOrigin
+from ppcfetch.archive.content import TextOrigin, Words
 from ppcfetch.catalogue.unread import UNCLEAR
 from ppcfetch.text.folding import edit_distance
 
@@ -153,7 +153,7 @@ def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
     # The ad may be listed under several domains; correct its URL towards the most similar.
     nearest = min(ad.targets, key=lambda target: edit_distance(host, target))
     words = replace(words, display_url=correct_display_url(words.display_url, nearest))
-    source = WordsOrigin.PICTURE if banner is None else None
+    source = TextOrigin.PICTURE if banner is None else None
     values = {**words_to_columns(words, source), "picture_text": banner}
     earlier: list[Any] = ad.earlier
     if earlier and _has_same_text(earlier[-1], values):
@@ -174,6 +174,6 @@ def _model(ad: Row[Any]) -> str | None:
 
 
 def _has_same_text(before: dict[str, Any], now: dict[str, Any]) -> bool:
-    if before.get("words_from") == WordsOrigin.SCRIPT:
+    if before.get("words_from") == TextOrigin.SCRIPT:
         return False  # keep exact text in the history: it is more reliable and may be fuller
     return says_the_same(before, {**now, "description": now["description"] or now["picture_text"]})

@@ -9,15 +9,15 @@ from dataclasses import replace
 from datetime import date, timedelta
 from functools import cache
 
-from ppcfetch.ad_copy.findings import CopyEvent, MoveLog, build_event
-from ppcfetch.ad_copy.history import MAX_SIGHTINGS, PhraseHistory, Sighting, last_seen
-from ppcfetch.ad_copy.moves import (
-    MIN_REACH,
+from ppcfetch.ad_copy.copy_changes import (
+    MIN_IMPACT,
     MIN_SPREAD_ADS,
     REPLACING_KINDS,
+    copy_change_impact,
     size_for_impact,
-    weigh_move,
 )
+from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog, build_event
+from ppcfetch.ad_copy.history import MAX_SIGHTINGS, PhraseHistory, Sighting, last_seen
 from ppcfetch.ad_copy.offer_keys import variant_hash
 from ppcfetch.ad_copy.runs import OfferRun, join_runs
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
@@ -52,20 +52,22 @@ def widen_share_by_old_ads(history: PhraseHistory, change: CopyEvent, *others: C
 
 
 def find_outgrown(
-    history: PhraseHistory, log: MoveLog, day: date, shown: Sequence[Sighting]
+    history: PhraseHistory, log: CopyEventLog, day: date, shown: Sequence[Sighting]
 ) -> CopyEvent | None:
     """Return an `OFFER_SPREAD` event if an offer too small to report has since grown enough."""
     offer = shown[0].phrase
     launches = log.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE_PERIOD)
     is_stored = launches and all(launch.event_id and launch.day < day for launch in launches)
     # Ignore `is_single_day`: such a launch is itself reported once more ads show the offer.
-    impact = sum(weigh_move(replace(launch.move, is_single_day=False)) for launch in launches)
-    if not is_stored or impact >= MIN_REACH:
+    impact = sum(
+        copy_change_impact(replace(launch.move, is_single_day=False)) for launch in launches
+    )
+    if not is_stored or impact >= MIN_IMPACT:
         return None
     size, ads = size_for_impact(launches[0].move), history.count_showing(offer, day)
     has_doubled = ads >= max(MIN_SPREAD_ADS, 2 * history.count_showing(offer, day - RECENT_PERIOD))
-    # The second test is `size * ads / running ads >= MIN_REACH`: the offer is now big enough.
-    if has_doubled and size * ads >= MIN_REACH * _count_running(history, day):
+    # The second test is `size * ads / running ads >= MIN_IMPACT`: the offer is now big enough.
+    if has_doubled and size * ads >= MIN_IMPACT * _count_running(history, day):
         return build_event(MoveKind.OFFER_SPREAD, day, shown, size=size)
     return None
 

@@ -9,10 +9,10 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ppcfetch.ad_copy.findings import CopyEvent, MoveLog, build_event
+from ppcfetch.ad_copy.copy_changes import CONFIRMED_KINDS
+from ppcfetch.ad_copy.detector import CopyChangeDetector
+from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog, build_event
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, Sighting
-from ppcfetch.ad_copy.judging import MoveDetector
-from ppcfetch.ad_copy.moves import CONFIRMED_KINDS
 from ppcfetch.ad_copy.offer_keys import variant_hash
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.news_kinds import MoveKind
@@ -73,7 +73,9 @@ def _copy_observations(history: PhraseHistory, event: CopyEvent, claim: StoredCl
 class ClaimReview:
     """Decides whether to keep the claims that the current rules have not detected again."""
 
-    def __init__(self, detector: MoveDetector, history: PhraseHistory, log: MoveLog) -> None:
+    def __init__(
+        self, detector: CopyChangeDetector, history: PhraseHistory, log: CopyEventLog
+    ) -> None:
         self._detector, self._history, self._log = detector, history, log
 
     def uphold(self, claim: StoredClaim, versions: Sequence[AdVersion]) -> CopyEvent | None:

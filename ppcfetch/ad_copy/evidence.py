@@ -15,8 +15,8 @@ from ppcfetch.ad_copy.equality import (
     are_equal_ads,
     is_same_wording,
 )
+from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.evidence_levels import AmountSightings
-from ppcfetch.ad_copy.findings import CopyEvent
 from ppcfetch.ad_copy.history import (
     MAX_COUNTED_ADS,
     MAX_SIGHTINGS,

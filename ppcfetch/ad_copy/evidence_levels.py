@@ -16,9 +16,9 @@ from datetime import date, timedelta
 from typing import NamedTuple
 
 from ppcfetch.ad_copy.changes import classify_change, may_be_reversed, size_of_launch
+from ppcfetch.ad_copy.copy_changes import CONFIRMED_KINDS
 from ppcfetch.ad_copy.equality import are_comparable, are_equal_ads, names_old_price
 from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, last_seen
-from ppcfetch.ad_copy.moves import CONFIRMED_KINDS
 from ppcfetch.ad_copy.phrase import terms_of
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.news_kinds import MoveKind

@@ -9,8 +9,9 @@ import re
 from collections.abc import Sequence
 from datetime import date
 
+from ppcfetch.ad_copy.copy_changes import MANY, MIN_SPREAD_ADS
+from ppcfetch.ad_copy.event_log import CopyEvent, build_event
 from ppcfetch.ad_copy.evidence_levels import AmountSightings, strongest_claim
-from ppcfetch.ad_copy.findings import CopyEvent, build_event
 from ppcfetch.ad_copy.history import (
     MAX_COUNTED_ADS,
     PhraseHistory,
@@ -20,7 +21,6 @@ from ppcfetch.ad_copy.history import (
 )
 from ppcfetch.ad_copy.keys import content_words, sale_name, without_amounts
 from ppcfetch.ad_copy.messages import are_job_ads
-from ppcfetch.ad_copy.moves import MANY, MIN_SPREAD_ADS
 from ppcfetch.ad_copy.offer_keys import ANY_SALE, benefit_hashes, mentioned_hashes
 from ppcfetch.ad_copy.phrase import Phrase, has_long_description, terms_of
 from ppcfetch.ad_copy.runs import OfferRun, join_runs

@@ -6,9 +6,9 @@ of known messages do not count.
 
 from collections.abc import Collection, Sequence
 
+from ppcfetch.ad_copy.copy_changes import MANY
 from ppcfetch.ad_copy.history import PhraseHistory, Sighting, best_phrase, is_certain
 from ppcfetch.ad_copy.keys import has_stop_word, is_message
-from ppcfetch.ad_copy.moves import MANY
 from ppcfetch.ad_copy.phrase import QUOTE_JOINER, Phrase
 from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
 from ppcfetch.text.languages.loader import ENGLISH, lower_unaccented, vocab_pattern

@@ -8,9 +8,9 @@ with $30 has the amount evaluated again.
 from collections.abc import Sequence
 
 from ppcfetch.ad_copy.changes import may_be_misread
-from ppcfetch.ad_copy.findings import CopyEvent, MoveLog
+from ppcfetch.ad_copy.copy_changes import MANY
+from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
 from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, is_certain
-from ppcfetch.ad_copy.moves import MANY
 from ppcfetch.ad_copy.phrase import terms_of
 from ppcfetch.days import ARCHIVE_LAG
 
@@ -44,7 +44,7 @@ def is_misread(
 
 
 def without_misread_repeats(
-    history: PhraseHistory, log: MoveLog, changes: Sequence[CopyEvent]
+    history: PhraseHistory, log: CopyEventLog, changes: Sequence[CopyEvent]
 ) -> list[CopyEvent]:
     """Drop a change from $239, read in one picture, beside a confirmed change from $289.
 

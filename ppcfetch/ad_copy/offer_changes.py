@@ -1,4 +1,4 @@
-"""Detect new offers, and changed or restored amounts, for `MoveDetector`.
+"""Detect new offers, and changed or restored amounts, for `CopyChangeDetector`.
 
 When "Tents $60" appears, it may be a cut from "Tents $80", a new offer, or an OCR error. This
 module finds the older ads to compare it with, and reports each copy change only once. "Tents $60"
@@ -13,7 +13,9 @@ from datetime import date, timedelta
 from itertools import chain
 
 from ppcfetch.ad_copy.affected_ads import find_outgrown
+from ppcfetch.ad_copy.copy_changes import MANY, REPLACING_KINDS, SMALL_CHANGE, UNDIRECTED
 from ppcfetch.ad_copy.equality import names_old_price
+from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog, build_event
 from ppcfetch.ad_copy.evidence import (
     change_of,
     gather_evidence,
@@ -23,7 +25,6 @@ from ppcfetch.ad_copy.evidence import (
     split_by_wording,
 )
 from ppcfetch.ad_copy.evidence_levels import AmountClaim, AmountSightings, strongest_claim
-from ppcfetch.ad_copy.findings import CopyEvent, MoveLog, build_event
 from ppcfetch.ad_copy.history import (
     MAX_SIGHTINGS,
     AdVersion,
@@ -35,7 +36,6 @@ from ppcfetch.ad_copy.history import (
 )
 from ppcfetch.ad_copy.launches import find_launch
 from ppcfetch.ad_copy.misreadings import credibility, is_misread
-from ppcfetch.ad_copy.moves import MANY, REPLACING_KINDS, SMALL_CHANGE, UNDIRECTED
 from ppcfetch.ad_copy.offer_keys import (
     ANY_SALE,
     benefit_hashes,
@@ -55,7 +55,7 @@ _MAX_PARALLEL_PRICES = 5
 class OfferChangeDetector:
     """Compares the offers of new ads with those of the same advertiser's older ads."""
 
-    def __init__(self, history: PhraseHistory, log: MoveLog) -> None:
+    def __init__(self, history: PhraseHistory, log: CopyEventLog) -> None:
         self._history, self._log = history, log
 
     def detect(

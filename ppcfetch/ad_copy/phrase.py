@@ -10,6 +10,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import cached_property
 
+from ppcfetch.ad_copy.copy_changes import MANY
 from ppcfetch.ad_copy.keys import (
     content_words,
     digits_of,
@@ -21,7 +22,6 @@ from ppcfetch.ad_copy.keys import (
     shape_of,
     without_amounts,
 )
-from ppcfetch.ad_copy.moves import MANY
 from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
 from ppcfetch.formatting import MAX_NAME_LENGTH, sanitise_text
 from ppcfetch.text.prices.roles import AmountRole
@@ -132,7 +132,7 @@ class Phrase:
         return shape_of(self.text, self.terms)
 
     @property
-    def is_for_a_thing(self) -> bool:
+    def is_for_a_product(self) -> bool:
         """Whether this is a product's price or discount, rather than a perk like free delivery."""
         terms = self.terms
         if terms is None or terms.kind not in {OfferKind.AMOUNT, OfferKind.BUNDLE}:
@@ -142,7 +142,7 @@ class Phrase:
     @property
     def is_bare(self) -> bool:
         """Whether this is a price or a discount with only stop words, such as "From £49"."""
-        return self.is_for_a_thing and not self.words
+        return self.is_for_a_product and not self.words
 
     @property
     def needs_label(self) -> bool:

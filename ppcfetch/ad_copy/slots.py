@@ -7,9 +7,9 @@ import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping
 
+from ppcfetch.ad_copy.copy_changes import MANY
 from ppcfetch.ad_copy.history import PhraseHistory
 from ppcfetch.ad_copy.keys import ocr_word_keys
-from ppcfetch.ad_copy.moves import MANY
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.text.folding import fold_text
 

@@ -8,5 +8,6 @@
 - A *fall* is a cutback or a stop.
 
 Start at `counts`. `rules` detects volume changes, and `recount` computes their displayed figures.
-`comparison` compares a period with the previous one, and `change_words` describes the result.
+`comparison` compares a period with the previous one, and `comparison_sentences` describes the
+result.
 """

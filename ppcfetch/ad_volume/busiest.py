@@ -7,7 +7,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 _SELECT_BUSIEST = planned_once("""
 SELECT domain FROM domain_activity WHERE domain = ANY(string_to_array(:domains, ' '))

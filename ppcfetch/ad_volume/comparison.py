@@ -19,7 +19,7 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from statistics import fmean, median_high
 
-from ppcfetch.ad_volume.levels import Activity, is_big_difference
+from ppcfetch.ad_volume.activity import Activity, is_big_difference
 from ppcfetch.ad_volume.thresholds import BIG_SHARE, CONFIRM_DAYS, LAG_DAYS, MIN_CHANGE_ADS, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE_PERIOD

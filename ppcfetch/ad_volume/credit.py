@@ -7,7 +7,7 @@ with the domain's main account.
 
 from collections.abc import Mapping, Sequence
 
-from ppcfetch.ad_volume.acts import Contribution
+from ppcfetch.ad_volume.volume_changes import Contribution
 from ppcfetch.verdicts.names import Likeness
 from ppcfetch.verdicts.rule import LARGE_FRACTION, AccountRecord, Verdict
 

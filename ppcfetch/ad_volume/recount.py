@@ -10,15 +10,17 @@ from collections.abc import Mapping
 from dataclasses import replace
 from itertools import accumulate, pairwise
 
-from ppcfetch.ad_volume.acts import DatedAct
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series
 from ppcfetch.ad_volume.rules import usual_level
 from ppcfetch.ad_volume.thresholds import CUTBACK_SHARE, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
+from ppcfetch.ad_volume.volume_changes import DatedVolumeChange
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
 
-def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct) -> DatedAct:
+def recount(
+    by_format: Mapping[AdFormat, Series], total: Series, found: DatedVolumeChange
+) -> DatedVolumeChange:
     """Return the volume change with current counts, and redate a cutback. `total` sums `by_format`.
 
     In a launch's "now runs 53 ads instead of 28", 28 is the count on the day before the launch, and
@@ -56,7 +58,7 @@ def recount(by_format: Mapping[AdFormat, Series], total: Series, found: DatedAct
     )
 
 
-def _dated_by_largest_drop(total: Series, cutback: DatedAct) -> DatedAct:
+def _dated_by_largest_drop(total: Series, cutback: DatedVolumeChange) -> DatedVolumeChange:
     """Redate a cutback to last from its largest daily drop to its last significant drop."""
     levels, last = total.whole, min(cutback.day + cutback.act.days - 1, TODAY_INDEX)
     usual = usual_level(levels, last)

@@ -1,4 +1,4 @@
-"""Revise a domain's stored volume changes after its ads were counted again, for `events.act_store`.
+"""Revise a domain's stored volume changes after a new count, for `events.volume_changes`.
 
 Google's archive lists some ads late, so ads can turn up in the days after a stored *fall* (a
 cutback or stop). Then either:
@@ -15,12 +15,11 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ppcfetch.ad_volume.acts import DatedAct
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series, sum_series
 from ppcfetch.ad_volume.recount import recount
 from ppcfetch.ad_volume.rules import (
-    find_acts,
     find_return,
+    find_volume_changes,
     is_false_rise,
     is_undone,
     stays_low,
@@ -28,19 +27,20 @@ from ppcfetch.ad_volume.rules import (
     with_late_ads,
 )
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, CUTBACK_SHARE, LAG_DAYS, SHORTEST_STOP, WEEK
+from ppcfetch.ad_volume.volume_changes import DatedVolumeChange
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
 
 class _Revision(NamedTuple):
-    valid: Mapping[int, DatedAct]
+    valid: Mapping[int, DatedVolumeChange]
     """The stored volume changes that remain valid, with updated days and figures, by event ID."""
     withdrawn: Collection[int]
-    new: Sequence[DatedAct]
+    new: Sequence[DatedVolumeChange]
 
 
-def revise_acts(
-    by_format: Mapping[AdFormat, Series], known: Mapping[int, DatedAct], since: int
+def revise_volume_changes(
+    by_format: Mapping[AdFormat, Series], known: Mapping[int, DatedVolumeChange], since: int
 ) -> _Revision:
     """Revise the `known` volume changes, given by event ID, and detect new ones from `since` on."""
     total = sum_series(by_format.values())
@@ -50,7 +50,7 @@ def revise_acts(
     if any(_is_undecided(total, fall) for fall in disproved.values()):
         return _Revision(known, (), ())
     # Move or withdraw each disproved fall, together with the return that had ended it.
-    withdrawn, corrections = set[int](), list[DatedAct]()
+    withdrawn, corrections = set[int](), list[DatedVolumeChange]()
     for event_id, fall in disproved.items():
         returns = _return_after(fall, known)
         if moved := _redate_fall(total, fall):
@@ -68,22 +68,22 @@ def revise_acts(
         for event_id, change in revised.items()
         if event_id not in withdrawn
     }
-    added = [*corrections, *find_acts(by_format, [*valid.values(), *corrections], since)]
+    added = [*corrections, *find_volume_changes(by_format, [*valid.values(), *corrections], since)]
     new = (recount(by_format, total, change) for change in added)
     return _Revision(valid, withdrawn, [change for change in new if not is_undone(total, change)])
 
 
 def find_contradicted(
     by_format: Mapping[AdFormat, Series],
-    known: Mapping[int, DatedAct],
+    known: Mapping[int, DatedVolumeChange],
     reviewed: Collection[int],
     since: int,
 ) -> Collection[int]:
     """Return the event IDs, among `reviewed`, of the volume changes that the counts contradict.
 
     An unnoticed gap in earlier checks can cause such volume changes. Falls from day `since` on are
-    left to `revise_acts`, together with their returns, because it may redate or correct them
-    instead.
+    left to `revise_volume_changes`, together with their returns, because it may redate or correct
+    them instead.
     """
     total, contradicted = sum_series(by_format.values()), set[int]()
     ending_a_stop = {key for stop in known.values() for key in _return_after(stop, known)}
@@ -96,7 +96,7 @@ def find_contradicted(
     return contradicted
 
 
-def _contradicting_days(total: Series, fall: DatedAct) -> list[int]:
+def _contradicting_days(total: Series, fall: DatedVolumeChange) -> list[int]:
     """Return the days after a fall with more ads than the fall allows, up to a lasting gap."""
     is_stop, last = fall.kind is Kind.ADS_STOPPED, fall.day + fall.act.days - 1
     # A stop allows no listed ad. A cutback allows half the usual ads, counting removed ones too.
@@ -109,12 +109,12 @@ def _contradicting_days(total: Series, fall: DatedAct) -> list[int]:
     return days
 
 
-def _confirmed_on(fall: DatedAct) -> int:
+def _confirmed_on(fall: DatedVolumeChange) -> int:
     """Return the day on which a fall had lasted two weeks, or was first confirmed if earlier."""
     return fall.day + min(fall.act.established_after, fall.act.days - 1 + CONFIRM_DAYS)
 
 
-def _is_undecided(total: Series, fall: DatedAct) -> bool:
+def _is_undecided(total: Series, fall: DatedVolumeChange) -> bool:
     """Return whether it is too early to revise a fall whose late-listed ads still seem to run.
 
     Those ads may have just ended, or may be too recent to show that the fall was a cutback.
@@ -125,7 +125,7 @@ def _is_undecided(total: Series, fall: DatedAct) -> bool:
     return still_run and (days[-1] <= _confirmed_on(fall) or may_be_cutback)
 
 
-def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:
+def _redate_fall(total: Series, fall: DatedVolumeChange) -> DatedVolumeChange | None:
     """Move a fall to the last day of its late-listed ads; None if those ads kept running."""
     day = _contradicting_days(total, fall)[-1]
     if day >= TODAY_INDEX - LAG_DAYS or day > _confirmed_on(fall) + WEEK:
@@ -135,7 +135,9 @@ def _redate_fall(total: Series, fall: DatedAct) -> DatedAct | None:
     return fall._replace(day=day, act=replace(fall.act, days=1, established_after=wait))
 
 
-def _return_after(fall: DatedAct, stored_changes: Mapping[int, DatedAct]) -> Mapping[int, DatedAct]:
+def _return_after(
+    fall: DatedVolumeChange, stored_changes: Mapping[int, DatedVolumeChange]
+) -> Mapping[int, DatedVolumeChange]:
     """Return the stored return that ended a stop, by event ID. A cutback has none."""
     return {
         event_id: comeback
@@ -145,5 +147,5 @@ def _return_after(fall: DatedAct, stored_changes: Mapping[int, DatedAct]) -> Map
     }
 
 
-def _with_absence_since(stop: DatedAct, comeback: DatedAct) -> DatedAct:
+def _with_absence_since(stop: DatedVolumeChange, comeback: DatedVolumeChange) -> DatedVolumeChange:
     return comeback._replace(act=replace(comeback.act, absent_days=comeback.day - stop.day - 1))

@@ -1,8 +1,8 @@
 """Detect volume changes in a domain's ads, such as a launch that takes it from 28 to 53 ads.
 
-Each kind has a `_detect_` function, which `find_acts` tries on every day. Days are indexes,
-from 0 (a year ago) to `TODAY_INDEX`. A *level* is the number of ads shown on a day, in one of these
-series:
+Each kind has a `_detect_` function, which `find_volume_changes` tries on every day. Days are
+indexes, from 0 (a year ago) to `TODAY_INDEX`. A *level* is the number of ads shown on a day, in one
+of these series:
 
 - `stored` has all ads, and `listed` those still in Google's archive.
 - `regular` is `listed` without rarely shown ads. `drawn` adds the running ads that skip days.
@@ -18,9 +18,9 @@ from dataclasses import dataclass, replace
 from statistics import median_high, median_low
 
 from ppcfetch.ad_volume import thresholds as limits
-from ppcfetch.ad_volume.acts import FALL_KINDS, Act, DatedAct
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series, sum_series
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, LAG_DAYS, MONTH, WEEK
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS, DatedVolumeChange, VolumeChange
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
@@ -31,15 +31,15 @@ class _Year:
 
     by_format: Mapping[AdFormat, Series]
     total: Series
-    known: list[DatedAct]
+    known: list[DatedVolumeChange]
 
-    def between(self, first: int, last: int, *kinds: Kind) -> list[DatedAct]:
+    def between(self, first: int, last: int, *kinds: Kind) -> list[DatedVolumeChange]:
         return [found for found in self.known if found.kind in kinds and first <= found.day <= last]
 
 
-def find_acts(
-    by_format: Mapping[AdFormat, Series], known: Sequence[DatedAct] = (), since: int = 0
-) -> list[DatedAct]:
+def find_volume_changes(
+    by_format: Mapping[AdFormat, Series], known: Sequence[DatedVolumeChange] = (), since: int = 0
+) -> list[DatedVolumeChange]:
     """Return the confirmed changes from day `since` on that are not yet `known`, earliest first."""
     year = _Year(by_format, sum_series(by_format.values()), list(known))
     # Look a month further back for a stop: removed ads may have delayed its confirmation.
@@ -60,7 +60,9 @@ def find_acts(
     return year.known[len(known) :]
 
 
-def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> DatedAct:
+def with_late_ads(
+    by_format: Mapping[AdFormat, Series], known: DatedVolumeChange
+) -> DatedVolumeChange:
     """Add late-listed ads of its first week to a launch or new format. Leave other kinds alone."""
     if known.kind not in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW} or not 0 <= known.day < TODAY_INDEX:
         return known
@@ -75,7 +77,7 @@ def with_late_ads(by_format: Mapping[AdFormat, Series], known: DatedAct) -> Date
     )
 
 
-def is_undone(total: Series, known: DatedAct) -> bool:
+def is_undone(total: Series, known: DatedVolumeChange) -> bool:
     """Return whether a known volume change is a fall that late-listed ads have disproved."""
     if known.kind not in FALL_KINDS or known.day < 0:
         return False
@@ -89,7 +91,9 @@ def is_undone(total: Series, known: DatedAct) -> bool:
     return median_low(levels[fortnight]) > limits.UNDONE_SHARE * usual_level(levels, known.day)
 
 
-def is_false_rise(by_format: Mapping[AdFormat, Series], total: Series, known: DatedAct) -> bool:
+def is_false_rise(
+    by_format: Mapping[AdFormat, Series], total: Series, known: DatedVolumeChange
+) -> bool:
     """Return whether ads that were found later disprove a known launch, new format or return.
 
     Only ads that are still listed count against the volume change, and removed ads count for it. So
@@ -114,13 +118,15 @@ def is_false_rise(by_format: Mapping[AdFormat, Series], total: Series, known: Da
     return kind is Kind.ADS_RESUMED and bool(absence) and median_low(absence) > 0
 
 
-def baseline_start(known: DatedAct) -> int:
+def baseline_start(known: DatedVolumeChange) -> int:
     """Return the earliest day whose counts must be complete, or else they may invent the change."""
     days = {Kind.ADS_LAUNCHED: limits.PACE_DAYS, Kind.FORMAT_NEW: limits.FORMAT_UNUSED}
     return known.day - days.get(known.kind, 0)
 
 
-def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAct | None:
+def find_return(
+    by_format: Mapping[AdFormat, Series], fall: DatedVolumeChange
+) -> DatedVolumeChange | None:
     """Detect the return that ends a stop. The result is None for a cutback."""
     if fall.kind is not Kind.ADS_STOPPED:
         return None
@@ -131,7 +137,7 @@ def find_return(by_format: Mapping[AdFormat, Series], fall: DatedAct) -> DatedAc
     return None
 
 
-def ongoing_stop(changes: Iterable[DatedAct]) -> DatedAct | None:
+def ongoing_stop(changes: Iterable[DatedVolumeChange]) -> DatedVolumeChange | None:
     """Return the stop that no return has ended, if there is one."""
     stops_and_returns = (
         change for change in changes if change.kind in {Kind.ADS_STOPPED, Kind.ADS_RESUMED}
@@ -154,7 +160,7 @@ def _is_burst(ads: int, total: Series, day: int) -> bool:
     return ads >= max(limits.MIN_LAUNCH_ADS, limits.LAUNCH_PACE * weekly_average)
 
 
-def _detect_return(year: _Year, day: int) -> DatedAct | None:
+def _detect_return(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a return: any ad after a recorded stop, or a few ads after a month without any."""
     total = year.total
     if not total.listed[day]:
@@ -174,11 +180,13 @@ def _detect_return(year: _Year, day: int) -> DatedAct | None:
         return None
     days = total.listed.index(peak, day) - day + 1
     started = _count_starts(year, year.by_format, day, days)
-    change = Act(before=0, after=peak, started=started, days=days, absent_days=day - last_shown - 1)
-    return DatedAct(Kind.ADS_RESUMED, day, change)
+    change = VolumeChange(
+        before=0, after=peak, started=started, days=days, absent_days=day - last_shown - 1
+    )
+    return DatedVolumeChange(Kind.ADS_RESUMED, day, change)
 
 
-def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
+def _detect_new_format(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a few ads starting within a week in a long-unused format, while other ads run."""
     if not (year.total.starts[day] and limits.MIN_HISTORY_DAYS <= day <= TODAY_INDEX - LAG_DAYS):
         return None
@@ -196,13 +204,13 @@ def _detect_new_format(year: _Year, day: int) -> DatedAct | None:
     change = replace(
         _measure_batch(year, day, new_formats), absent_days=min(day, limits.FORMAT_UNUSED)
     )
-    candidate, launch = DatedAct(Kind.FORMAT_NEW, day, change), _detect_launch(year, day)
+    candidate, launch = DatedVolumeChange(Kind.FORMAT_NEW, day, change), _detect_launch(year, day)
     is_part_of_launch = launch is not None and 2 * candidate.ads < launch.ads
     was_advertising = _recent_level(year.total.listed, day) > 0
     return candidate if was_advertising and not is_part_of_launch else None
 
 
-def _detect_launch(year: _Year, day: int) -> DatedAct | None:
+def _detect_launch(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a launch: unusually many ads start within a week, and the level rises with them."""
     starts = year.total.starts
     if not (starts[day] and MONTH <= day <= TODAY_INDEX - LAG_DAYS):
@@ -233,11 +241,13 @@ def _detect_launch(year: _Year, day: int) -> DatedAct | None:
             )
             for levels in (year.total.regular, year.total.stored)
         ):
-            return DatedAct(Kind.ADS_LAUNCHED, day, _measure_batch(year, day, year.by_format))
+            return DatedVolumeChange(
+                Kind.ADS_LAUNCHED, day, _measure_batch(year, day, year.by_format)
+            )
     return None
 
 
-def _detect_stop(year: _Year, day: int) -> DatedAct | None:
+def _detect_stop(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a stop: no ad is shown for two weeks, after at least a few had been running."""
     total = year.total
     if not total.listed[day] or any(total.listed[day + 1 : day + 1 + CONFIRM_DAYS]):
@@ -261,10 +271,12 @@ def _detect_stop(year: _Year, day: int) -> DatedAct | None:
         return None
     if year.between(last - CONFIRM_DAYS, TODAY_INDEX, Kind.ADS_STOPPED):
         return None
-    return DatedAct(Kind.ADS_STOPPED, last, Act(before, 0, established_after=wait_days))
+    return DatedVolumeChange(
+        Kind.ADS_STOPPED, last, VolumeChange(before, 0, established_after=wait_days)
+    )
 
 
-def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
+def _detect_cutback(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a cutback: for two weeks, some ads still run, but at most half the usual level."""
     total, fortnight = year.total, slice(day + 1, day + 1 + CONFIRM_DAYS)
     if not MONTH <= day <= TODAY_INDEX - CONFIRM_DAYS:
@@ -289,8 +301,8 @@ def _detect_cutback(year: _Year, day: int) -> DatedAct | None:
         return None
     # Add the running ads that skip days to both figures.
     rare = median_high(total.drawn[fortnight]) - after
-    change = Act(before + rare, after + rare, established_after=wait_days)
-    return DatedAct(Kind.ADS_CUT_BACK, fell_on, change)
+    change = VolumeChange(before + rare, after + rare, established_after=wait_days)
+    return DatedVolumeChange(Kind.ADS_CUT_BACK, fell_on, change)
 
 
 def stays_low(levels: Sequence[int], day: int) -> bool:
@@ -312,8 +324,8 @@ def _days_to_confirm_fall(total: Series, day: int, lost: int) -> int:
     return limits.MAX_DELAY_DAYS if replaces_monthly else CONFIRM_DAYS
 
 
-def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> Act:
-    """Return an `Act` for the ads that start in the week from `day`, without late stragglers."""
+def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> VolumeChange:
+    """Return the change for the ads that start in the week from `day`, without late stragglers."""
     formats = list(formats)
     week = [
         sum(_count_starts(year, formats, index, 1).values()) for index in range(day, day + WEEK)
@@ -322,7 +334,7 @@ def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> Act:
         length for length, ads in enumerate(week, 1) if ads >= limits.STRAY_SHARE * max(week)
     )
     levels = year.total.drawn
-    return Act(
+    return VolumeChange(
         before=_recent_level(levels, day),
         # The highest level that three days have reached, as a replacement overlaps for one or two.
         after=min(sorted(levels[day : day + WEEK])[-LAG_DAYS:]),

@@ -12,12 +12,12 @@ from operator import sub
 import msgspec
 from sqlalchemy import Connection, text
 
+from ppcfetch.ad_volume.activity import Activity, Completeness
 from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts, sum_series
-from ppcfetch.ad_volume.levels import Activity, Completeness
 from ppcfetch.ad_volume.running import RunningAds
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 _BATCH_SIZE = 500
 

@@ -21,12 +21,12 @@ from ppcfetch.archive.egress import DIRECT, Proxy
 from ppcfetch.archive.only_country import placement_restriction
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.archive.transport import ArchiveRequest, Transport
-from ppcfetch.archive.wire.answer import EmptyBody
 from ppcfetch.archive.wire.details import details_request
 from ppcfetch.archive.wire.names import advertiser_request, suggestions_request
 from ppcfetch.archive.wire.page import PATH, is_empty_response, read_page, request_body
-from ppcfetch.archive.wire.question import Parsed, WireRequest
 from ppcfetch.archive.wire.refusal import raise_for_archive_error
+from ppcfetch.archive.wire.request import Parsed, WireRequest
+from ppcfetch.archive.wire.response import EmptyBody
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
     ArchiveChanged,
@@ -65,12 +65,12 @@ class ArchiveClient:
         connect: Callable[[Proxy | None], Transport] = Transport,
         deadline: timedelta = timedelta(seconds=30),
         control: DomainName = DEFAULT_CONTROL_DOMAIN,
-        control_memory: timedelta = timedelta(minutes=1),
+        control_ttl: timedelta = timedelta(minutes=1),
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
         on_extra: Callable[[str], None] = lambda _via: None,
         is_on_trial: Callable[[str], bool] = lambda _via: False,
         clock: Clock | None = None,
-        rest_after_change: timedelta | None = None,
+        format_change_delay: timedelta | None = None,
         only_country: str | None = None,
         control_history: ControlHistory | None = None,
     ) -> None:
@@ -79,11 +79,11 @@ class ArchiveClient:
         Args:
             deadline: the timeout for each method call, including any control query.
             control: the domain that the control query searches for.
-            control_memory: how long a successful control query stays valid.
+            control_ttl: how long a successful control query stays valid.
             on_extra: called with the egress name for each request after a call's first.
             is_on_trial: returns whether an egress may still be blocked. If so, the control query is
                 sent first, so that even a silent block costs only one request.
-            rest_after_change: if set, an unparsable page triggers the control query. If that is
+            format_change_delay: if set, an unparsable page triggers the control query. If that is
                 unparsable too, the domain is not to blame, and the archive counts as unavailable
                 for this long.
             only_country: the ISO code of a country to which every search for ads is restricted.
@@ -94,13 +94,13 @@ class ArchiveClient:
         self._egresses: dict[str, Route] = {}
         for proxy in proxies or (None,):
             name = proxy.name if proxy else DIRECT
-            control_query = ControlQuery(control, control_memory, clock, control_history)
+            control_query = ControlQuery(control, control_ttl, clock, control_history)
             self._egresses[name] = Route(name, connect(proxy), control_query)
         self._timeout = deadline
         self._now = now
         self._on_extra = on_extra
         self._is_on_trial = is_on_trial
-        self._format_change_delay = rest_after_change
+        self._format_change_delay = format_change_delay
 
     def page(self, query: Query, cursor: str | None, *, via: str | None = None) -> ArchivePage:
         """Request one page of ads; the first page if `cursor` is None.

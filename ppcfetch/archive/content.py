@@ -13,7 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import domain_in
 
 
-class WordsOrigin(StrEnum):
+class TextOrigin(StrEnum):
     """Where an ad's text was extracted from."""
 
     SCRIPT = "script"

@@ -12,7 +12,7 @@ from typing import Protocol
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.only_country import country_phrase
-from ppcfetch.archive.wire.answer import EmptyBody
+from ppcfetch.archive.wire.response import EmptyBody
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, ArchiveUnavailable, ControlHasNoAds
 from ppcfetch.infrastructure.clock import Clock, SystemClock

@@ -49,7 +49,7 @@ class Proxy:
 
 
 @dataclass(frozen=True, slots=True)
-class EgressFacts:
+class EgressStatus:
     """The current rate-limit status of an egress, for display to operators."""
 
     name: str

@@ -20,7 +20,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.postgres.blocks import BlockStatus, read_block_statuses
 from ppcfetch.archive.postgres.outages import describe_outage
-from ppcfetch.archive.postgres.quota import Quota, QuotaHold, read_quota
+from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
 from ppcfetch.archive.postgres.request_count import next_midnight, requests_today
 from ppcfetch.formatting import _, format_moment
 from ppcfetch.pool import Pool
@@ -48,9 +48,9 @@ _MAX_BURST = 100
 _INTERACTIVE_RESERVE = 0.4
 """The fraction of a provider's burst that background jobs leave for interactive jobs."""
 _ADVICE_BY_HOLD = {
-    QuotaHold.KEY: Advice.KEY,
-    QuotaHold.USED_UP: Advice.USED_UP,
-    QuotaHold.HOURLY: Advice.HOURLY,
+    QuotaPause.KEY: Advice.KEY,
+    QuotaPause.USED_UP: Advice.USED_UP,
+    QuotaPause.HOURLY: Advice.HOURLY,
 }
 
 
@@ -138,7 +138,7 @@ class Pace:
     until_midnight: timedelta = timedelta(0)
     quota: Quota | None = None
     """The provider's quota, if these requests are billed."""
-    hold: QuotaHold | None = None
+    hold: QuotaPause | None = None
     """Why the quota allows no requests at the moment, if that is the case."""
     provider_would_help: bool = False
     """Whether these requests go to Google although a provider could send them."""

@@ -137,7 +137,7 @@ def verify(context: ProbeContext, *, with_one_search: bool = False) -> list[Prob
     return results
 
 
-def answers_as_expected(context: ProbeContext) -> bool:
+def responds_as_expected(context: ProbeContext) -> bool:
     """Send one search; return False if the result calls for a full verification.
 
     An unreachable archive returns True, since that is no sign of a changed format.

@@ -32,9 +32,9 @@ from ppcfetch.days import (
 )
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.watches.news import read_now
+from ppcfetch.watches.domain_status import read_now
 
-QUEUE_BATCH, SCAN_BATCH = 200, 2_000
+QUEUE_BATCH_SIZE, SCAN_BATCH_SIZE = 200, 2_000
 MAX_BATCH_COMPARISONS = 20_000
 """Limits ads times brand words per batch: a batch that timed out would be retried forever."""
 MAX_ADVERTISERS = 1_000
@@ -73,7 +73,7 @@ FOR NO KEY UPDATE SKIP LOCKED
 """)
 _SELECT_STORED_ADS = text(f"""
 SELECT {_TEXT_COLUMNS} FROM ad_content WHERE ({_AD_KEY}) > (:domain, :advertiser, :creative)
-ORDER BY {_AD_KEY} LIMIT {SCAN_BATCH}
+ORDER BY {_AD_KEY} LIMIT {SCAN_BATCH_SIZE}
 """)
 _SAVE_SCAN_PROGRESS = text("""
 UPDATE brand_alerts SET scan_after = :after, scanned = scanned + :count WHERE id = :alert
@@ -192,7 +192,7 @@ _Hit = dict[str, Any]
 def match_queued(connection: Connection) -> int:
     """Match a batch of queued ads against all alerts, and return the number of ads."""
     word_count = connection.scalar(_COUNT_BRAND_WORDS) or 1
-    batch_size = min(QUEUE_BATCH, ceil(MAX_BATCH_COMPARISONS / word_count))
+    batch_size = min(QUEUE_BATCH_SIZE, ceil(MAX_BATCH_COMPARISONS / word_count))
     ads = connection.execute(_DEQUEUE_ADS, {"count": batch_size}).all()
     # Read the alerts after the ads: brand words saved later will find these ads in their own scan.
     alerts = connection.execute(_SELECT_ALERTS).all() if ads else ()
@@ -229,7 +229,7 @@ def match_stored(connection: Connection) -> int:
     )
     _record_hits(connection, alert, list(filter(None, hits)))
     # The first three columns are the ad's key. A cursor of None marks the scan as finished.
-    next_cursor = list(ads[-1][:3]) if len(ads) == SCAN_BATCH else None
+    next_cursor = list(ads[-1][:3]) if len(ads) == SCAN_BATCH_SIZE else None
     connection.execute(
         _SAVE_SCAN_PROGRESS, {"alert": alert.id, "after": next_cursor, "count": len(ads)}
     )

@@ -20,9 +20,9 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.places import lock_user_limits
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.lists.cancelling import cancel_orphans
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import change_own_verdicts

@@ -14,7 +14,7 @@ from ppcfetch.brand_alerts.findings import FINDING_ADS_SQL, FINDINGS, Review
 from ppcfetch.brand_alerts.mentions import read_own_accounts
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.followed import user_alerts_sql
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.lists.rivalries import read_rivals_of
 from ppcfetch.verdicts.rule import YEAR
 

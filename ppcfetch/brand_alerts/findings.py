@@ -19,7 +19,7 @@ from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.rule import AdvertiserAccount, Verdict
 from ppcfetch.verdicts.store import own_verdict_sql

@@ -22,7 +22,7 @@ from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.lists.rivalries import VISIBLE_MENTIONS
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.verdicts import Verdict
@@ -160,7 +160,7 @@ def read_mentions(
     return [_build_mention(group, names[group[0].rival]) for _key, group in sorted(groups.items())]
 
 
-def read_ads_that_said(
+def read_ads_with_quote(
     connection: Connection, user_id: int, list_id: int, pair: tuple[str, str], *, quote: str
 ) -> Mapping[str, datetime | None]:
     """Return the ads in which `quote` was once found, even if their text has changed since.

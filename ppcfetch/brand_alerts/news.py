@@ -32,7 +32,7 @@ from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import _, plural
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.feed import FEED_PAGE_SIZE
 from ppcfetch.news.queries.selection import EventFilter

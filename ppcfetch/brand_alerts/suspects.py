@@ -19,17 +19,17 @@ from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.lists.cancelling import cancel_orphans
-from ppcfetch.name_search.answers import (
+from ppcfetch.name_search.request import count_waiting, request_suggestions
+from ppcfetch.name_search.results import (
     FRESH_SECONDS,
     CachedSuggestions,
     read_cached_suggestions,
     search_text,
 )
-from ppcfetch.name_search.request import count_waiting, request_suggestions
 from ppcfetch.pool import Pool
 from ppcfetch.text.comparing.letters import normalised_forms
 from ppcfetch.watches.budget.plan_share import read_billed_stretch
-from ppcfetch.watches.news import read_now
+from ppcfetch.watches.domain_status import read_now
 
 MAX_CHECKED_SUSPECTS = 50
 """At most this many suspects per alert are checked regularly."""

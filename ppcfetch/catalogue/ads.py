@@ -25,7 +25,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.ad_volume.running import IS_LISTED
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
-from ppcfetch.archive.content import Words, WordsOrigin
+from ppcfetch.archive.content import TextOrigin, Words
 from ppcfetch.catalogue.period import IN_PERIOD_SQL, MAX_SCANNED_ADS
 from ppcfetch.catalogue.views import (
     AdList,
@@ -39,7 +39,7 @@ from ppcfetch.catalogue.views import (
 from ppcfetch.days import archive_day_sql, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuple, as_named_tuples
 
 MAX_COLLECTED_ADS = 50_000
@@ -478,7 +478,7 @@ def _content_from_row(row: Row[Any]) -> StoredContent:
     return StoredContent(
         state=ContentState(row.state),
         problem=row.problem,
-        source=None if row.source is None else WordsOrigin(row.source),
+        source=None if row.source is None else TextOrigin(row.source),
         words=Words(
             headline=row.headline,
             description=row.description,

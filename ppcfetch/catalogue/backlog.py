@@ -16,7 +16,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.pace import Lane, Pace, read_pace
 from ppcfetch.catalogue.unread import UNCLEAR, UNSUPPORTED
 from ppcfetch.formatting import _, duration, format_moment, plural
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 TRANSCRIBER_FACT = "transcriber"
 """The name of the row in the key-value table `facts` with the transcriber's last heartbeat."""

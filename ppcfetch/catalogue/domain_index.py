@@ -23,7 +23,7 @@ from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 _IS_LISTED_SQL = (
     f"{is_domain_sql('domain')} AND domain NOT IN (SELECT domain FROM unlisted_domains)"  # noqa: S608 -- our own text

@@ -16,17 +16,17 @@ from ppcfetch.catalogue.absence import read_absences
 from ppcfetch.catalogue.ads import newest_ads
 from ppcfetch.catalogue.extent import read_extent
 from ppcfetch.catalogue.figures import AsOf, read_as_of, read_figures, read_months
-from ppcfetch.catalogue.named_domains import read_named_domains
-from ppcfetch.catalogue.payers import PayingAdvertiser, count_active_payers, read_domain_advertisers
-from ppcfetch.catalogue.running import with_running
-from ppcfetch.catalogue.same_wording import read_repeats
-from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
-from ppcfetch.catalogue.window import (
+from ppcfetch.catalogue.matching_ads import (
     MAX_HISTORY_ADVERTISERS,
     MAX_PAGE_ADVERTISERS,
     read_matching_ads,
     read_matching_outlines,
 )
+from ppcfetch.catalogue.named_domains import read_named_domains
+from ppcfetch.catalogue.payers import PayingAdvertiser, count_active_payers, read_domain_advertisers
+from ppcfetch.catalogue.running import with_running
+from ppcfetch.catalogue.same_wording import read_repeats
+from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.days import archive_day, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.verdicts.rule import Verdict

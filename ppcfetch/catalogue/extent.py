@@ -13,11 +13,11 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad import TotalRange
+from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.early_count import EarlyCount
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
 from ppcfetch.checks.lifecycle.gaps import HAS_GAP_SQL
+from ppcfetch.checks.lifecycle.postgres.checks import total_of
 from ppcfetch.checks.lifecycle.postgres.early_counts import read_early_counts
-from ppcfetch.checks.lifecycle.postgres.fetches import total_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.formatting import _, number
@@ -180,12 +180,12 @@ def format_minimum(count: int | None, *, is_lower_bound: bool) -> str:
     return _("at least {}").format(number(count)) if count else _("none found")
 
 
-def has_missed_ads(check: Fetch) -> bool:
+def has_missed_ads(check: Check) -> bool:
     """Return whether a check may lack ads that it had to read, even if it counts as complete."""
-    return check.state is not FetchState.DONE or bool(describe_missed_ads(check))
+    return check.state is not CheckState.DONE or bool(describe_missed_ads(check))
 
 
-def describe_missed_ads(check: Fetch) -> str:
+def describe_missed_ads(check: Check) -> str:
     """Say why a check that ran to its end may have missed ads; return "" if it has not."""
     if check.broke_off:
         return _("The archive’s list of ads broke off, so this check may have missed some.")

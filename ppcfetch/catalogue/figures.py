@@ -27,7 +27,7 @@ from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD, archive_day, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 MONTHS = 13
 """Monthly counts cover twelve whole months and the current one."""

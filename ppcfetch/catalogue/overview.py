@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, EXTENT_FIELDS, Extent, extents_of
 from ppcfetch.catalogue.figures import Figures
-from ppcfetch.catalogue.several import ACTIVE_AFTER, read_figures_by_domain
+from ppcfetch.catalogue.figures_by_domain import ACTIVE_AFTER, read_figures_by_domain
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql

@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping
 from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import Advertiser
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 _SELECT_PROFILES = planned_once("""
 SELECT advertiser_id, name, country, legal_name, verified AS is_verified, political AS is_political

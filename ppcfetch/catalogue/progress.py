@@ -15,14 +15,14 @@ from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, extent_of
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, FetchState, Freshness
-from ppcfetch.checks.lifecycle.postgres.fetches import FETCH_COLUMNS, fetch_of, total_of
-from ppcfetch.checks.lifecycle.postgres.hold import read_any_pause
+from ppcfetch.checks.lifecycle.check import Check, CheckReason, CheckState, Freshness
+from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
+from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row, total_of
 from ppcfetch.checks.lifecycle.postgres.promotion import awaits_visit
 from ppcfetch.checks.permits.forecast import read_forecast
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.pool import Pool
 from ppcfetch.verdicts.store import verdicts_version_sql
 
@@ -73,10 +73,10 @@ LEFT JOIN domains ON domain = :domain
 """)  # noqa: S608 -- our own text
 
 _SELECT_LATEST_CHECKS = planned_once(f"""
-SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT :count
+SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT :count
 """)  # noqa: S608 -- our own names
 
-SELECT_FETCH = text(f"SELECT {FETCH_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
+SELECT_CHECK = text(f"SELECT {CHECK_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
 
 _COUNT_READ_ADS = planned_once(
     "SELECT count(*) FROM ad_content WHERE domain = :domain AND state <> 'waiting'"
@@ -177,12 +177,14 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
     )
     # Sort by end time: a retried check has an older ID, but is the one that users want to see.
     checks = sorted(
-        map(fetch_of, check_rows), key=lambda check: check.finished_at or row.now, reverse=True
+        map(check_from_row, check_rows),
+        key=lambda check: check.finished_at or row.now,
+        reverse=True,
     )
     complete = next((check for check in checks if check.id == row.complete_fetch_id), None)
     if complete is None and row.complete_fetch_id is not None:
-        older_rows = connection.execute(SELECT_FETCH, {"id": row.complete_fetch_id})
-        complete = next(map(fetch_of, older_rows), None)
+        older_rows = connection.execute(SELECT_CHECK, {"id": row.complete_fetch_id})
+        complete = next(map(check_from_row, older_rows), None)
     return DomainPage(
         domain=domain,
         now=row.now,
@@ -211,13 +213,13 @@ def read_revisions(connection: Connection, domains: Sequence[str]) -> Mapping[st
 
 
 def _read_wait_status(
-    connection: Connection, check: Fetch | None, now: datetime, lease: timedelta
+    connection: Connection, check: Check | None, now: datetime, lease: timedelta
 ) -> WaitStatus:
     """Return what a check waits for: a user's agreement to spend more, a retry, or a worker."""
     if check and check.needs_consent:
         pace = read_pace(connection, pool=Pool.INTERACTIVE)
         return WaitStatus(for_consent=True, stored_at=check.finished_at, pace=pace)
-    if check is None or check.state is not FetchState.ACTIVE:
+    if check is None or check.state is not CheckState.ACTIVE:
         return WaitStatus()
     job_row = (
         connection.execute(_SELECT_WAITING_JOB, {"id": check.job_id, "lease": lease})
@@ -229,7 +231,7 @@ def _read_wait_status(
         return WaitStatus(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
     job = dict(job_row)
     pause = read_any_pause(connection, Pool(job["pool"]))
-    is_automatic = check.reason is FetchReason.SCHEDULE and job["requester"].startswith("schedule")
+    is_automatic = check.reason is CheckReason.SCHEDULE and job["requester"].startswith("schedule")
     pace = read_pace(connection, pool=Pool(job["pool"]), is_automatic=is_automatic)
     is_promotable = job["pool"] == Pool.BULK and awaits_visit(connection, check.id)
     if job["due_at"] > now:  # the job was postponed, for example for a retry

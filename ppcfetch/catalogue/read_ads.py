@@ -21,7 +21,7 @@ from ppcfetch.catalogue.period import IN_PERIOD_SQL
 from ppcfetch.catalogue.views import ContentState, DomainQuery, Outline, StoredAd, StoredContent
 from ppcfetch.days import ACTIVE_PERIOD, end_of
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 MAX_DISTINCT_ADS = 10_000
 """A page counts at most this many distinct ads, the most recently shown first."""

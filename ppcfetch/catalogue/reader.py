@@ -16,7 +16,7 @@ from ppcfetch.catalogue.domain_page import fill_domain_page, largest_advertisers
 from ppcfetch.catalogue.export import ExportSelection, FileFormat, export_ads, export_gaps
 from ppcfetch.catalogue.pages.ad import AdPage, read_ad
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, read_advertiser
-from ppcfetch.catalogue.progress import SELECT_FETCH, read_progress, read_state
+from ppcfetch.catalogue.progress import SELECT_CHECK, read_progress, read_state
 from ppcfetch.catalogue.running import read_as_of_for
 from ppcfetch.catalogue.views import (
     AdList,
@@ -27,8 +27,8 @@ from ppcfetch.catalogue.views import (
     DomainSummary,
 )
 from ppcfetch.catalogue.words import describe_gaps
-from ppcfetch.checks.lifecycle.fetch import Fetch
-from ppcfetch.checks.lifecycle.postgres.fetches import fetch_of
+from ppcfetch.checks.lifecycle.check import Check
+from ppcfetch.checks.lifecycle.postgres.checks import check_from_row
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
@@ -173,13 +173,13 @@ class Catalogue:
         with snapshot(self._engine) as connection:
             return read_advertiser(connection, _replace_nul(advertiser_id))
 
-    def fetch(self, fetch_id: int) -> Fetch:
+    def fetch(self, fetch_id: int) -> Check:
         """Return a check by its ID. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            row = connection.execute(SELECT_FETCH, {"id": fetch_id}).one_or_none()
+            row = connection.execute(SELECT_CHECK, {"id": fetch_id}).one_or_none()
         if row is None:
             raise NotFound(f"there is no fetch {fetch_id}")
-        return fetch_of(row)
+        return check_from_row(row)
 
     def counts(self) -> CatalogueTotals:
         """Return how much is stored altogether. Large numbers are estimates."""

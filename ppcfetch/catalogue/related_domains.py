@@ -8,7 +8,7 @@ from sqlalchemy import Connection
 from ppcfetch.catalogue.domain_index import without_unlisted
 from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.verdicts.rule import Verdict
 
 _SELECT_HIDDEN_ADVERTISERS = planned_once("""

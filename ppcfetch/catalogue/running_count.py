@@ -10,8 +10,8 @@ from datetime import date
 
 from sqlalchemy import Connection
 
+from ppcfetch.ad_volume.activity import Activity
 from ppcfetch.ad_volume.comparison import compare_last_30_days
-from ppcfetch.ad_volume.levels import Activity
 from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.catalogue.extent import Extent, format_minimum, read_extents
 from ppcfetch.domains.domain_name import DomainName

@@ -13,7 +13,7 @@ from sqlalchemy import Connection
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ad
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.text.folding import wording_key
 
 MAX_SIMILAR_ADS = 10

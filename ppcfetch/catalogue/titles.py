@@ -10,7 +10,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, sanitise_text
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.verdicts.names import brand_name
 
 ID_DIGITS = 6

@@ -11,7 +11,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.advice import advice_for
 from ppcfetch.archive.details import Exposure
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import UNEXPECTED
 from ppcfetch.formatting import _, day, number, plural, shown_day
@@ -29,10 +29,10 @@ AD_KIND_LABELS = {
     AdFormat.UNKNOWN: _("Ad"),
 }
 CHECK_STATE_LABELS = {
-    FetchState.DONE: _("done"),
-    FetchState.PARTIAL: _("incomplete"),
-    FetchState.FAILED: _("failed"),
-    FetchState.CANCELLED: _("stopped"),
+    CheckState.DONE: _("done"),
+    CheckState.PARTIAL: _("incomplete"),
+    CheckState.FAILED: _("failed"),
+    CheckState.CANCELLED: _("stopped"),
 }
 MISSING_ADS_NOTE = _(
     "Almost none of the known ads were returned. This is more likely an archive fault than a real"
@@ -70,9 +70,9 @@ def _describe_refusal(refusal: re.Match[str]) -> str:
 def advise_on_check(page: DomainPage) -> str:
     """Return advice for operators if the archive delays or has failed the latest check, or ""."""
     latest, advice = page.latest, None
-    if latest and latest.state is FetchState.ACTIVE:
+    if latest and latest.state is CheckState.ACTIVE:
         advice = page.waiting.pace.advice or advice_for(page.waiting.error)
-    elif latest and latest.state in {FetchState.FAILED, FetchState.PARTIAL}:
+    elif latest and latest.state in {CheckState.FAILED, CheckState.PARTIAL}:
         advice = advice_for(latest.error)
     return advice.sentence if advice else ""
 
@@ -89,18 +89,18 @@ def describe_unsorted_listing(page: DomainPage) -> str:
     )
 
 
-def describe_state(check: Fetch, *, is_job_queued: bool = False) -> str:
+def describe_state(check: Check, *, is_job_queued: bool = False) -> str:
     """Return a check's status label. A started check may be queued again between its runs."""
-    if check.state is not FetchState.ACTIVE:
+    if check.state is not CheckState.ACTIVE:
         return CHECK_STATE_LABELS[check.state]
     if not check.started_at:
         return _("queued")
     return _("waiting for its next turn") if is_job_queued else _("running")
 
 
-def describe_scope(check: Fetch) -> str:
+def describe_scope(check: Check) -> str:
     """Describe which ads a check reads: all, or those shown since a date."""
-    if check.is_refresh:
+    if check.is_short:
         # A check reads backwards in time, so `until` is the oldest time that it covers.
         return _("ads shown since {}").format(shown_day(check.until))
     if check.in_order:
@@ -108,7 +108,7 @@ def describe_scope(check: Fetch) -> str:
     return _("all ads, because the archive’s list was not in order")
 
 
-def describe_changes(check: Fetch) -> str:
+def describe_changes(check: Check) -> str:
     """Summarise a check's changes, such as "14 new, 3 changed, 5 not seen"."""
     parts = [
         _("{} new").format(number(check.new)),

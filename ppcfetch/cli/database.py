@@ -39,7 +39,7 @@ from ppcfetch.infrastructure.database.restored import (
     read_restore_notice,
 )
 from ppcfetch.operations.running_releases import advice_after_upgrade, read_running_releases
-from ppcfetch.operations.upkeep import note_backup, note_failed_backup
+from ppcfetch.operations.upkeep import record_backup, record_failed_backup
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import open_engine
@@ -198,10 +198,10 @@ def backup(file: Path, *, as_json: bool) -> None:
             with prefix_errors(file):
                 summary, size = _write_backup(url, file)
         except PpcFetchError as failure:
-            note_failed_backup(url, str(failure))
+            record_failed_backup(url, str(failure))
             raise
         try:
-            note_backup(url)
+            record_backup(url)
         except PpcFetchError as error:  # A standby server is read-only, but its backup is valid.
             click.echo(f"`ppcfetch doctor` will not know of this backup: {error}", err=True)
     _print_omitted(summary)

@@ -18,7 +18,7 @@ import click
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.postgres.quota import read_quota
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.import_domains import ImportResult, import_domains
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.cli.terminal import json_option, prefix_errors, print_json, progress_bar
@@ -27,7 +27,7 @@ from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
 from ppcfetch.formatting import plural
 from ppcfetch.list_import import DomainList, ListEntry, UnknownColumn
 from ppcfetch.list_import.list_text import NotText
-from ppcfetch.lists.cancelling import requester_of
+from ppcfetch.lists.cancelling import list_requester
 from ppcfetch.lists.lists import MAX_DOMAINS
 from ppcfetch.lists.roles import Role
 from ppcfetch.settings import load_settings
@@ -86,7 +86,7 @@ def import_list(
         all_entries = () if name is None else _read_all(entries)
         target = _prepare_target(services, name, email, all_entries, role=role, dry_run=dry_run)
         request = BulkRequest(
-            FetchReason.IMPORT,
+            CheckReason.IMPORT,
             settings.stale_after,
             target.requester,
             settings.reach,
@@ -183,7 +183,7 @@ def _prepare_target(
     existing_id = services.lists.named(owner, name)
     services.lists.require_room(existing_id, owner, domains)
     if dry_run or not domains:
-        return _ImportTarget(requester_of(owner))
+        return _ImportTarget(list_requester(owner))
     list_id = existing_id or services.lists.create(owner, name)
 
     def save_batch(batch: Sequence[DomainName]) -> None:
@@ -191,7 +191,7 @@ def _prepare_target(
         if role:
             services.lists.set_role(list_id, owner, batch, Role(role))
 
-    return _ImportTarget(requester_of(owner), save_batch)
+    return _ImportTarget(list_requester(owner), save_batch)
 
 
 def _rivals_among(entries: Sequence[ListEntry]) -> frozenset[DomainName]:

@@ -20,8 +20,8 @@ from ppcfetch.accounts.first_operator import first_operator
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import EmailAddress, add_user
 from ppcfetch.archive.postgres.origin import AdKind
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.cli import EXIT_CONFIGURATION, EXIT_FAILED
 from ppcfetch.cli.database import upgrade
 from ppcfetch.cli.up import DEMO_LOGIN
@@ -113,8 +113,8 @@ def _remove_demo_list(services: CommandServices) -> None:
 def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> None:
     """Queue the example domains in order, so that their ads are there when a visitor opens them."""
     for example in domains:
-        request_refresh(
-            RefreshRequest(DomainName(example), FetchReason.COMMAND),
+        request_check(
+            CheckRequest(DomainName(example), CheckReason.COMMAND),
             fetches=services.fetches,
             publisher=services.publisher,
         )

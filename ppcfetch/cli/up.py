@@ -93,7 +93,7 @@ def _make_monitor(stack: LocalStack, database_url: str, settings: Settings) -> C
     alarms = TerminalAlarms(database_url, settings.sweep_every, _print_line)
 
     def poll() -> None:
-        stack.look_after_servers()
+        stack.restart_dead_servers()
         alarms.look()
 
     return poll

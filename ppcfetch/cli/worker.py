@@ -57,10 +57,10 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
         return
     gc.disable()  # Start fast: a killed worker's jobs may wait. Imports leave little garbage.
     from ppcfetch.settings import load_settings
-    from ppcfetch.wiring.first_look import take_first_look
+    from ppcfetch.wiring.startup_scan import run_startup_scan
 
     settings = load_settings()
-    first_look = take_first_look(settings, Pool(pool))
+    startup_scan = run_startup_scan(settings, Pool(pool))
     # A death is confirmed a second after the first look. The other imports use that second.
     from ppcfetch.cli.terminal import log_unknown_settings
     from ppcfetch.infrastructure import logs
@@ -72,7 +72,7 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
     log_unknown_settings()
     file = alive_file or settings.data_dir / name
     exit_code = run_worker(
-        settings, pool=Pool(pool), threads=threads, alive_file=file, first_look=first_look
+        settings, pool=Pool(pool), threads=threads, alive_file=file, startup_scan=startup_scan
     )
     sys.exit(exit_code)
 

@@ -14,14 +14,14 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
+from ppcfetch.ad_volume.activity import Activity, Completeness
 from ppcfetch.ad_volume.counting import count_by_day
-from ppcfetch.ad_volume.levels import Activity, Completeness
 from ppcfetch.ad_volume.store import read_activity, store_activity
 from ppcfetch.ad_volume.thresholds import HORIZON, LAG_DAYS
 from ppcfetch.checks.lifecycle.gaps import WAS_EXACT_SQL, Gaps
 from ppcfetch.days import archive_day
-from ppcfetch.events.act_store import CountedCheck, write_acts
 from ppcfetch.events.day_queue import QueuedDays, process_day_queue, take_step
+from ppcfetch.events.volume_changes import CountedCheck, write_volume_changes
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.news_kinds import Kind
 
@@ -155,7 +155,7 @@ def _count_and_store(
         fills_past=completeness.first_day < earlier.first_day,
         reviews_from_id=last_check.previous_whole_id if is_whole else None,
     )
-    write_acts(connection, check, counts)
+    write_volume_changes(connection, check, counts)
 
 
 def _completeness(gaps: Gaps, *, was_exact: bool) -> Completeness:

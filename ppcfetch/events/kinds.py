@@ -17,7 +17,7 @@ from ppcfetch.news_kinds import Kind
 MAX_AD_IDS = 24
 """The maximum number of ad IDs stored with one event."""
 
-ACT_KINDS = frozenset(
+VOLUME_CHANGE_KINDS = frozenset(
     {Kind.ADS_LAUNCHED, Kind.ADS_CUT_BACK, Kind.ADS_STOPPED, Kind.ADS_RESUMED, Kind.FORMAT_NEW}
 )
 """The kinds that `ppcfetch.ad_volume` finds in the number of running ads."""

@@ -15,7 +15,7 @@ from tempfile import gettempdir
 import jinja2
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.archive.content import WordsOrigin
+from ppcfetch.archive.content import TextOrigin
 from ppcfetch.archive.only_country import country_note
 from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.views import ContentState
@@ -133,8 +133,8 @@ def _categories(record: AdRecord) -> list[str]:
     """Return the categories under which the index page counts this ad."""
     content, is_unread = record.content, record.state is ContentState.WAITING
     conditions = {
-        "exact": content.source is WordsOrigin.SCRIPT,
-        "transcribed": content.source is WordsOrigin.PICTURE,
+        "exact": content.source is TextOrigin.SCRIPT,
+        "transcribed": content.source is TextOrigin.PICTURE,
         "picture": content.picture,
         "pruned": content.is_pruned,
         "unread": is_unread,

@@ -19,7 +19,7 @@ from enum import StrEnum
 from sqlalchemy import Connection, text
 
 from ppcfetch.brand_alerts.findings import LOOK_ALIKE_ADVERTISERS_SQL
-from ppcfetch.lists.people import LIST_OWNERS
+from ppcfetch.lists.user_data import LIST_OWNERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT_PICTURES = 10_000

@@ -15,7 +15,7 @@ from sqlalchemy import Row
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
-from ppcfetch.archive.content import Words, WordsOrigin
+from ppcfetch.archive.content import TextOrigin, Words
 from ppcfetch.archive.details import AdDetails, DetailsSummary, Exposure
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.domains.domain_name import DomainName
@@ -37,7 +37,7 @@ class AdSnapshot:
     """The text and picture that an ad showed at one time."""
 
     words: Words = Words()  # noqa: RUF009 - frozen
-    source: WordsOrigin | None = None
+    source: TextOrigin | None = None
     picture_text: str | None = None
     picture: bytes | None = None
     """The picture's hash."""
@@ -137,9 +137,9 @@ def _parse_words(values: Mapping[str, Any]) -> Words:
 def _current_version(row: Row[Any]) -> AdSnapshot:
     source = None
     if row.source:
-        source = WordsOrigin(row.source)
+        source = TextOrigin(row.source)
     elif row.picture_text:
-        source = WordsOrigin.PICTURE
+        source = TextOrigin.PICTURE
     return AdSnapshot(
         words=_parse_words(row._asdict()),
         source=source,
@@ -161,7 +161,7 @@ def _earlier_versions(row: Row[Any], replaced: Iterable[AdSnapshot]) -> list[AdS
             replace(
                 pictures.pop(until, AdSnapshot(until=until)),
                 words=_parse_words(entry),
-                source=entry.get("words_from") and WordsOrigin(entry["words_from"]),
+                source=entry.get("words_from") and TextOrigin(entry["words_from"]),
                 captured_at=captured and datetime.fromisoformat(captured),
             )
         )

@@ -13,7 +13,7 @@ from ppcfetch.brand_alerts.findings import LOOK_ALIKE_ADVERTISERS_SQL
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.verdicts.store import note_removed_mark, remove_marks
+from ppcfetch.verdicts.store import audit_removed_mark, remove_marks
 
 _UNMARK_LOOK_ALIKES = text(f"""
 UPDATE brand_findings finding SET review = NULL
@@ -48,7 +48,7 @@ def release_pictures(engine: Engine, advertiser_id: str, action: OperatorAction)
         verdicts = remove_marks(connection, advertiser_id, action)
         rows = connection.execute(_UNMARK_LOOK_ALIKES, {"advertiser": advertiser_id}).all()
         for row in rows:
-            note_removed_mark(connection, action, (row.domain, row.target), row.user_id)
+            audit_removed_mark(connection, action, (row.domain, row.target), row.user_id)
     if not verdicts and not rows:
         raise NotFound(f"nobody has marked {advertiser_id} as somebody else")
     return Unmarked(verdicts, sorted({row.target for row in rows}))

@@ -17,7 +17,7 @@ from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_
 from ppcfetch.catalogue.payers import PayingAdvertiser, other_domains_sql
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.verdicts.rule import Verdict, suggest_verdict
 
 REVIEW_PAGE_SIZE = 25

@@ -11,8 +11,8 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import followed_domains_sql
-from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.watches.news import MAY_BE_FAILING
+from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.watches.domain_status import MAY_BE_FAILING
 
 MAX_FAILED_NAMES = 10
 """The maximum number of failing domains that the inbox lists by name."""

@@ -15,7 +15,7 @@ from sqlalchemy import Connection
 from ppcfetch.brand_alerts.news import read_brand_events
 from ppcfetch.days import RECENT_PERIOD, archive_day
 from ppcfetch.inbox.followed import read_domains
-from ppcfetch.lists.grouping import read_lists_of
+from ppcfetch.lists.grouping import read_first_list_by_domain
 from ppcfetch.lists.roles import with_roles
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import (
@@ -127,7 +127,7 @@ def read_inbox_news(
             by_domain = dict.fromkeys(domains, (list_id, ""))
         else:
             event_domains = {event.domain.name for event in events}
-            by_domain = dict(read_lists_of(connection, user_id, event_domains))
+            by_domain = dict(read_first_list_by_domain(connection, user_id, event_domains))
         return lambda event: by_domain.get(event.domain.name, (_UNLISTED, ""))
 
     def filter_and_add_roles(events: Sequence[Event]) -> Sequence[Event]:

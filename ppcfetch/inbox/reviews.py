@@ -19,7 +19,7 @@ from ppcfetch.inbox.decisions import (
     read_suspects,
     with_example_ads,
 )
-from ppcfetch.lists.strangers import read_advertisers_by_key, read_unreviewed
+from ppcfetch.lists.third_parties import read_advertisers_by_key, read_unreviewed
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.brand_alerts.companies import Suspect, read_companies, without_listed_rivals
 from ppcfetch.domains.targets import is_domain_sql
-from ppcfetch.followed import clients_of
+from ppcfetch.followed import client_domains_sql
 from ppcfetch.inbox.decisions import (
     MAX_QUESTIONS,
     Decision,
@@ -21,14 +21,14 @@ from ppcfetch.inbox.decisions import (
     read_suspects,
     with_example_ads,
 )
-from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.lists.strangers import read_advertisers_by_key
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.lists.summary import (
+    JOIN_SUMMARY_SQL,
     LACKS_SUMMARY_SQL,
     SUMMARY_BATCH_SIZE,
-    WITH_SUMMARY,
     summarise,
 )
+from ppcfetch.lists.third_parties import read_advertisers_by_key
 from ppcfetch.verdicts.store import has_verdict_sql
 
 # Finds the third-party advertisers of the user's client domains that the user has not classified.
@@ -39,7 +39,7 @@ WITH clients AS MATERIALIZED (  -- Each domain, with the third parties in its st
     -- Duplicates are removed last, because after grouping the planner always expects 200 domains.
     SELECT DISTINCT domains.domain, domains.ads, strangers, partly_read_at,
         {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL AS is_missing
-    FROM ({clients_of(":viewer")}) own JOIN domains USING (domain) {WITH_SUMMARY}
+    FROM ({client_domains_sql(":viewer")}) own JOIN domains USING (domain) {JOIN_SUMMARY_SQL}
     WHERE {is_domain_sql("domains.domain")}
         AND (strangers <> '{{}}' OR {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL)
 ), unreviewed AS (  -- One row per domain and advertiser.

@@ -26,7 +26,7 @@ from ppcfetch.news.queries.selection import (
     with_details,
 )
 from ppcfetch.news_kinds import Kind
-from ppcfetch.watches.news import DomainStatus, read_domain_statuses, read_now
+from ppcfetch.watches.domain_status import DomainStatus, read_domain_statuses, read_now
 
 _MAX_DOMAIN_EVENTS = 50
 """The maximum number of events described per domain. Further events are only counted."""
@@ -138,8 +138,8 @@ def _read_by_domain(
     """Group events by domain, most important first; then failing domains, then quiet ones."""
     statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
     began = read_tracking_began(connection, domains)
-    # `folds_moves=False` keeps changed offers as separate rows, not grouped under a launch.
-    merged = group_events(merge(events, folds_moves=False), lambda event: event.domain)
+    # `folds_changes=False` keeps changed offers as separate rows, not grouped under a launch.
+    merged = group_events(merge(events, folds_changes=False), lambda event: event.domain)
     top_rows = [row for rows in merged.values() for row in rows[:_MAX_DOMAIN_EVENTS]]
     shown = group_events(with_details(connection, top_rows), lambda event: event.domain)
     ranks = {domain: index for index, domain in enumerate(merged)}

@@ -13,8 +13,8 @@ from datetime import timedelta
 from ppcfetch.incidents.evidence import (
     Figures,
     Replay,
-    fetches_of,
     losses,
+    read_check_evidence,
     unfinished_domains,
     wait_until_all_ended,
 )
@@ -82,7 +82,7 @@ def _run_naive(rig: Rig) -> Figures:
         "never_delivered": len(JOBS) - len(queue.started()),
         "consumer_names": len(pending),
         "lost": len(JOBS) - done_count,
-        "doubled": queue.pages_again(),
+        "doubled": queue.repeated_pages(),
     }
 
 
@@ -108,7 +108,7 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     rig.request(remaining)
     wait_until_all_ended(rig, JOBS)
     rig.stop(workers)
-    checks = fetches_of(rig.services.reading, JOBS)
+    checks = read_check_evidence(rig.services.reading, JOBS)
     elapsed = timedelta(seconds=time.monotonic() - started_at)
     # Ignore the consumers that earlier replays left in the same Redis.
     consumers = [
@@ -136,6 +136,6 @@ def _alarm_threshold(rig: Rig) -> timedelta:
 
 def _is_time_to_deploy(rig: Rig, jobs: list[str]) -> bool:
     """Return whether a job is partly done, or all jobs have ended."""
-    checks = fetches_of(rig.services.reading, jobs)
+    checks = read_check_evidence(rig.services.reading, jobs)
     is_partly_done = any(check.pages and check.state == "active" for check in checks)
     return is_partly_done or not unfinished_domains(rig, jobs)

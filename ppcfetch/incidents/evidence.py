@@ -15,7 +15,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 Figures = Mapping[str, int | float]
 """The measurements of one queue in a replay, by name."""
 
-# One row per check, with the fields of `FetchEvidence`. A check rereads its first pages on purpose,
+# One row per check, with the fields of `CheckEvidence`. A check rereads its first pages on purpose,
 # so only its first pass is counted. `fence` is the number of leases that its job has had.
 _SELECT_CHECKS = text("""
 SELECT fetches.domain, fetches.state,
@@ -80,7 +80,7 @@ class Replay:
 
 
 @dataclass(frozen=True, slots=True)
-class FetchEvidence:
+class CheckEvidence:
     """The measurements of one check."""
 
     domain: str
@@ -95,11 +95,11 @@ class FetchEvidence:
     """Ads stored in that pass."""
 
 
-def fetches_of(engine: Engine, domains: Sequence[str]) -> list[FetchEvidence]:
+def read_check_evidence(engine: Engine, domains: Sequence[str]) -> list[CheckEvidence]:
     """Return every check of the domains, oldest first."""
     with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_CHECKS, {"domains": list(domains)})
-        return [FetchEvidence(*row) for row in rows]
+        return [CheckEvidence(*row) for row in rows]
 
 
 def workers_at_once(engine: Engine, domain: str) -> int:
@@ -126,7 +126,7 @@ def losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
     `lost` counts the domains that were not read to the end or whose stored ads differ from the
     archive's. `doubled` is the number of ads written beyond the number that the archive has.
     """
-    checks = fetches_of(rig.services.reading, domains)
+    checks = read_check_evidence(rig.services.reading, domains)
     done_domains = {check.domain for check in checks if check.state == "done"}
     lost_count, expected_count = 0, 0
     with translate_db_errors(), rig.services.reading.connect() as connection:

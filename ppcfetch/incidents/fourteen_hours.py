@@ -7,8 +7,8 @@ Naive workers never renew their Redis messages, so each takes the job over from 
 from ppcfetch.incidents.evidence import (
     Figures,
     Replay,
-    fetches_of,
     losses,
+    read_check_evidence,
     wait_until_all_ended,
     workers_at_once,
 )
@@ -57,7 +57,7 @@ def _run_naive(rig: Rig) -> Figures:
         lambda: queue.at_once(LONG_JOB_DOMAIN) == WORKERS or queue.finished(),
         "all usual workers run the long job",
     )
-    deliveries = queue.most_deliveries()
+    deliveries = queue.max_deliveries()
     queue.publish(SHORT_JOB_DOMAINS)
     job_count = 1 + len(SHORT_JOB_DOMAINS)
     rig.wait(lambda: len(queue.finished()) == job_count, "the usual workers have finished all jobs")
@@ -69,7 +69,7 @@ def _run_naive(rig: Rig) -> Figures:
         "workers_on_it_at_once": queue.at_once(LONG_JOB_DOMAIN),
         **_wait_figures(rig, waits),
         "lost": job_count - len(queue.finished()),
-        "doubled": queue.pages_again(),
+        "doubled": queue.repeated_pages(),
     }
 
 
@@ -78,15 +78,18 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     pools = ["interactive"] * (WORKERS - 1) + ["bulk"]
     workers = rig.start_workers(*pools, interactive_seconds=rig.lease * BUDGET)
     rig.request([LONG_JOB_DOMAIN])
-    rig.wait(lambda: fetches_of(engine, [LONG_JOB_DOMAIN])[0].pages > 1, "the long job has started")
+    rig.wait(
+        lambda: read_check_evidence(engine, [LONG_JOB_DOMAIN])[0].pages > 1,
+        "the long job has started",
+    )
     rig.request(SHORT_JOB_DOMAINS)
     wait_until_all_ended(rig, jobs)
     rig.stop(workers)
-    short_checks = fetches_of(engine, SHORT_JOB_DOMAINS)
+    short_checks = read_check_evidence(engine, SHORT_JOB_DOMAINS)
     waits = [check.waited for check in short_checks if check.waited is not None]
     return {
         "workers": len(workers),
-        "deliveries_of_the_long_job": fetches_of(engine, [LONG_JOB_DOMAIN])[0].leases,
+        "deliveries_of_the_long_job": read_check_evidence(engine, [LONG_JOB_DOMAIN])[0].leases,
         "workers_on_it_at_once": workers_at_once(engine, LONG_JOB_DOMAIN),
         **_wait_figures(rig, waits),
         **losses(rig, jobs),

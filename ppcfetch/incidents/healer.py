@@ -8,8 +8,14 @@ import time
 from collections import Counter
 from datetime import timedelta
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.incidents.evidence import Figures, Replay, fetches_of, losses, wait_until_all_ended
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.incidents.evidence import (
+    Figures,
+    Replay,
+    losses,
+    read_check_evidence,
+    wait_until_all_ended,
+)
 from ppcfetch.incidents.naive import NaiveQueue
 from ppcfetch.incidents.rig import Rig
 from ppcfetch.queue.lease import LeaseHolder
@@ -59,7 +65,7 @@ def _run_naive(rig: Rig) -> Figures:
 def _run_ppcfetch(rig: Rig) -> Figures:
     services, settings = rig.services, rig.settings
     store = PostgresSweepStore(services.writing, settings.limits, window=settings.window)
-    rig.request(JOBS, FetchReason.IMPORT)
+    rig.request(JOBS, CheckReason.IMPORT)
     for number in range(ROUNDS):
         time.sleep(rig.lease * PAUSE)
         sweep(
@@ -69,13 +75,13 @@ def _run_ppcfetch(rig: Rig) -> Figures:
             maintenance=services.maintenance,
             turn=timedelta(0),  # The lock expires immediately, so every sweeper gets to sweep.
         )
-    _due_jobs, live_messages = services.read_books()
+    _due_jobs, live_messages = services.read_ledger()
     messages = Counter(message.job_id for message in live_messages)
     rig.print_line("Starting a worker for our queue …")
     workers = rig.start_workers("bulk")
     wait_until_all_ended(rig, JOBS)
     rig.stop(workers)
-    checks = fetches_of(services.reading, JOBS)
+    checks = read_check_evidence(services.reading, JOBS)
     return {
         "jobs": len(checks),
         "rounds_of_healing": ROUNDS,

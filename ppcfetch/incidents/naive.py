@@ -82,7 +82,7 @@ class NaiveQueue:
         """Return the number of messages of each domain."""
         return Counter(fields[b"domain"].decode() for _, fields in self._redis.xrange(self._stream))
 
-    def most_deliveries(self) -> int:
+    def max_deliveries(self) -> int:
         """Return the highest delivery counter of the pending messages."""
         rows = self._redis.xpending_range(self._stream, GROUP, "-", "+", 1000)
         return max((row["times_delivered"] for row in rows), default=0)
@@ -119,7 +119,7 @@ class NaiveQueue:
                 running.discard(consumer)
         return peak
 
-    def pages_again(self) -> int:
+    def repeated_pages(self) -> int:
         """Return how many times a worker read a page that had already been read."""
         pages = [(domain, event) for event, _, domain, _ in self._read_events() if "page" in event]
         return len(pages) - len(set(pages))

@@ -24,8 +24,8 @@ from urllib.request import urlopen
 
 from redis import Redis
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database import migrate
@@ -112,11 +112,11 @@ class Rig:
         """Stop all processes that still run."""
         self.stop(list(self._running))
 
-    def request(self, domains: Collection[str], reason: FetchReason = FetchReason.COMMAND) -> None:
+    def request(self, domains: Collection[str], reason: CheckReason = CheckReason.COMMAND) -> None:
         """Request a check of each domain, as `ppcfetch fetch` does."""
         for domain in domains:
-            request_refresh(
-                RefreshRequest(DomainName.parse(domain), reason, force=True),
+            request_check(
+                CheckRequest(DomainName.parse(domain), reason, force=True),
                 fetches=self.services.fetches,
                 publisher=self.services.publisher,
             )

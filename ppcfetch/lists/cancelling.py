@@ -9,8 +9,8 @@ from collections.abc import Iterator, Sequence
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS
-from ppcfetch.checks.lifecycle.postgres.parties import leave_checks, lock_parties
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
+from ppcfetch.checks.lifecycle.postgres.shared_checks import leave_checks, lock_shared_checks
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.postgres.kinds import cancel
@@ -57,7 +57,7 @@ WHERE id = ANY(CAST(:ids AS bigint[]))
 """)
 
 
-def requester_of(user_id: int) -> str:
+def list_requester(user_id: int) -> str:
     """Return the requester for a user's lists, which queues apart from their single checks."""
     return f"lists:{user_id}"
 
@@ -73,7 +73,7 @@ def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
     for batch in _batches(check_ids):
         with translate_db_errors(), engine.begin() as connection:
             lock_requests(connection, batch)
-            cancelled += _withdraw(connection, batch, [requester_of(user_id)])
+            cancelled += _withdraw(connection, batch, [list_requester(user_id)])
     return cancelled
 
 
@@ -86,7 +86,7 @@ def cancel_orphans(
     does not inherit a check: the scheduler queues a new one, within that user's limits.
     `is_leaving` means that the account is about to be deleted, with its private lists and watches.
     """
-    requesters = [requester_of(user_id), f"schedule:{user_id}"]
+    requesters = [list_requester(user_id), f"schedule:{user_id}"]
     with translate_db_errors(), engine.begin() as connection:
         params = {"user": user_id, "requesters": requesters, "domains": domains}
         check_ids = connection.scalars(_SELECT_USER_CHECKS, params).all()
@@ -106,7 +106,7 @@ def _batches(check_ids: Sequence[int]) -> Iterator[Sequence[int]]:
 
 def _withdraw(connection: Connection, check_ids: Sequence[int], requesters: Sequence[str]) -> int:
     """Remove requesters from checks, cancel the checks left without any, and count those."""
-    checks = lock_parties(connection, check_ids)
+    checks = lock_shared_checks(connection, check_ids)
     requested = [check for check in checks if any(name in check for name in requesters)]
     job_ids = [check.job_id for check in leave_checks(connection, requested, requesters)]
     cancel(connection, job_ids, JOB_HOOKS)

@@ -6,7 +6,7 @@ from typing import Any
 from sqlalchemy import Connection, Row
 
 from ppcfetch.followed import editable_lists_sql, visible_lists_sql
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 # The lists that the user edits, watches or subscribes to. Lists in which the domain is a client
 # rather than a rival come first, then own and team lists, then the oldest.
@@ -41,7 +41,7 @@ def read_checked_lists(connection: Connection, user_id: int, count: int) -> Sequ
     return connection.execute(_SELECT_CHECKED_LISTS, {"viewer": user_id, "count": count}).all()
 
 
-def read_lists_of(
+def read_first_list_by_domain(
     connection: Connection, user_id: int, domains: Collection[str]
 ) -> Mapping[str, tuple[int, str]]:
     """Map each domain to the (ID, name) of the user's first list that contains it, if any.
@@ -52,10 +52,10 @@ def read_lists_of(
     return {row.domain: (row.id, row.name) for row in rows}
 
 
-def read_every_list_of(
+def read_lists_by_domain(
     connection: Connection, user_id: int, domains: Collection[str]
 ) -> Mapping[str, Sequence[tuple[int, str]]]:
-    """Like `read_lists_of`, but return all lists with each domain, in order of preference."""
+    """Return all lists with each domain, in the order that `read_first_list_by_domain` prefers."""
     lists: dict[str, list[tuple[int, str]]] = {}
     for row in connection.execute(_SELECT_ALL_LISTS, {"viewer": user_id, "domains": list(domains)}):
         lists.setdefault(row.domain, []).append((row.id, row.name))

@@ -11,11 +11,11 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.lists.rows import ListedDomain
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import group_events
-from ppcfetch.news.queries.biggest_moves import read_biggest_moves
+from ppcfetch.news.queries.biggest_changes import read_biggest_changes
 from ppcfetch.news.queries.history import (
     MAX_HEADLINE_AGE,
     HistoryRow,
@@ -73,17 +73,22 @@ def _read_candidates(
     # too if they were found since then and their advertiser is marked as "somebody else".
     news_filter = EventFilter(warned_from=earliest - MAX_HEADLINE_AGE, with_move=False)
     events = read_events(
-        connection, checked_on, news_filter, viewer, kinds=REPORTED_KINDS - ACT_KINDS, routine=False
+        connection,
+        checked_on,
+        news_filter,
+        viewer,
+        kinds=REPORTED_KINDS - VOLUME_CHANGE_KINDS,
+        routine=False,
     )
     # Volume changes, such as launches and stops.
     volume_filter = EventFilter(first_day=earliest - ACTIVE_PERIOD)
-    events += read_events(connection, checked_on, volume_filter, viewer, kinds=ACT_KINDS)
+    events += read_events(connection, checked_on, volume_filter, viewer, kinds=VOLUME_CHANGE_KINDS)
     # Copy changes, such as a price cut. The result includes the `beside` events.
     first_days = {
         domain: day - MAX_HEADLINE_AGE + timedelta(days=1) for domain, day in checked_on.items()
     }
     last_day = max([archive_today(), *checked_on.values()])
-    return read_biggest_moves(
+    return read_biggest_changes(
         connection, first_days, last_day, viewer, of_each=_COPY_CHANGES_PER_DOMAIN, beside=events
     ).events
 

@@ -16,15 +16,15 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import editable_lists_sql, visible_lists_sql
 from ppcfetch.formatting import _, number
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.places import lock_user_limits
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.lists.cancelling import cancel_list, cancel_orphans
 from ppcfetch.lists.editing import log_edit, require_editor, require_owner
 from ppcfetch.lists.losses import refusing_losses
 from ppcfetch.lists.rivalries import SHOW_MENTIONS
 from ppcfetch.lists.roles import SET_WATCH_ROLE, Role
-from ppcfetch.lists.team import end_access_to, is_member
+from ppcfetch.lists.team import is_member, revoke_team_access
 
 MAX_DOMAINS = 10_000
 """A list can contain at most this many domains."""
@@ -180,7 +180,7 @@ class UserDomainList:
     """Whether the viewer may change it, and sees its notes and attached alerts."""
 
 
-class PostgresLists:
+class Lists:
     """Stores domain lists. The `reading` engine may be read-only.
 
     Methods raise NotFound for a list that the user may not see, and NotAllowedNow for a change to a
@@ -294,7 +294,7 @@ class PostgresLists:
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
                 connection.execute(_SET_FOR_TEAM, {"list": list_id, "for_team": for_team})
                 if not for_team:
-                    end_access_to(connection, list_id)
+                    revoke_team_access(connection, list_id)
             log_edit(connection, list_id, user_id, "opened it to the team")
 
     def require_editor(self, list_id: int, user_id: int) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Collection, Mapping, Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.followed import editable_lists_sql
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 MAX_SOUGHT_CLIENTS = 50
 """A rival's ads are searched for at most this many clients per list, those added first."""

@@ -11,8 +11,8 @@ from enum import StrEnum
 from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import editable_lists_sql, inbox_domains_sql, rivals_of
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.followed import editable_lists_sql, inbox_domains_sql, rival_domains_sql
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import is_routine, with_clients
 from ppcfetch.news_kinds import Kind
@@ -30,7 +30,7 @@ _SELECT_CLIENTS_WITH_RIVALS = planned_once(f"""
 SELECT domain FROM ({editable_lists_sql(":user")}) own JOIN list_domains listed ON list_id = own.id
 WHERE domain = ANY(CAST(:domains AS text[])) AND NOT is_rival
     AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
-EXCEPT {rivals_of(":user")}
+EXCEPT {rival_domains_sql(":user")}
 """)
 
 SET_WATCH_ROLE = text("""

@@ -23,8 +23,8 @@ from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.lists.roles import Role
 from ppcfetch.lists.summary import (
     ACTIVE_ADS,
+    JOIN_SUMMARY_SQL,
     LACKS_SUMMARY_SQL,
-    WITH_SUMMARY,
     ListRowSummary,
     summarise,
 )
@@ -41,7 +41,7 @@ MAX_NAMES = 20
 FROM_LIST_DOMAINS_SQL = f"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
-{WITH_SUMMARY}
+{JOIN_SUMMARY_SQL}
 LEFT JOIN (SELECT domain, running_ads FROM domain_activity) counted
     ON counted.domain = listed.domain
 LEFT JOIN (

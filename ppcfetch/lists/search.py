@@ -8,7 +8,7 @@ from dataclasses import replace
 from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.search.query import LIST_FILTER, SearchWords
-from ppcfetch.catalogue.search.results import Results, look_up_words
+from ppcfetch.catalogue.search.results import Results, run_search
 from ppcfetch.followed import visible_lists_sql
 from ppcfetch.formatting import _
 
@@ -35,4 +35,4 @@ def search_for(connection: Connection, viewer: int | None, typed: str, count: in
             if domains is None:
                 notes.append(_("“{}” names no list that you can see.").format(search_filter))
     search = replace(search, notes=notes, listed=listed.get(False), unlisted=listed.get(True, ()))
-    return look_up_words(connection, search, count)
+    return run_search(connection, search, count)

@@ -14,7 +14,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS
-from ppcfetch.catalogue.several import ACTIVE_AFTER, JOIN_FIGURES_SQL
+from ppcfetch.catalogue.figures_by_domain import ACTIVE_AFTER, JOIN_FIGURES_SQL
 from ppcfetch.days import archive_day_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.verdicts.accounts import read_records
@@ -32,7 +32,7 @@ ACTIVE_ADS = f"""(
 )"""
 """Counts the active ads of `advertiser`. `ended` counts the ads last shown on `day`."""
 NEWEST_FIRST = "advertiser.first_shown DESC NULLS LAST, advertiser.advertiser_id"
-WITH_SUMMARY = """
+JOIN_SUMMARY_SQL = """
 LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
 """
 LACKS_SUMMARY_SQL = """
@@ -92,7 +92,7 @@ ON CONFLICT (domain) DO UPDATE SET
 """)
 
 _SELECT_STALE_DOMAINS = text(f"""
-SELECT domains.domain FROM domains {WITH_SUMMARY}
+SELECT domains.domain FROM domains {JOIN_SUMMARY_SQL}
 WHERE {LACKS_SUMMARY_SQL} AND domains.domain IN (
     SELECT domain FROM list_domains
     UNION ALL SELECT domain FROM watches UNION ALL SELECT domain FROM brand_alerts

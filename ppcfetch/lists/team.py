@@ -84,13 +84,13 @@ def hand_over_team_lists(connection: Connection, user_id: int) -> None:
     )
 
 
-def end_access_of(connection: Connection, user_id: int) -> None:
+def revoke_member_access(connection: Connection, user_id: int) -> None:
     """Delete a former member's links, subscriptions and watches on team lists."""
     list_ids = connection.scalars(_LOCK_TEAM_LISTS).all()
     connection.execute(_REVOKE_ACCESS, {"users": [user_id], "lists": list_ids})
 
 
-def end_access_to(connection: Connection, list_id: int) -> None:
+def revoke_team_access(connection: Connection, list_id: int) -> None:
     """Delete the team's links, subscriptions and watches on a list that was closed to it."""
     member_ids = connection.scalars(_SELECT_MEMBERS).all()
     connection.execute(_REVOKE_ACCESS, {"users": member_ids, "lists": [list_id]})

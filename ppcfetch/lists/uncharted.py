@@ -9,7 +9,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
@@ -40,12 +40,12 @@ def _explain(check: Row[Any]) -> str:
         return _("Its check is complete. The chart follows once a worker has counted the ads.")
     if check.state is None:
         return _("It has never been checked. Open its page to check it.")
-    if check.state == FetchState.ACTIVE:
+    if check.state == CheckState.ACTIVE:
         if limit := PAYER_LIMITS.get(check.wait_reason):
             return _("Its first check waits. {}").format(limit)
         return _("Its first check has been requested. The chart follows when that is complete.")
     if check.needs_consent:
         return _("A chart needs its older ads too. “Read all” on its page reads them.")
-    if check.state == FetchState.CANCELLED:
+    if check.state == CheckState.CANCELLED:
         return _("Its first check was stopped. Open its page to check it again.")
     return _("Its first check failed. Open its page to try again.")

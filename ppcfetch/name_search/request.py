@@ -12,7 +12,7 @@ from ppcfetch.checks.lifecycle.postgres.budget import require_allowance
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.name_search.answers import (
+from ppcfetch.name_search.results import (
     FRESH_SECONDS,
     search_text,
     spellings,

@@ -15,10 +15,10 @@ from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from typing import Protocol
 
-from ppcfetch.ad_copy.moves import Move
+from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
-from ppcfetch.ad_volume.acts import Act
 from ppcfetch.ad_volume.thresholds import SHORTEST_STOP
+from ppcfetch.ad_volume.volume_changes import VolumeChange
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import NEWS, Kind, MoveKind, NewsKind
@@ -95,7 +95,7 @@ class Event:
     concerns_client: bool = False
     """Whether this is a warning or an unreviewed advertiser at a client of the viewer."""
 
-    move: Move | None = None
+    move: CopyChange | None = None
     is_owners: bool = True
     """Whether the `move` or `act` came from an account advertising for the domain's owner."""
     # For display. `with_details` loads the six fields from `phrase` to `phrases`.
@@ -116,7 +116,7 @@ class Event:
     unread: int = 0
     """In a summary of many price changes, how many more were counted but not loaded."""
 
-    act: Act | None = None
+    act: VolumeChange | None = None
     is_explained: bool = False
     """Whether a volume change implies this: an ending in a stop, or a new phrase in a launch."""
     # For display. `with_details` loads these four fields for volume changes.

@@ -10,13 +10,13 @@ from datetime import UTC, datetime, tzinfo
 
 from ppcfetch.formatting import _, isolate_bidi, number, plural, with_one_full_stop
 from ppcfetch.news.sentences.descriptions import name_day
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.notice import MAX_NAMES, Notice
-from ppcfetch.notifications.rhythm import Rhythm
 
 _SUBJECTS = {
-    Rhythm.WEEKLY: _("Your week: {}"),
-    Rhythm.DAILY: _("Your day: {}"),
-    Rhythm.AT_ONCE: _("Your update: {}"),
+    Frequency.WEEKLY: _("Your week: {}"),
+    Frequency.DAILY: _("Your day: {}"),
+    Frequency.AT_ONCE: _("Your update: {}"),
 }
 
 
@@ -43,7 +43,7 @@ class SubscriptionCoverage:
     """When each `unchecked` domain was last checked; None if never."""
     checked_with_news: int = 0
     """The number of domains that were checked and have news, however minor."""
-    rhythm: Rhythm = Rhythm.AT_ONCE
+    rhythm: Frequency = Frequency.AT_ONCE
 
     @property
     def newly_failing(self) -> Sequence[str]:

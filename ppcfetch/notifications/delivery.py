@@ -1,4 +1,4 @@
-"""The worker job that sends one notification by e-mail or webhook; see `send_message`.
+"""The worker job that sends one notification by e-mail or webhook; see `send_notification`.
 
 The job first saves the content (a `Notice`) in its checkpoint, so retries send the same content
 under the same ID. After sending, it advances the subscription's `told_position`, the serial number
@@ -21,8 +21,8 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.notifications.chat import service_of
-from ppcfetch.notifications.finding import prepare_and_hold
-from ppcfetch.notifications.held_events import store_held_events
+from ppcfetch.notifications.deferred_events import store_deferred_events
+from ppcfetch.notifications.draft import prepare_notification
 from ppcfetch.notifications.notice import Notice
 from ppcfetch.notifications.subscriptions import (
     Channel,
@@ -126,7 +126,7 @@ class NotificationSender:
         send(self.mail, mail)
 
 
-def send_message(
+def send_notification(
     run: JobRun, *, database: Engine, steps: JobStepStore, outlet: NotificationSender
 ) -> Iterator[None]:
     """Prepare and save a notification, yield to the worker, then send it.
@@ -152,7 +152,7 @@ def send_message(
         steps.save(run, {}, ended=True)
         return
     if "notice" not in run.lease.job.checkpoint:  # A retry reuses the saved content.
-        prepared, deferred = prepare_and_hold(database, subscription, is_test=task["test"])
+        prepared, deferred = prepare_notification(database, subscription, is_test=task["test"])
         notice, until, position = prepared
         if notice is None:
             record = partial(
@@ -254,10 +254,10 @@ def _record_reported(
             position = connection.scalar(_SELECT_POSITION_AT, parameters)
         connection.execute(_ADVANCE_POSITION, parameters | {"position": position})
         connection.execute(_ADVANCE_WATCH_POSITION, parameters | {"position": watch_position})
-        store_held_events(connection, subscription_id, deferred)
+        store_deferred_events(connection, subscription_id, deferred)
 
 
-class MessageJobs:
+class NotificationJobs:
     """The queue's hooks for notification jobs (`ppcfetch.queue.postgres.kinds.JobKindHooks`)."""
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:

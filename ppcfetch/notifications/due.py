@@ -15,7 +15,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.notifications.due_facts import read_candidates, read_due_facts
 from ppcfetch.notifications.due_rule import Candidate, DueAction, decide, is_quiet
-from ppcfetch.notifications.rhythm import BATCHING_DELAY, Rhythm, next_time
+from ppcfetch.notifications.frequency import BATCHING_DELAY, Frequency, next_time
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import enqueue_jobs, promote
@@ -112,7 +112,7 @@ def _queue_due_jobs(connection: Connection) -> int:
     facts = read_due_facts(connection, [sub.id for sub in candidates])
     # Skip subscriptions deleted since the previous query.
     candidates = [sub for sub in candidates if sub.id in facts]
-    is_any_at_once = any(sub.rhythm == Rhythm.AT_ONCE for sub in candidates)
+    is_any_at_once = any(sub.rhythm == Frequency.AT_ONCE for sub in candidates)
     checks_stopped = is_any_at_once and bool(why_checks_stopped(connection))
     actions = {sub.id: decide(sub, facts[sub.id], has_stopped=checks_stopped) for sub in candidates}
     # Apply the decisions, but only to subscriptions that nobody has changed meanwhile.
@@ -156,7 +156,7 @@ def _skip_quiet_days(connection: Connection, quiet: Sequence[Candidate]) -> None
 
 def _schedule_next(connection: Connection, row: Row[Any]) -> None:
     next_at = next_time(
-        Rhythm(row.rhythm), row.now, weekday=row.weekday, hour=row.hour, time_zone=row.time_zone
+        Frequency(row.rhythm), row.now, weekday=row.weekday, hour=row.hour, time_zone=row.time_zone
     )
     connection.execute(_SET_NEXT_TIME, {"id": row.id, "next": next_at})
 

@@ -47,7 +47,7 @@ WHERE next_at <= now
 # three flags per domain, `is_unreported`, `is_being_read` and `is_busy`, which the joins compute.
 _SELECT_FACTS = text(f"""
 SELECT sub.id, count(domain) > 0 AS has_domains,
-    count(*) FILTER (WHERE is_unreported) > 0 AS has_untold,
+    count(*) FILTER (WHERE is_unreported) > 0 AS has_unreported,
     count(*) FILTER (WHERE is_unreported AND is_being_read) > 0 AS is_being_read,
     min(attempt_ended_at) FILTER (WHERE is_unreported) AS first_check_at,
     max(attempt_ended_at) FILTER (WHERE is_unreported) AS last_check_at,

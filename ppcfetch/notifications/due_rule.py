@@ -8,7 +8,7 @@ from datetime import datetime, timedelta
 from enum import Enum, auto
 from typing import NamedTuple
 
-from ppcfetch.notifications.rhythm import BATCHING_DELAY, Rhythm
+from ppcfetch.notifications.frequency import BATCHING_DELAY, Frequency
 
 MAX_WAIT = timedelta(hours=1)
 """How long a daily or weekly notification waits for checks in progress."""
@@ -41,7 +41,7 @@ class SubscriptionFacts(NamedTuple):
     """The state of a subscription's domains and brand alerts."""
 
     has_domains: bool = False
-    has_untold: bool = False
+    has_unreported: bool = False
     """Whether any domain has unreported changes, even if they prove too minor to send."""
     is_being_read: bool = False
     """Whether the ads of a changed domain are still being read."""
@@ -57,9 +57,9 @@ class SubscriptionFacts(NamedTuple):
     """Whether an ongoing upgrade of the detection rules may invalidate an unreported change."""
 
     @property
-    def is_owed(self) -> bool:
+    def has_unreported_news(self) -> bool:
         """Whether an "at once" subscription has unreported changes or brand alert findings."""
-        return self.has_untold or self.has_findings
+        return self.has_unreported or self.has_findings
 
 
 class DueAction(Enum):
@@ -74,7 +74,7 @@ def decide(candidate: Candidate, facts: SubscriptionFacts, *, has_stopped: bool)
     """Return the action for a candidate. `has_stopped` means that no checks can run."""
     if candidate.is_disabled or facts.awaits_new_rules:
         return DueAction.NOTHING
-    if candidate.rhythm != Rhythm.AT_ONCE:
+    if candidate.rhythm != Frequency.AT_ONCE:
         return _decide_digest(candidate, facts)
     was_reminded = (
         candidate.sent_at is not None and candidate.sent_at > candidate.now - REMIND_EVERY
@@ -92,7 +92,7 @@ def _is_ready(facts: SubscriptionFacts, now: datetime) -> bool:
     wait.
     """
     if not facts.is_being_read:
-        return facts.is_owed
+        return facts.has_unreported_news
     check_times = filter(None, (facts.first_check_at, facts.last_check_at))
     return any(not now - BATCHING_DELAY <= checked_at <= now for checked_at in check_times)
 
@@ -120,4 +120,4 @@ def is_quiet(candidate: Candidate, facts: SubscriptionFacts) -> bool:
     Otherwise, a domain added after months without news would bring the news of all those months.
     """
     is_old = candidate.now - candidate.told_until > QUIET_AFTER
-    return candidate.rhythm == Rhythm.AT_ONCE and is_old and not facts.is_owed
+    return candidate.rhythm == Frequency.AT_ONCE and is_old and not facts.has_unreported_news

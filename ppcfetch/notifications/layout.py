@@ -1,6 +1,6 @@
 """Arrange ranked events as a notification: its subject, opening sentence, links and sections.
 
-`prepare_and_hold` uses `select_items`, `with_item_text` and `lay_out`, in that order. The
+`prepare_notification` uses `select_items`, `with_item_text` and `lay_out`, in that order. The
 *lead* is the item that the notification opens with. An event is an *update* unless it is minor or
 *routine* (merely new ads). It may carry a copy change (`event.move`), a volume change such as a
 launch (`event.act`), or a use of the user's brand (`event.finding`).
@@ -12,7 +12,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.brand_alerts.findings import Review
 from ppcfetch.brand_alerts.news import BrandNews
 from ppcfetch.catalogue.payers import PayingAdvertiser
@@ -31,7 +31,6 @@ from ppcfetch.formatting import (
     with_one_full_stop,
 )
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.act_rows import is_third_party_act
 from ppcfetch.news.grouping.ranking import (
     is_minor,
     is_price_feed,
@@ -40,11 +39,12 @@ from ppcfetch.news.grouping.ranking import (
     is_warning,
     split_biggest,
 )
-from ppcfetch.news.sentences.act_words import quoted_launch_move
+from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
+from ppcfetch.news.sentences.copy_changes import format_change_ads
 from ppcfetch.news.sentences.descriptions import path_of, still_shows
 from ppcfetch.news.sentences.line import DOUBT_MARK, DOUBT_NOTE, EventText
-from ppcfetch.news.sentences.move_words import count_move_ads
 from ppcfetch.news.sentences.sentences import count_rows, describe_row
+from ppcfetch.news.sentences.volume_changes import change_quoted_in_launch
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.notifications.notice import (
     MAX_AD_TEXT_LENGTH,
@@ -264,11 +264,11 @@ def _subject_line(item: NotificationItem) -> str:
     if len(subject) > max_length:
         subject = _BEFORE_AMOUNT_PATTERN.sub(r"\1 … ", subject, count=1)
     if len(subject) > max_length:
-        subject = _cut(subject, max_length)
+        subject = _truncate(subject, max_length)
     return subject + (_(" (unconfirmed)") if item.line.is_doubted else "")
 
 
-def _cut(text: str, length: int) -> str:
+def _truncate(text: str, length: int) -> str:
     """Truncate text without splitting an amount, and close any open quotation or bidi isolate."""
     # Drop the last word, which may be incomplete, or else trailing digits: "$80" must not be "$8".
     prefix = re.sub(r"\s\S{0,20}$|[\d.,]+$", "", text[:length])
@@ -281,9 +281,9 @@ def _cut(text: str, length: int) -> str:
 def _subject_suffix(item: NotificationItem) -> str:
     """Return the part of a sentence's ending that the subject needs in order to be accurate."""
     event = item.event
-    if biggest := quoted_launch_move(event):
+    if biggest := change_quoted_in_launch(event):
         return _(", with “{}”").format(isolate_bidi(biggest.phrase))
-    if is_third_party_act(event) and event.kind not in FALL_KINDS:
+    if is_third_party_volume_change(event) and event.kind not in FALL_KINDS:
         # The subject names the advertiser already, so add the domain.
         return _(" for {}").format(isolate_bidi(event.title))
     # If the row merges changes of one kind (`row`) in several ads, give the number of ads.
@@ -315,7 +315,7 @@ def _supporting_text(item: NotificationItem) -> str:
     if not line.is_sentence:
         return ""
     related = "" if event.move else line.folded_label
-    ad_count = count_move_ads(event) if line.note else ""
+    ad_count = format_change_ads(event) if line.note else ""
     domain = "" if event.title in line.sentence else isolate_bidi(event.title)
     return " · ".join(filter(None, (line.evidence, related, ad_count, domain)))
 
@@ -431,7 +431,7 @@ def _defang(text: str) -> str:
 def _lead_ad(lead: NotificationItem) -> AdText | None:
     """Return an example ad to show below the lead, or None if the lead already quotes the ads."""
     event = lead.event
-    if event.move or quoted_launch_move(event) or lead.line.evidence:
+    if event.move or change_quoted_in_launch(event) or lead.line.evidence:
         return None
     return None if event.finding and event.finding.quotation else _quoted_ad(event)
 

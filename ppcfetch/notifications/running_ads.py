@@ -1,7 +1,7 @@
 """Build the weekly e-mail's table of how many ads each followed domain is running.
 
 Each row compares the count with the domain's average of 30 to 59 days ago, in the same words as the
-site's pages. `prepare_and_hold` adds the table to the e-mail's content, a `Notice`.
+site's pages. `prepare_notification` adds the table to the e-mail's content, a `Notice`.
 """
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -10,22 +10,22 @@ from datetime import date
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.ad_volume.activity import Activity
 from ppcfetch.ad_volume.busiest import read_busiest
-from ppcfetch.ad_volume.change_words import (
+from ppcfetch.ad_volume.comparison import Comparison, compare_last_30_days, measure_difference
+from ppcfetch.ad_volume.comparison_sentences import (
     LATE_ADS_NOTE,
     count_date_suffix,
     describe_before,
     describe_formats,
     remark_on,
 )
-from ppcfetch.ad_volume.comparison import Comparison, compare_last_30_days, measure_difference
-from ppcfetch.ad_volume.levels import Activity
 from ppcfetch.ad_volume.store import read_activity, read_each_activity
 from ppcfetch.catalogue.extent import read_extents
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, plural, sanitise_text
-from ppcfetch.lists.grouping import read_every_list_of
+from ppcfetch.lists.grouping import read_lists_by_domain
 from ppcfetch.notifications.notice import Notice, NoticeLink, RunningAdsRow
 from ppcfetch.notifications.scope import COVERED_DOMAINS
 
@@ -124,7 +124,7 @@ def _read_headings(
     a list's name, so unlisted domains need a heading to set them apart.
     """
     user_id = connection.scalar(_SELECT_USER_IF_ALL_LISTS, {"id": subscription_id})
-    lists = read_every_list_of(connection, user_id, list(map(str, domains))) if user_id else {}
+    lists = read_lists_by_domain(connection, user_id, list(map(str, domains))) if user_id else {}
     has_headings = lists or (user_id and names_list)
     unlisted = [(0, _("Not in a list") if has_headings else "")]
     headings = {}

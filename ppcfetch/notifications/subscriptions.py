@@ -18,10 +18,10 @@ from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import WANTED_DOMAINS_SQL, visible_lists_sql
 from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.places import lock_user_limits
+from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.notifications.due import queue_notification
 from ppcfetch.notifications.due_facts import read_due_facts
-from ppcfetch.notifications.rhythm import Rhythm, is_time_zone, next_time
+from ppcfetch.notifications.frequency import Frequency, is_time_zone, next_time
 from ppcfetch.notifications.scope import COVERED_DOMAINS, covers_brand
 from ppcfetch.notifications.webhook import Network, Webhook, is_webhook, new_secret
 from ppcfetch.queue.after_commit import publish_committed
@@ -55,7 +55,7 @@ class SubscriptionOptions:
 
     list_id: int | None = None
     """The domain list to report on, or None for everything that the user follows."""
-    rhythm: Rhythm = Rhythm.WEEKLY
+    rhythm: Frequency = Frequency.WEEKLY
     weekday: int = 1
     """1 for Monday to 7 for Sunday."""
     hour: int = 8
@@ -253,7 +253,7 @@ class Subscriptions:
         if webhook is not None and not is_webhook(webhook):
             raise NotAllowedNow(_("A webhook URL must look like https://chat.example/hook."))
         networks = self._networks
-        if webhook and networks is not None and Webhook(webhook, "", networks).is_out_of_reach:
+        if webhook and networks is not None and Webhook(webhook, "", networks).is_certainly_refused:
             raise NotAllowedNow(
                 _(
                     "Notifications go only to public https:// addresses. An operator can allow"
@@ -385,11 +385,11 @@ def _token_parameters(token: str) -> dict[str, str | None]:
     return {"token": None if "\0" in token else token}  # PostgreSQL refuses NUL
 
 
-def describe_rhythm(choice: SubscriptionOptions) -> str:
+def describe_frequency(choice: SubscriptionOptions) -> str:
     """Describe when notifications are sent, such as "every Monday at 8:00"."""
-    if choice.rhythm is Rhythm.AT_ONCE:
+    if choice.rhythm is Frequency.AT_ONCE:
         return _("soon after a check has found something new")
-    if choice.rhythm is Rhythm.DAILY:
+    if choice.rhythm is Frequency.DAILY:
         return _("every day at {}:00").format(choice.hour)
     return _("every {} at {}:00").format(WEEKDAY_NAMES[choice.weekday - 1], choice.hour)
 
@@ -405,7 +405,10 @@ def _require_found(result: object) -> None:
 
 def _from_rows(connection: Connection, rows: Sequence[Row[Any]]) -> Sequence[Subscription]:
     facts = read_due_facts(connection, [row.id for row in rows if row.is_unpaused_at_once])
-    return [_from_row(row, is_pending=row.id in facts and facts[row.id].is_owed) for row in rows]
+    return [
+        _from_row(row, is_pending=row.id in facts and facts[row.id].has_unreported_news)
+        for row in rows
+    ]
 
 
 def _from_row(row: Row[Any], *, is_pending: bool = False) -> Subscription:
@@ -413,7 +416,7 @@ def _from_row(row: Row[Any], *, is_pending: bool = False) -> Subscription:
         id=row.id,
         user_id=row.user_id,
         choice=SubscriptionOptions(
-            row.list_id, Rhythm(row.rhythm), row.weekday, row.hour, row.even_if_nothing
+            row.list_id, Frequency(row.rhythm), row.weekday, row.hour, row.even_if_nothing
         ),
         channel=Channel(row.channel),
         address=row.address,

@@ -84,7 +84,7 @@ class Webhook:
         return self.url.lower().startswith("https:") and is_public(address)
 
     @property
-    def is_out_of_reach(self) -> bool:
+    def is_certainly_refused(self) -> bool:
         """Whether the URL is certain to be refused, as far as is known without a DNS lookup."""
         is_local = self.host.rstrip(".").rpartition(".")[2] == "localhost"
         try:

@@ -18,17 +18,17 @@ from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.lists.strangers import read_advertisers_by_key
+from ppcfetch.lists.third_parties import read_advertisers_by_key
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.act_rows import is_third_party_act
 from ppcfetch.news.grouping.ranking import group_events, is_warning, rank
+from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.selection import with_details
-from ppcfetch.news.sentences.act_words import act_data
 from ppcfetch.news.sentences.descriptions import describe, quote
+from ppcfetch.news.sentences.volume_changes import volume_change_data
 from ppcfetch.news_kinds import NEWS, Kind, MoveKind
 from ppcfetch.notifications.layout import introduction_event
 from ppcfetch.notifications.notice import MAX_NAMES
-from ppcfetch.watches.news import DomainStatus
+from ppcfetch.watches.domain_status import DomainStatus
 
 _WORDINGS_FIELD = "new_wordings"
 _CUSTOM_FIELDS = frozenset(
@@ -149,8 +149,8 @@ def _read_event_fields(
 
 def _event_data(event: Event) -> Mapping[str, Any]:
     return {
-        **(act_data(event, event.act) if event.act else {}),
-        **({"paid_by": event.advertiser_id} if is_third_party_act(event) else {}),
+        **(volume_change_data(event, event.act) if event.act else {}),
+        **({"paid_by": event.advertiser_id} if is_third_party_volume_change(event) else {}),
         "day": event.day.isoformat(),
         "ads": event.ads,
         "text": event.phrase or quote(next(iter(event.shown), None)) or None,

@@ -9,7 +9,7 @@ from redis import Redis
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.monitoring.alarm_news import AlarmSender, build_alarm_payload, log_alarm
+from ppcfetch.operations.monitoring.alarm_senders import AlarmSender, build_alarm_payload, log_alarm
 
 NAME = "database_away"
 _FLAG_TTL_MS = 7 * 24 * 3600 * 1000

@@ -14,17 +14,17 @@ from enum import StrEnum
 
 from ppcfetch.ad_content.model import install_command, ocr_install_advice
 from ppcfetch.archive.advice import Advice, advice_for
-from ppcfetch.archive.egress import EgressFacts
+from ppcfetch.archive.egress import EgressStatus
 from ppcfetch.archive.postgres.failing_hosts import FailingHost
 from ppcfetch.catalogue.backlog import Transcriber
-from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.formatting import duration
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.dead_groups import DeadGroup
 from ppcfetch.operations.console.workers import Worker
 from ppcfetch.operations.servers import Diagnosis, Severity, good, warn
 from ppcfetch.operations.status import MAX_COUNTED_JOBS, PoolState
-from ppcfetch.operations.sweeper import FailedChore, SweeperTurn
+from ppcfetch.operations.sweeper import FailedMaintenanceTask, SweeperTurn
 from ppcfetch.operations.verification import Verification
 from ppcfetch.queue.pause import Pause
 
@@ -55,7 +55,7 @@ def condition_of(pool: PoolState, timeout: timedelta) -> PoolCondition:
 
 
 def diagnose_alarms(
-    alarms: Sequence[Alarm], failures: Sequence[FailedChore]
+    alarms: Sequence[Alarm], failures: Sequence[FailedMaintenanceTask]
 ) -> Iterator[Diagnosis]:
     """Report alarms, and the maintenance tasks that failed in the last sweep."""
     for alarm in alarms:
@@ -241,7 +241,7 @@ def diagnose_proxies(
     return good("visitors", "told apart by their addresses")
 
 
-def diagnose_egresses(egresses: Sequence[EgressFacts]) -> Diagnosis:
+def diagnose_egresses(egresses: Sequence[EgressStatus]) -> Diagnosis:
     """Report throttled routes to the archive. Cooldowns end by themselves, so this only warns."""
     throttled = [
         f"{egress.name} is {egress.state}: {egress.why}"
@@ -269,7 +269,7 @@ def diagnose_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Diagnosis]:
     """Warn about failed checks of domains, showing the commonest error for each known remedy."""
     errors: dict[Advice, str] = {}
     for group in dead:
-        advice = advice_for(group.error) if group.kind == WALK else None
+        advice = advice_for(group.error) if group.kind == CHECK_JOB else None
         if advice:
             errors.setdefault(advice, f"{group.examples[0]}: {group.error}")
     for advice, error in errors.items():

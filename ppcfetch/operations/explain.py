@@ -21,8 +21,8 @@ from sqlalchemy import Engine, Row, text
 from ppcfetch.ad_content.request import PREVIEWS
 from ppcfetch.archive.pace import Lane, Pace, read_pace, read_pace_limits
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
-from ppcfetch.checks.lifecycle.postgres.hold import HELD_BY, read_any_pause
-from ppcfetch.checks.lifecycle.postgres.parties import STOPPED_BY_USER
+from ppcfetch.checks.lifecycle.postgres.auto_pause import AUTO_PAUSED_BY, read_any_pause
+from ppcfetch.checks.lifecycle.postgres.shared_checks import STOPPED_BY_USER
 from ppcfetch.checks.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable, WaitReason
@@ -449,7 +449,7 @@ def _obstacles(situation: Situation) -> Iterator[Reason]:
 
 
 def _describe_pause_end(pause: Pause) -> str:
-    if pause.by == HELD_BY:  # ppcfetch itself has suspended the work, not an operator.
+    if pause.by == AUTO_PAUSED_BY:  # ppcfetch itself has suspended the work, not an operator.
         return "nothing until that is corrected: ppcfetch doctor says how"
     if pause.ends_at:
         return f"nothing until {format_utc_time(pause.ends_at)}, or: ppcfetch resume {pause.pool}"

@@ -78,12 +78,12 @@ WHERE NOT EXISTS (SELECT FROM alarms)
 """)  # noqa: S608 -- interpolates only constants
 
 
-def idle_chores(engine: Engine) -> frozenset[str]:
+def idle_tasks(engine: Engine) -> frozenset[str]:
     """Return the maintenance tasks that have nothing to do; none while a failure is stored."""
     return _false_columns(engine, _SELECT_NEEDED_TASKS)
 
 
-def quiet_alarms(engine: Engine) -> frozenset[str]:
+def skippable_alarms(engine: Engine) -> frozenset[str]:
     """Return the alarms that cannot be triggered now; none while a problem is stored."""
     return _false_columns(engine, _SELECT_POSSIBLE_ALARMS)
 

@@ -9,11 +9,11 @@ from collections.abc import Iterator, Sequence
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.checks.lifecycle.parties import IMPORT
-from ppcfetch.checks.lifecycle.postgres.ends import close_fetches
-from ppcfetch.checks.lifecycle.postgres.parties import leave_checks, lock_parties
+from ppcfetch.checks.lifecycle.postgres.ends import close_checks
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
-from ppcfetch.followed import is_in_a_list, is_wanted
+from ppcfetch.checks.lifecycle.postgres.shared_checks import leave_checks, lock_shared_checks
+from ppcfetch.checks.lifecycle.shared_check import IMPORT
+from ppcfetch.followed import is_in_a_list_sql, is_wanted_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.lists.cancelling import BATCH
 from ppcfetch.queue.postgres.kinds import cancel
@@ -32,8 +32,8 @@ ORDER BY id
 _SELECT_UNWANTED_CHECKS = text(f"""
 SELECT job_id, domain FROM fetches
 WHERE id = ANY(CAST(:ids AS bigint[]))
-    AND NOT {is_in_a_list("fetches.domain")}
-    AND NOT {is_wanted("fetches.domain")}
+    AND NOT {is_in_a_list_sql("fetches.domain")}
+    AND NOT {is_wanted_sql("fetches.domain")}
 """)  # noqa: S608 -- interpolates only constants
 
 _LOCK_DOMAINS = text("""
@@ -87,7 +87,7 @@ def cancel_imported_checks(engine: Engine, check_ids: Sequence[int]) -> Iterator
 def _cancel_batch(connection: Connection, check_ids: Sequence[int]) -> int:
     lock_requests(connection, check_ids)
     # Withdraw the import's request. Checks that no other requester takes over are `abandoned`.
-    abandoned = leave_checks(connection, lock_parties(connection, check_ids), [IMPORT])
+    abandoned = leave_checks(connection, lock_shared_checks(connection, check_ids), [IMPORT])
     ids = [check.fetch_id for check in abandoned]
     unwanted = connection.execute(_SELECT_UNWANTED_CHECKS, {"ids": ids}).all()
     jobs = [row.job_id for row in unwanted]
@@ -100,7 +100,7 @@ def _cancel_batch(connection: Connection, check_ids: Sequence[int]) -> int:
     connection.execute(_DELETE_UNCHECKED_DOMAINS, {"domains": domains})
     # End the checks that found ads. That sets `attempted_at`, which would delay the domain's next
     # check, so put the earlier value back.
-    ended = close_fetches(connection, jobs)
+    ended = close_checks(connection, jobs)
     if ended:
         parameters = {"domains": list(attempts), "attempts": list(attempts.values())}
         connection.execute(_RESTORE_LAST_ATTEMPTS, parameters)

@@ -11,7 +11,7 @@ from typing import Any
 from sqlalchemy import Engine, Row, text
 
 from ppcfetch.ad_content.request import PREVIEWS
-from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.formatting import _
@@ -19,7 +19,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 
-_KIND_LABELS = {WALK: _("check"), PREVIEWS: _("words and pictures")}
+_KIND_LABELS = {CHECK_JOB: _("check"), PREVIEWS: _("words and pictures")}
 
 
 def describe_kind(kind: str) -> str:

@@ -4,7 +4,7 @@
 """
 
 from ppcfetch.archive.advice import Advice
-from ppcfetch.archive.postgres.quota import Quota, QuotaHold
+from ppcfetch.archive.postgres.quota import Quota, QuotaPause
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.operations.servers import Diagnosis, good, warn
 
@@ -22,22 +22,22 @@ def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
     advice: str
     wait_reason = quota.hold(is_automatic=is_automatic)
     match wait_reason:
-        case QuotaHold.KEY:
+        case QuotaPause.KEY:
             summary = f"{provider} does not accept the key, so checks wait"
             advice = Advice.KEY
-        case QuotaHold.UNREAD:
+        case QuotaPause.UNREAD:
             summary = f"the account at {provider} has not been read yet, so checks wait"
             advice = "nothing, if this passes within a minute, or else read the workers' logs"
-        case QuotaHold.USED_UP:
+        case QuotaPause.USED_UP:
             summary = f"the plan at {provider} is used up, so checks wait{renewal}"
             advice = Advice.USED_UP
-        case QuotaHold.HOURLY:
+        case QuotaPause.HOURLY:
             until = f"{quota.end_of(wait_reason):%Y-%m-%d %H:%M} UTC"
             summary = f"the hourly limit at {provider} is reached, so checks wait until {until}"
             advice = Advice.HOURLY
         case _ if quota.is_low:
             summary, advice = f"the plan is about to run out, {remaining}{renewal}", Advice.USED_UP
-        case QuotaHold.SHARE_USED:
+        case QuotaPause.SHARE_USED:
             summary = f"automatic checks have used their share of the plan, {remaining}{renewal}"
             advice = "follow fewer domains, or choose a larger plan"
         case _:

@@ -8,7 +8,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.operations.verification import Verification, last_verification
 from ppcfetch.pool import Pool
 
@@ -54,7 +54,7 @@ class PublicStatus:
     """The number of queued or running checks."""
     last_done: datetime | None
     """When a domain was last read completely."""
-    ended: Mapping[FetchState, int]
+    ended: Mapping[CheckState, int]
     """Checks that ended within the last day, by their result."""
     pauses: Sequence[str]
     """The operators' reasons for pausing checks, or ppcfetch's own; empty if nothing is paused."""
@@ -71,8 +71,8 @@ class PublicStatus:
     @property
     def mostly_fails(self) -> bool:
         """Whether at least as many checks have failed as were complete."""
-        failed = self.ended.get(FetchState.FAILED, 0)
-        return failed > 0 and failed >= self.ended.get(FetchState.DONE, 0)
+        failed = self.ended.get(CheckState.FAILED, 0)
+        return failed > 0 and failed >= self.ended.get(CheckState.DONE, 0)
 
 
 def read_status(connection: Connection) -> PublicStatus:
@@ -85,7 +85,7 @@ def read_status(connection: Connection) -> PublicStatus:
         active=summary.active,
         last_done=summary.last_done,
         ended={
-            FetchState(row.state): row.checks
+            CheckState(row.state): row.checks
             for row in connection.execute(_COUNT_ENDED_CHECKS, {"most": MAX_COUNTED_CHECKS})
         },
         pauses=[problem] if problem else sorted({pause.reason for pause in pauses}),

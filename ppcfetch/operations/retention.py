@@ -16,7 +16,7 @@ from functools import partial
 from sqlalchemy import Engine, TextClause, text
 
 from ppcfetch.evidence.kept import KEPT_PICTURES
-from ppcfetch.followed import is_tracked_sql, is_wanted
+from ppcfetch.followed import is_tracked_sql, is_wanted_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.name_search.forgetting import prune_suggestions
 
@@ -186,7 +186,7 @@ WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
         -- is_wanted is true for watched domains and false for merely listed ones. Others get NULL.
         SELECT picture, bool_or(is_wanted) AS is_wanted
         FROM ad_content JOIN (
-            SELECT domain, {is_wanted("domains.domain")} AS is_wanted FROM domains
+            SELECT domain, {is_wanted_sql("domains.domain")} AS is_wanted FROM domains
             WHERE {is_tracked_sql("domains.domain")}
             OFFSET 0
         ) listed USING (domain)

@@ -11,20 +11,20 @@ from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.checks.lifecycle.fetch import Fetch
-from ppcfetch.checks.lifecycle.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.checks.lifecycle.check import Check
+from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.planned_waiting import is_pool_throttled
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
+from ppcfetch.operations.throttling import is_pool_throttled
 from ppcfetch.operations.worker_liveness import Liveness, read_liveness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses
-from ppcfetch.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import Watches
 
-MAX_FETCHES = 50
+MAX_CHECKS = 50
 _RECENT_PERIOD = timedelta(days=7)
 MAX_COUNTED_JOBS = 10_000
 """The cap on counts of waiting or dead jobs, which keeps queries cheap however long the queue."""
@@ -102,9 +102,9 @@ ORDER BY pool_order
 
 # Each half of the union has its own index, so that successful checks cost nothing.
 _SELECT_NOTABLE_CHECKS = text(f"""
-(SELECT {FETCH_COLUMNS} FROM fetches WHERE state = 'active' ORDER BY id DESC LIMIT :most)
+(SELECT {CHECK_COLUMNS} FROM fetches WHERE state = 'active' ORDER BY id DESC LIMIT :most)
 UNION ALL
-(SELECT {FETCH_COLUMNS} FROM fetches
+(SELECT {CHECK_COLUMNS} FROM fetches
 WHERE state <> 'active' AND finished_at > statement_timestamp() - CAST(:recent AS interval)
     AND EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id)
 ORDER BY finished_at DESC, id DESC LIMIT :most)
@@ -214,7 +214,7 @@ def status_rows(
 
     `schedule` is the check interval of watched domains, whose checks run in the bulk pool.
     """
-    watched = PostgresWatches(engine, engine).facts(schedule)
+    watched = Watches(engine, engine).facts(schedule)
     return [
         {
             "pool": str(state.pool),
@@ -261,15 +261,15 @@ def egress_rows(inspector: RedisInspector, names: Sequence[str]) -> list[dict[st
     ]
 
 
-def notable_fetches(engine: Engine) -> list[Fetch]:
+def read_notable_checks(engine: Engine) -> list[Check]:
     """Return the newest active checks, then those that ended with problems in the last week.
 
-    There are at most MAX_FETCHES of each. Raises: DatabaseUnavailable.
+    There are at most MAX_CHECKS of each. Raises: DatabaseUnavailable.
     """
     with translate_db_errors(), engine.connect() as connection:
-        parameters = {"most": MAX_FETCHES, "recent": _RECENT_PERIOD}
+        parameters = {"most": MAX_CHECKS, "recent": _RECENT_PERIOD}
         rows = connection.execute(_SELECT_NOTABLE_CHECKS, parameters)
-        return [fetch_of(row) for row in rows]
+        return [check_from_row(row) for row in rows]
 
 
 def _seconds(duration: timedelta | None) -> float | None:

@@ -14,7 +14,7 @@ from typing import Any
 from redis import Redis
 from redis.exceptions import ResponseError
 
-from ppcfetch.archive.egress import EgressFacts
+from ppcfetch.archive.egress import EgressStatus
 from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import (
     CONSUMER_GROUP,
@@ -144,13 +144,13 @@ class RedisInspector:
             ttls = zip(names, pipeline.execute(), strict=True)
         return {name: timedelta(milliseconds=ms) for name, ms in ttls if ms >= 0}
 
-    def egresses(self, names: Sequence[str]) -> list[EgressFacts]:
+    def egresses(self, names: Sequence[str]) -> list[EgressStatus]:
         """Return the state of each egress, in the order of the names."""
         # For each egress, the Lua script returns the remaining cooldown, whether it is being
         # retried after a failure, its rate in millionths of the full rate, and the last error.
         reply = self._rate_limit_scripts.run("look", [self._keys.pace(name) for name in names])
         return [
-            EgressFacts(
+            EgressStatus(
                 name=name,
                 rest=timedelta(milliseconds=cooldown_ms),
                 trying=bool(trying),

@@ -19,7 +19,7 @@ SELECT holder, expires_at - clock_timestamp() AS remaining FROM turns WHERE name
 _SELECT_FAILED_TASKS = text("SELECT chore, error, since FROM failed_chores ORDER BY since, chore")
 
 
-CHORES = {
+MAINTENANCE_TASK_LABELS = {
     "rebuilt": "refilling Redis",
     "admitted": "admitting jobs",
     "published": "publishing jobs",
@@ -49,7 +49,7 @@ class SweeperTurn:
 
 
 @dataclass(frozen=True, slots=True)
-class FailedChore:
+class FailedMaintenanceTask:
     """A maintenance task that failed in the last sweep."""
 
     chore: str
@@ -59,7 +59,8 @@ class FailedChore:
     def __str__(self) -> str:
         """Describe the failure for operators."""
         since = f"{self.since:%Y-%m-%d %H:%M:%S} UTC"
-        return f"{CHORES.get(self.chore, self.chore)} has failed since {since}: {self.error}"
+        label = MAINTENANCE_TASK_LABELS.get(self.chore, self.chore)
+        return f"{label} has failed since {since}: {self.error}"
 
 
 def read_sweeper_lock(engine: Engine) -> SweeperTurn | None:
@@ -69,8 +70,8 @@ def read_sweeper_lock(engine: Engine) -> SweeperTurn | None:
     return None if row is None else SweeperTurn(row.holder, row.remaining)
 
 
-def read_failed_tasks(engine: Engine) -> Sequence[FailedChore]:
+def read_failed_tasks(engine: Engine) -> Sequence[FailedMaintenanceTask]:
     """Return the tasks that failed in the last sweep, oldest failure first."""
     with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_FAILED_TASKS).all()
-    return [FailedChore(row.chore, row.error, row.since) for row in rows]
+    return [FailedMaintenanceTask(row.chore, row.error, row.since) for row in rows]

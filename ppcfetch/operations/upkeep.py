@@ -37,13 +37,13 @@ ON CONFLICT (name) DO UPDATE SET value = excluded.value
 _SELECT_FAILURE = text("SELECT value FROM facts WHERE name = 'failed backup'")
 
 
-def note_backup(url: str) -> None:
+def record_backup(url: str) -> None:
     """Record that a backup has just been completed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
         connection.execute(_RECORD_BACKUP)
 
 
-def note_failed_backup(url: str, error: str) -> None:
+def record_failed_backup(url: str, error: str) -> None:
     """Record why a backup has failed, until one succeeds.
 
     If the database cannot store the error, the backup is reported as overdue later instead.

@@ -5,14 +5,14 @@ The queue never interprets a job's task or checkpoint. Each kind of job supplies
 
 The keys of `jobs.task` and `jobs.checkpoint` are documented for each kind, where they are read:
 
-- `walk`: `checks.lifecycle.fetch.WalkTask` and `checks.paging.checkpoint.Checkpoint`
+- `walk`: `checks.lifecycle.check.CheckTask` and `checks.paging.checkpoint.Checkpoint`
 - `previews`: `ad_content.previews.read_previews`
 - `countries`: `ad_content.countries.read_countries`, or `ad_content.details.read_many_details` if
   the task has the key `creatives`
 - `details`: `ad_content.details.read_details`
 - `profile`: `ad_content.profile.read_profile`
 - `suggestions`: `name_search.job.fetch_suggestions`
-- `message`: `notifications.delivery.send_message`
+- `message`: `notifications.delivery.send_notification`
 """
 
 from collections.abc import Mapping

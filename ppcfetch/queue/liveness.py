@@ -16,7 +16,7 @@ from ppcfetch.queue.lease import SessionlessLease
 
 
 @dataclass(frozen=True, slots=True)
-class FirstLook:
+class StartupScan:
     """The leases whose holders seemed dead to both servers while a new worker was starting."""
 
     leases: frozenset[SessionlessLease]

@@ -42,13 +42,13 @@ class Jobs(Protocol):
 
     def take_lease(
         self,
-        takings: Sequence[LeaseRequest],
+        lease_requests: Sequence[LeaseRequest],
         *,
         holder: LeaseHolder,
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
-        """Try to lease the jobs in `takings`; return a lease or a refusal for each job ID.
+        """Try to lease the jobs in `lease_requests`; return a lease or a refusal for each job ID.
 
         A job of this pool can be leased if it is queued, admitted and due, or running with an
         expired lease. Each lease counts as a start; a job that has no starts left becomes dead.

@@ -26,7 +26,7 @@ SWEEP_LOCK_ROUNDS = 2
 SWEEP_JITTER = 0.1
 """The sweep interval varies by this fraction, so that workers do not sweep in lockstep."""
 
-SweepChore = Callable[[], int]
+SweepTask = Callable[[], int]
 """A task that handles work that has become due, such as checks, and returns a count."""
 
 
@@ -70,11 +70,11 @@ def sweep(  # noqa: PLR0913 - one for each task
     publisher: Publisher,
     maintenance: StreamMaintenance,
     turn: timedelta,
-    schedule: SweepChore = nothing_scheduled,
-    queue_messages: SweepChore = nothing_scheduled,
-    update_alerts: SweepChore = nothing_scheduled,
-    judge_wordings: SweepChore = nothing_scheduled,
-    idle_chores: Callable[[], Collection[str]] = tuple,
+    schedule: SweepTask = nothing_scheduled,
+    queue_messages: SweepTask = nothing_scheduled,
+    update_alerts: SweepTask = nothing_scheduled,
+    judge_wordings: SweepTask = nothing_scheduled,
+    idle_tasks: Callable[[], Collection[str]] = tuple,
 ) -> SweepReport | None:
     """Run all tasks, or return None if another worker has the right to sweep.
 
@@ -83,7 +83,7 @@ def sweep(  # noqa: PLR0913 - one for each task
 
     The application supplies four tasks: `schedule` starts due checks of domains, `queue_messages`
     queues notifications, `update_alerts` updates brand alerts, and `judge_wordings` finds changes
-    in saved ads. `idle_chores` names the tasks to skip for lack of work; it must name none while
+    in saved ads. `idle_tasks` names the tasks to skip for lack of work; it must name none while
     any task's error is stored.
 
     Raises: DatabaseUnavailable if the right to sweep cannot be determined.
@@ -105,13 +105,13 @@ def sweep(  # noqa: PLR0913 - one for each task
         "messages": queue_messages,
         "pruned": partial(due.prune, turn / 4),
     }
-    skipped = idle_chores()
+    skipped = idle_tasks()
     counts: dict[str, int] = {}
     errors: dict[str, str] = {}
     for name, task in tasks.items():
         if name in skipped:
             continue
-        result = try_chore(name, task)
+        result = try_task(name, task)
         if isinstance(result, str):
             errors[name] = result
         else:
@@ -122,7 +122,7 @@ def sweep(  # noqa: PLR0913 - one for each task
     return SweepReport(**counts)
 
 
-def try_chore(name: str, task: Callable[[], int | None]) -> int | str:
+def try_task(name: str, task: Callable[[], int | None]) -> int | str:
     """Run a maintenance task and return its count. If it fails, log and return the error's text."""
     try:
         return task() or 0

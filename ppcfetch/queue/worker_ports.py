@@ -13,7 +13,7 @@ from ppcfetch.errors import DatabaseFull, DatabaseUnavailable, DatabaseUnfit, No
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Lease, LeaseHolder
-from ppcfetch.queue.liveness import FirstLook, SignsOfLife
+from ppcfetch.queue.liveness import SignsOfLife, StartupScan
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import (
     Acknowledger,
@@ -24,7 +24,7 @@ from ppcfetch.queue.ports import (
     StreamMaintenance,
     SweepStore,
 )
-from ppcfetch.queue.sweep import SweepChore, nothing_scheduled
+from ppcfetch.queue.sweep import SweepTask, nothing_scheduled
 
 FIRST_RETRY_SECONDS = 0.05
 MAX_RETRY_SECONDS = 1.0
@@ -93,7 +93,7 @@ class WorkerPorts:
     holder: LeaseHolder
     name: ConsumerNamePort
     jobs: Jobs
-    beat_jobs: Jobs
+    heartbeat_jobs: Jobs
     """For heartbeats. Like `renewing_acks` and `name`, it uses a separate connection, so that
     neither a handler's query nor a blocking read can delay a heartbeat."""
     deliveries: Deliveries
@@ -108,15 +108,15 @@ class WorkerPorts:
     clock: Clock
 
     # The application's tasks in the sweep; see `ppcfetch.queue.sweep`.
-    schedule: SweepChore = nothing_scheduled
+    schedule: SweepTask = nothing_scheduled
     """Starts the checks of domains that are due."""
-    queue_messages: SweepChore = nothing_scheduled
+    queue_messages: SweepTask = nothing_scheduled
     """Queues the notifications that are due."""
-    update_alerts: SweepChore = nothing_scheduled
+    update_alerts: SweepTask = nothing_scheduled
     """Updates the brand alerts."""
-    judge_wordings: SweepChore = nothing_scheduled
+    judge_wordings: SweepTask = nothing_scheduled
     """Derives events from saved ads, such as changed offers."""
-    idle_chores: Callable[[], Collection[str]] = tuple
+    idle_tasks: Callable[[], Collection[str]] = tuple
     """Names the tasks that a sweep can skip."""
     is_first_start: bool = False
     """No worker has swept this database yet, so an empty Redis has lost nothing."""
@@ -126,19 +126,19 @@ class WorkerPorts:
     """Expires abandoned leases early. If None, leases expire only by timeout."""
     signs_of_life: SignsOfLife | None = None
     """The workers' liveness keys in Redis. If None, this worker never declares another dead."""
-    first_look: FirstLook | None = None
+    startup_scan: StartupScan | None = None
     """What this process saw of dead workers before it imported its handlers."""
 
     # Other callbacks.
     watch: Callable[[], None] | None = None
     """Looks for alarms after each sweep, in a thread of its own."""
-    note_database: Callable[[str | None], None] = lambda _problem: None
+    report_database: Callable[[str | None], None] = lambda _problem: None
     """Called after each try to sweep, with the database's error message, or None on success."""
-    call_next: Callable[[], timedelta | None] | None = None
+    wake_next: Callable[[], timedelta | None] | None = None
     """Wakes rate-limited jobs. Returns the delay until the next call, or None if no job waits."""
     hurry: Callable[[], object] = lambda: None
     """Tells handlers that the worker is stopping, so that they end long waits in time."""
-    note_failure: Callable[[], None] = lambda: None
+    record_crash: Callable[[], None] = lambda: None
     """Records this process's exit as a crash, even though its connections are closed cleanly."""
     log_in: Callable[[], None] = lambda: None
     """Tries a new connection to each server, and raises Unavailable if a server refuses it."""

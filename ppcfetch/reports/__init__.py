@@ -7,7 +7,7 @@ An author composes a report in a form, and shares it by a secret link. Start at 
 - A *row* is one piece of news about a rival, such as a price cut. The author can untick its
   checkbox to leave it out. The *lead* is the row that opens the report.
 - A *dependency* is the key of a fact that part of a shared report relies on, such as
-  `event:12`. `ppcfetch.reports.grounds` lists all kinds.
+  `event:12`. `ppcfetch.reports.dependencies` lists all kinds.
 - A *legacy link* is a row of `reports` that has none in `report_pages`. Its report is rebuilt on
   each visit, and must not gain content that its author never saw.
 """

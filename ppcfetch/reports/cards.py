@@ -19,8 +19,8 @@ from ppcfetch.catalogue.wordings import group_into_cards, headline_key
 from ppcfetch.days import ARCHIVE_LAG, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.rows import as_named_tuples
+from ppcfetch.news.queries.owner_advertisers import read_period_advertisers
 from ppcfetch.news.queries.selection import read_ads_by_key
-from ppcfetch.news.queries.shown_payers import read_period_advertisers
 from ppcfetch.reports.period import ReportPeriod
 
 _MAX_CARDS = 3

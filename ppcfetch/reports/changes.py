@@ -23,7 +23,8 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, isolate_bidi, number, sanitise_text
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.move_rows import fold_wordings, without_doubted_parts
+from ppcfetch.news.grouping.copy_rows import fold_wordings, without_doubted_parts
+from ppcfetch.news.grouping.impact import impact_of
 from ppcfetch.news.grouping.ranking import (
     MAX_RIVAL_ROWS,
     group_events,
@@ -31,17 +32,16 @@ from ppcfetch.news.grouping.ranking import (
     is_price_feed,
     rank,
 )
-from ppcfetch.news.grouping.reach import reach_of
 from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news.sentences.clause import Clause, grounds_of
-from ppcfetch.news.sentences.line import EventText
-from ppcfetch.news.sentences.move_words import (
-    describe_move,
+from ppcfetch.news.sentences.copy_changes import (
+    change_sentence,
+    describe_copy_change,
     format_price_change,
-    move_sentence,
-    quote_move,
+    quote_copy_change,
 )
+from ppcfetch.news.sentences.line import EventText
 from ppcfetch.news.sentences.sentences import describe_row
 from ppcfetch.news_kinds import NEWS, Kind, MoveKind
 from ppcfetch.reports.offers import Offer
@@ -404,7 +404,7 @@ def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> 
 
 def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
     if event.move:
-        line = describe_move(event, period.last)
+        line = describe_copy_change(event, period.last)
     else:
         line = describe_row(replace(event, verdict=None))  # Verdicts are not for the client.
     if event.kind is Kind.TAKEN_DOWN:
@@ -416,7 +416,7 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
     if event.has_current_ad and not ended_on:
         ad = next((stored for stored in latest.shown if _can_feature(latest, stored)), None)
     return RivalChange(
-        words=quote_move(event) or line.subject,
+        words=quote_copy_change(event) or line.subject,
         day=ended_on or event.day,
         was=event.old_phrase,
         is_doubted=event.is_doubted,
@@ -424,11 +424,11 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         key=_row_key(event),
         label=line.label if event.move else event.row.label,
         note=format_price_change(event),
-        sentence=move_sentence(event),
+        sentence=change_sentence(event),
         former_keys=_keys_of_members(event),
         line=line,
         topics=_topics(event),
-        reach=reach_of(event),
+        reach=impact_of(event),
         is_only_listed=event.is_only_listed,
         phrases={
             grounds_of(part)[0]: sanitise_text(part.phrases[0].text)

@@ -20,9 +20,9 @@ from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS
-from ppcfetch.news.queries.act_reading import without_third_parties
 from ppcfetch.news.queries.history import is_unfinished
 from ppcfetch.news.queries.selection import read_ads_by_key
+from ppcfetch.news.queries.volume_details import without_third_parties
 from ppcfetch.reports.active_ads import count_active_ads
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.changes import (

@@ -14,12 +14,12 @@ from typing import NamedTuple
 
 from lxml.html import HtmlElement
 
-from ppcfetch.ad_copy.moves import ENDINGS
-from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.ad_copy.copy_changes import ENDINGS
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.formatting import _, isolate_bidi
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.reports.clause_cuts import cut_clauses, find_quotation_in, has_clauses
-from ppcfetch.reports.grounds import FALL, IDLE
+from ppcfetch.reports.dependencies import FALL, IDLE
 from ppcfetch.reports.page_cuts import cut_claims, find_quoted
 from ppcfetch.reports.stored_page import StoredPage, dependent_elements, drop_invalidated
 from ppcfetch.reports.withdrawals import (

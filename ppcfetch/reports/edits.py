@@ -16,7 +16,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import list_entry_sql
 from ppcfetch.formatting import _
 from ppcfetch.reports.changes import RivalChange, RivalChanges
-from ppcfetch.reports.typed import parse_line
+from ppcfetch.reports.user_text import parse_line
 
 MAX_NAME, MAX_WORDING = 60, 400
 """The length limits of a rival's name and a reworded row, in characters."""

@@ -13,6 +13,7 @@ from math import ceil
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.ad_volume.activity import Activity
 from ppcfetch.ad_volume.busiest import read_busiest
 from ppcfetch.ad_volume.comparison import (
     Comparison,
@@ -21,13 +22,12 @@ from ppcfetch.ad_volume.comparison import (
     compare,
     rounded,
 )
-from ppcfetch.ad_volume.levels import Activity
 from ppcfetch.ad_volume.store import read_activity, read_each_activity
 from ppcfetch.ad_volume.thresholds import HORIZON
 from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import group_events, is_minor
@@ -214,7 +214,7 @@ def read_chart_events(
 ) -> Sequence[Event]:
     """Return the major volume changes in the year up to `last`, which charts show as markers."""
     span = EventFilter(first_day=last - timedelta(days=HORIZON), last_day=last)
-    events = read_events(connection, domains, span, viewer, kinds=ACT_KINDS)
+    events = read_events(connection, domains, span, viewer, kinds=VOLUME_CHANGE_KINDS)
     major = [event for event in events if not is_minor(event)]
     return with_details(connection, major, ads=0) if major else []
 

@@ -15,7 +15,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import listed_domains_sql
 from ppcfetch.news.event import Event
-from ppcfetch.news.queries.act_reading import without_third_parties
+from ppcfetch.news.queries.volume_details import without_third_parties
 from ppcfetch.reports.brand_use import BrandUse
 from ppcfetch.reports.current_offers import CurrentOffer, Shop
 from ppcfetch.reports.facts import Facts

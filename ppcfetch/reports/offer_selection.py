@@ -24,9 +24,9 @@ from sqlalchemy import Connection, Row, TextClause
 from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL
 from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
-from ppcfetch.news.queries.shown_payers import read_period_advertisers
+from ppcfetch.news.queries.owner_advertisers import read_period_advertisers
 from ppcfetch.reports.period import DAY, ReportPeriod
 from ppcfetch.verdicts.store import read_user_verdicts
 

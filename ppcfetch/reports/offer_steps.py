@@ -16,9 +16,9 @@ from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day_sql
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.stories import chain_moves
+from ppcfetch.news.grouping.stories import chain_copy_changes
 from ppcfetch.news.queries.selection import read_events_by_id, read_tracking_began
 from ppcfetch.reports.period import DAY, ReportPeriod
 from ppcfetch.text.prices.amounts import Amount
@@ -222,7 +222,7 @@ def _read_stories(
     directional = (
         event for event in events if event.move and event.move.level == 1 and event.old_creative_id
     )
-    chains = {event.id: chain for chain in chain_moves(directional) for event in chain}
+    chains = {event.id: chain for chain in chain_copy_changes(directional) for event in chain}
     return {OfferInAd(*row[:4]): chains[row.id] for row in rows if row.id in chains}
 
 

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 import msgspec
 from sqlalchemy import Row
 
-from ppcfetch.ad_copy.moves import Move
+from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
@@ -31,7 +31,7 @@ from ppcfetch.text.prices.terms import OfferTerm, Terms, changed_terms, read_ter
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 
-_MOVE_DECODER = msgspec.json.Decoder(Move)
+_MOVE_DECODER = msgspec.json.Decoder(CopyChange)
 _Phrases = Mapping[tuple[str, int], Phrase]
 
 
@@ -85,7 +85,7 @@ class Offer:
     place: Place = Place.HEADLINE
     terms: Terms | None = None
     old_terms: Terms | None = None
-    move: Move | None = None
+    move: CopyChange | None = None
     """The offer's latest copy change in the period."""
     variants: Sequence[str] = ()
     """The text of other ads with this offer, for example for other towns."""
@@ -209,13 +209,13 @@ def _first_day(quoted: Phrase, domain: str, details: Row[Any], phrases: _Phrases
 def _may_be_reworded(phrase: Phrase, other: Phrase) -> bool:
     """Return whether two phrases with the same amounts may be about the same product.
 
-    That holds for a perk such as free delivery (not `is_for_a_thing`), for an identical sentence,
+    That holds for a perk such as free delivery (not `is_for_a_product`), for an identical sentence,
     for a price under the same headline, and if most product words (`subject`) are shared.
     """
     is_price = bool(phrase.terms and phrase.terms.of_role(AmountRole.PRICE))
     is_same_sentence = phrase.place is Place.DESCRIPTION and phrase.text == other.text
     is_same_priced_headline = is_price and phrase.headline == other.headline
-    if not phrase.is_for_a_thing or is_same_sentence or is_same_priced_headline:
+    if not phrase.is_for_a_product or is_same_sentence or is_same_priced_headline:
         return True
     fewer, more = sorted((phrase.subject, other.subject), key=len)
     return not fewer or 2 * len(fewer & more) > len(fewer)
@@ -259,7 +259,9 @@ def _build_offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -
     )
 
 
-def _with_copy_change(offer: Offer, event: Row[Any], change: Move, phrases: _Phrases) -> Offer:
+def _with_copy_change(
+    offer: Offer, event: Row[Any], change: CopyChange, phrases: _Phrases
+) -> Offer:
     """Return an offer with the words and the day of the change that launched or altered it."""
     phrase = phrases.get((offer.domain.name, change.phrase_id))
     if phrase is None or offer.state is OfferState.ENDED:

@@ -15,8 +15,8 @@ from typing import NamedTuple
 
 from lxml.html import HtmlElement
 
-from ppcfetch.ad_copy.moves import ENDINGS
-from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.ad_copy.copy_changes import ENDINGS
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.formatting import _, number
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reports.repeats import EXAMPLES_XPATH, contains_phrase, cut_repeated_phrase

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 from lxml.html import HtmlElement
 
-from ppcfetch.ad_copy.moves import ENDINGS
+from ppcfetch.ad_copy.copy_changes import ENDINGS
 from ppcfetch.reports.stored_page import element_dependencies
 from ppcfetch.reports.withdrawals import ReportedClaim
 

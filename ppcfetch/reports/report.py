@@ -22,7 +22,7 @@ from ppcfetch.reports.chapter import Chapter, read_chapter
 from ppcfetch.reports.edits import Edits
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.saved_ads import SavedAd
-from ppcfetch.reports.typed import parse_line, parse_lines
+from ppcfetch.reports.user_text import parse_line, parse_lines
 
 MAX_COMPARED = 200
 """Ads are counted for this many domains: the client, and the rivals with the most stored ads."""

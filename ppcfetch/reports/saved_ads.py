@@ -18,7 +18,7 @@ from ppcfetch.followed import editable_lists_sql, listed_domains_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.lists.editing import log_edit, require_editor
-from ppcfetch.reports.typed import parse_lines
+from ppcfetch.reports.user_text import parse_lines
 
 MAX_NOTE = 500
 """The length limit of a note, in characters."""

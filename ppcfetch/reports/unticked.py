@@ -14,7 +14,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.ad_copy.keys import ocr_key
 from ppcfetch.ad_copy.phrase import QUOTE_ELLIPSIS, QUOTE_JOINER
-from ppcfetch.ad_volume.acts import FALL_KINDS, act_date_range
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS, volume_change_dates
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
@@ -220,7 +220,7 @@ class Unticked:
         for event in self.volume_changes:
             if not event.act or event.kind in FALL_KINDS or not self.hides_event(event):
                 continue
-            first, last = act_date_range(event.kind, event.day, event.act)
+            first, last = volume_change_dates(event.kind, event.day, event.act)
             start, end = start_of(first), start_of(last + DAY)
             parameters = {"domain": event.domain.name, "start": start, "end": end}
             launched = connection.execute(

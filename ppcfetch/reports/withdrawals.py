@@ -18,15 +18,15 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.ad_copy.moves import REPLACEMENT_GRACE, REPLACING_KINDS, Move
+from ppcfetch.ad_copy.copy_changes import REPLACEMENT_GRACE, REPLACING_KINDS, CopyChange
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, MONTH, SHORTEST_STOP
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
-from ppcfetch.brand_alerts.mentions import read_ads_that_said
+from ppcfetch.brand_alerts.mentions import read_ads_with_quote
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day, archive_day_sql, start_of
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.reports.brand_use import read_brand_uses
-from ppcfetch.reports.grounds import (
+from ppcfetch.reports.dependencies import (
     FALL,
     IDLE,
     keys_of_kind,
@@ -172,7 +172,7 @@ def read_invalid_parts(
     for key in keys_of_kind(MENTION, invalid):
         rival, quote = key.partition("/")[0], find_quotation(key, page.texts)
         pair = options.client.name, rival
-        reread_times = read_ads_that_said(
+        reread_times = read_ads_with_quote(
             connection, options.user_id, options.list_id, pair, quote=quote
         )
         # No ads left means that a user dismissed them. An ad has a time only if it was misread.
@@ -203,7 +203,7 @@ def _build_claim(
     claim = ReportedClaim(event.domain, reported_kind or event.kind, sanitise_text(event.phrase))
     if is_withdrawn:
         return replace(claim, withdrawn_on=event.revised_on)
-    if event.backdated_at and not Move(MoveKind(claim.kind), 0, 0).is_minor:
+    if event.backdated_at and not CopyChange(MoveKind(claim.kind), 0, 0).is_minor:
         return replace(claim, withdrawn_on=archive_day(event.backdated_at), is_backdated=True)
     return claim
 

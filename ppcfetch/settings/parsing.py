@@ -1,6 +1,6 @@
 """Parse settings files, and hand-typed values such as folders and lists of addresses.
 
-A file is either a `.env` in dotenv syntax or, with `is_of_server`, an installed server's file in
+A file is either a `.env` in dotenv syntax or, with `is_server_file`, an installed server's file in
 systemd's syntax (see `server_settings`). Lines that mention a setting without assigning it are
 returned too, so that `likely_mistakes` can warn about them.
 
@@ -78,10 +78,10 @@ def _open_env_file(file: Path) -> StringIO:
         raise ConfigurationError(str(error)) from None
 
 
-def entries_of(file: Path, *, is_of_server: bool) -> list[EnvFileEntry]:
+def entries_of(file: Path, *, is_server_file: bool) -> list[EnvFileEntry]:
     """Return the lines of a `.env` or of a server's file. Raises: ConfigurationError, OSError."""
     try:
-        if is_of_server:
+        if is_server_file:
             return read_entries(file)
     except UnreadableSettings as error:
         raise ConfigurationError(str(error)) from None
@@ -97,13 +97,13 @@ def entries_of(file: Path, *, is_of_server: bool) -> list[EnvFileEntry]:
     return entries
 
 
-def read_lines(file: Path, *, is_of_server: bool = False) -> list[SettingLine]:
+def read_lines(file: Path, *, is_server_file: bool = False) -> list[SettingLine]:
     """Return every mention of a setting outside comments. Raises: ConfigurationError."""
     if not _is_readable(file):
         return []
     lines, variables = [], dict(os.environ)
-    for entry in entries_of(file, is_of_server=is_of_server):
-        if is_of_server:
+    for entry in entries_of(file, is_server_file=is_server_file):
+        if is_server_file:
             value, warning, unexpanded = entry.value, _shell_syntax_warning(entry.unquoted), None
         else:
             value, unexpanded = _expand_variables(entry.value, variables)
@@ -121,14 +121,14 @@ def read_lines(file: Path, *, is_of_server: bool = False) -> list[SettingLine]:
     return lines
 
 
-def export_library_variables(file: Path, *, is_of_server: bool) -> None:
+def export_library_variables(file: Path, *, is_server_file: bool) -> None:
     """Copy the file's SSL_CERT_FILE and TESSDATA_PREFIX into the environment, unless set there.
 
     Raises: ConfigurationError.
     """
     if not _is_readable(file):
         return
-    values = {entry.name: entry.value for entry in entries_of(file, is_of_server=is_of_server)}
+    values = {entry.name: entry.value for entry in entries_of(file, is_server_file=is_server_file)}
     for name in _LIBRARY_VARIABLES:
         if values.get(name) and not os.environ.get(name):
             os.environ[name] = str(expand_folder(Path(values[name])).absolute())

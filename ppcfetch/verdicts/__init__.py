@@ -5,6 +5,6 @@ and an impostor is *somebody else*. An advertiser without a verdict is *not revi
 """
 
 from ppcfetch.verdicts.rule import Verdict
-from ppcfetch.verdicts.store import PostgresVerdicts
+from ppcfetch.verdicts.store import Verdicts
 
-__all__ = ["PostgresVerdicts", "Verdict"]
+__all__ = ["Verdict", "Verdicts"]

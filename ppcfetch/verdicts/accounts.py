@@ -13,7 +13,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.verdicts.names import likeness
 from ppcfetch.verdicts.rule import (

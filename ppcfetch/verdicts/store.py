@@ -17,8 +17,8 @@ from sqlalchemy import Connection, Engine, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.verdicts.rule import UserVerdict, Verdict
 from ppcfetch.verdicts.team import is_in_team, is_team_domain
 
@@ -196,11 +196,11 @@ def remove_marks(connection: Connection, advertiser_id: str, action: OperatorAct
     """Delete and audit all "somebody else" verdicts on an advertiser. Return how many, maybe 0."""
     removed = connection.execute(_DELETE_MARKED_OTHER, {"advertiser": advertiser_id}).all()
     for row in removed:
-        note_removed_mark(connection, action, (row.domain, advertiser_id), row.set_by)
+        audit_removed_mark(connection, action, (row.domain, advertiser_id), row.set_by)
     return len(removed)
 
 
-def note_removed_mark(
+def audit_removed_mark(
     connection: Connection, action: OperatorAction, key: AdvertiserKey, set_by: int
 ) -> None:
     """Write to the audit log that an operator removed a user's "somebody else" verdict."""
@@ -228,7 +228,7 @@ def verdicts_version_sql(domain: str) -> str:
     )"""
 
 
-class PostgresVerdicts:
+class Verdicts:
     """Writes verdicts, in one transaction per call, and records each change in the audit log."""
 
     def __init__(self, engine: Engine) -> None:

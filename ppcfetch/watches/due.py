@@ -20,14 +20,14 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.archive.postgres.quota import Quota, QuotaHold, read_quota
-from ppcfetch.checks.lifecycle.fetch import IN_THE_FUTURE, IS_OUT_OF_ORDER
+from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
+from ppcfetch.checks.lifecycle.check import IN_THE_FUTURE, IS_OUT_OF_ORDER
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES, read_allowance
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import _, duration, plural
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.watches.budget.share import DAY, stretch_factor_sql
 
 FIRST_RETRY = timedelta(hours=1)
@@ -35,7 +35,7 @@ FIRST_RETRY = timedelta(hours=1)
 DUE_SOON_MARGIN = timedelta(minutes=5)
 
 # `:every` is the interval of watches, null for never.
-DUE_TIMES = f"""
+DUE_TIMES_SQL = f"""
 SELECT wanted.user_id, wanted.domain, wanted.every IS NULL AS is_watch, actual.every,
     actual.stretch, greatest(regular.at, retry.at) AS due_at
 FROM ({WANTED_DOMAINS_SQL}) wanted
@@ -124,7 +124,7 @@ SELECT greatest(
 FROM (
     SELECT DISTINCT ON (domain) domain, stretch, every,
         min(due_at) OVER (PARTITION BY domain) AS due_at
-    FROM ({DUE_TIMES}) times
+    FROM ({DUE_TIMES_SQL}) times
     WHERE user_id = :user
         AND (CAST(:domains AS jsonb) IS NULL OR CAST(:domains AS jsonb) ? domain)
     ORDER BY domain, every
@@ -311,5 +311,5 @@ def read_next_check(
 def _why_plan_blocks(connection: Connection, quota: Quota, user_id: int) -> str:
     reason = quota.hold(is_automatic=True)
     if not reason and read_allowance(connection, quota, user_id, None).automatic == 0:
-        reason = QuotaHold.SHARE_USED
-    return quota.explain(reason) if reason and reason is not QuotaHold.HOURLY else ""
+        reason = QuotaPause.SHARE_USED
+    return quota.explain(reason) if reason and reason is not QuotaPause.HOURLY else ""

@@ -13,24 +13,24 @@ from datetime import timedelta
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.import_domains import request_domains
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, describe_next_check
-from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.checks.lifecycle.request import AlreadyFresh, Fetches, RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
+from ppcfetch.checks.lifecycle.request import AlreadyFresh, CheckRequest, Checks, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
-from ppcfetch.lists.cancelling import requester_of
-from ppcfetch.lists.lists import PostgresLists
+from ppcfetch.lists.cancelling import list_requester
+from ppcfetch.lists.lists import Lists
 from ppcfetch.lists.roles import Role, read_roles
 from ppcfetch.lists.rows import Standing, read_list_rows
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.watches.budget.cost import read_cost
-from ppcfetch.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import Watches
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
-class CheckRequests:
+class UserActions:
     """Starts checks on behalf of users, within the site's limits.
 
     Several methods return a *refusal*: a sentence that explains why not all domains are being
@@ -39,14 +39,14 @@ class CheckRequests:
 
     catalogue: Catalogue
     """Database access: `catalogue.read(f, *args)` returns `f(connection, *args)`."""
-    lists: PostgresLists
-    watches: PostgresWatches
-    fetches: Fetches
-    imports: PostgresImports
+    lists: Lists
+    watches: Watches
+    fetches: Checks
+    imports: BulkChecks
     publisher: Publisher
     window: timedelta
     """The age at which a domain is outdated."""
-    reach: WalkScope
+    reach: CheckDepth
     """How far back checks read."""
     at_once: int
     """The maximum number of concurrent look-ups per user."""
@@ -64,15 +64,15 @@ class CheckRequests:
         force: bool = False,
         gives_consent: bool | None = None,
         is_visit: bool = False,
-    ) -> Fetch:
+    ) -> Check:
         """Start a check, or join the running one. Raises: AlreadyFresh, TooManyActive, BudgetUsed.
 
         `gives_consent` lets a check that awaits consent continue; None does so only if it is free.
         `is_visit` means that opening a page made the request, without a click.
         """
-        request = RefreshRequest(
+        request = CheckRequest(
             domain=domain,
-            reason=FetchReason.PERSON,
+            reason=CheckReason.PERSON,
             asked_by=user_id,
             force=force,
             window=self.window,
@@ -84,7 +84,7 @@ class CheckRequests:
             is_unattended=self.is_unattended,
             is_visit=is_visit,
         )
-        return request_refresh(request, fetches=self.fetches, publisher=self.publisher).fetch
+        return request_check(request, fetches=self.fetches, publisher=self.publisher).fetch
 
     def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
         """Start an interactive check of each outdated domain. Raises: TooManyActive, BudgetUsed."""
@@ -149,9 +149,9 @@ class CheckRequests:
     def wish(self, user_id: int, window: timedelta | None = None) -> BulkRequest:
         """Build the bulk request for a user's domains. `window` overrides the default max age."""
         return BulkRequest(
-            FetchReason.IMPORT,
+            CheckReason.IMPORT,
             self.window if window is None else window,
-            requester_of(user_id),
+            list_requester(user_id),
             self.reach,
             asked_by=user_id,
             pages_per_day=self.pages_per_day,

@@ -10,15 +10,15 @@ from math import ceil
 
 import structlog
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
-from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.watches.budget.share import DueDomain
-from ppcfetch.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import Watches
 
 MAX_PER_ROUND = 50
 """The maximum number of new checks that one query for due domains selects."""
@@ -31,11 +31,11 @@ DAY = timedelta(days=1)
 def schedule(  # noqa: PLR0913 - all but one are keyword-only
     every: timedelta | None,
     *,
-    watched: PostgresWatches,
-    imports: PostgresImports,
+    watched: Watches,
+    imports: BulkChecks,
     publisher: Publisher,
     pauses: Pauses,
-    reach: WalkScope,
+    reach: CheckDepth,
     pages_per_day: int | None = None,
     is_paced: bool = False,
 ) -> int:
@@ -47,7 +47,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
 
     Nothing is requested while the bulk pool is paused; due domains stay due.
     """
-    watched.note_standstill()
+    watched.record_current_standstill()
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
     page_limit = pages_per_day and ceil(pages_per_day * SCHEDULED_FRACTION)
@@ -62,9 +62,9 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
     jobs: list[tuple[int, Pool]] = []
     for (user_id, uses_share, postpones_full), batch in batches.items():
         request = BulkRequest(
-            FetchReason.SCHEDULE,
+            CheckReason.SCHEDULE,
             min(every or DAY, DAY),
-            f"{FetchReason.SCHEDULE}:{user_id}",
+            f"{CheckReason.SCHEDULE}:{user_id}",
             reach,
             user_id,
             page_limit,
@@ -83,7 +83,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
 
 
 def _request_batch(
-    imports: PostgresImports, batch: list[DueDomain], user_id: int, request: BulkRequest
+    imports: BulkChecks, batch: list[DueDomain], user_id: int, request: BulkRequest
 ) -> tuple[int, list[tuple[int, Pool]]]:
     """Continue, replace or start a user's checks; return their number and the jobs to publish."""
     results = [imports.resume(due.stopped, user_id, request) for due in batch if due.stopped]

@@ -12,18 +12,18 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.errors import WaitReason
 from ppcfetch.watches.budget.attempts import AgreedAttempt
 from ppcfetch.watches.budget.consent import read_unagreed
 from ppcfetch.watches.budget.share import DueDomain
-from ppcfetch.watches.due import DUE_TIMES, UNFINISHED_CHECKS_SQL
+from ppcfetch.watches.due import DUE_TIMES_SQL, UNFINISHED_CHECKS_SQL
 
 # `limited_by` names the limit that a check waits at. `is_read_all` marks a click on "Read all".
 _SELECT_STOPPED_CHECKS = text(f"""
-SELECT {FETCH_COLUMNS}, coalesce(
+SELECT {CHECK_COLUMNS}, coalesce(
     (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
 ) AS payer, limited_by, (SELECT task ? 'confirmed_by' FROM jobs WHERE id = job_id) AS is_read_all,
     -- A waiting check has not finished. It stopped at its last page, or when "Read all" renewed it.
@@ -43,7 +43,7 @@ SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
     bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
     -- Earlier checks have left a time from which a check can read just the recent ads.
     bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
-FROM ({DUE_TIMES}) times JOIN domains USING (domain)
+FROM ({DUE_TIMES_SQL}) times JOIN domains USING (domain)
 WHERE domain = ANY(CAST(:domains AS text[]))
     AND (due_at <= clock_timestamp() OR partly_read_at IS NOT NULL)
 GROUP BY user_id, domain ORDER BY min(due_at), domain, user_id
@@ -71,7 +71,7 @@ def read_stopped_due(
         is_watch_limit = row.limited_by in {WaitReason.SHARE, WaitReason.DAILY_ALLOWANCE}
         if is_watch_limit and row.payer == str(watch.user_id):
             continue
-        check = fetch_of(row)
+        check = check_from_row(row)
         attempt = agreed.get((watch.user_id, check.domain))
         may_continue = attempt.may_continue(check) if attempt else watch.may_continue
         candidate = DueDomain(
@@ -89,7 +89,7 @@ def read_stopped_due(
 
 def _may_replace(check: Row[Any], watch: Row[Any]) -> bool:
     """Return whether a new check would not just repeat the stopped one within an interval."""
-    is_scheduled = check.reason == FetchReason.SCHEDULE
+    is_scheduled = check.reason == CheckReason.SCHEDULE
     if is_scheduled and check.limited_by == WaitReason.DAILY_ALLOWANCE:
         return False  # The check resumes by itself within a day.
     if check.limited_by and not (is_scheduled or check.is_read_all):

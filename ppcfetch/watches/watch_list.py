@@ -8,8 +8,8 @@ from sqlalchemy import Connection
 
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
-from ppcfetch.watches.news import read_now
+from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.watches.domain_status import read_now
 
 MAX_RECENT_LOOK_UPS = 5
 

@@ -16,16 +16,16 @@ from math import inf
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.pace import Pace, read_pace
-from ppcfetch.checks.lifecycle.fetch import WalkScope
+from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.checks.lifecycle.postgres.budget import checks_left, pages_used_sql
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import WANTED_DOMAINS_SQL, WATCHED_SQL
 from ppcfetch.formatting import _, number
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.places import lock_user_limits
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.lists.cancelling import cancel_orphans
 from ppcfetch.lists.losses import require_no_paid_check
 from ppcfetch.lists.roles import SET_WATCH_ROLE, Role
@@ -36,7 +36,7 @@ from ppcfetch.watches.budget.fitting import CheckBudget, fit_check
 from ppcfetch.watches.budget.plan_share import update_plan_shares
 from ppcfetch.watches.budget.share import DueDomain, record_deferred_users, total_daily_share
 from ppcfetch.watches.budget.watch_cost import record_watch_costs
-from ppcfetch.watches.due import DUE_TIMES
+from ppcfetch.watches.due import DUE_TIMES_SQL
 from ppcfetch.watches.lateness.standstills import record_standstill
 from ppcfetch.watches.stopped import read_stopped_due
 
@@ -94,7 +94,7 @@ ORDER BY watches.domain LIMIT :count
 # to a shorter queue. It is sorted last, or it would crowd out the user's other domains. Stopped
 # checks are left to `read_stopped_due`.
 _DUE_NOW_SQL = f"""
-SELECT user_id, domain, min(due_at) AS due_at FROM ({DUE_TIMES}) times
+SELECT user_id, domain, min(due_at) AS due_at FROM ({DUE_TIMES_SQL}) times
 WHERE due_at <= clock_timestamp() AND (is_watch OR NOT :only_watches) AND NOT EXISTS (
     SELECT FROM fetches WHERE fetches.domain = times.domain AND fetches.state = 'active'
         AND (pages > 0 OR reason IN ('person', 'command') OR asked_by = times.user_id)
@@ -139,7 +139,7 @@ SELECT (SELECT count(DISTINCT domain) FROM ({WANTED_DOMAINS_SQL}) wanted
 """)
 
 
-class PostgresWatches:
+class Watches:
     """Stores users' watchlists. The `reading` engine may be read-only."""
 
     def __init__(self, reading: Engine, writing: Engine) -> None:
@@ -171,7 +171,7 @@ class PostgresWatches:
         with translate_db_errors(), self._writing.begin() as connection:
             return agree_to_first_checks(connection, user_id, shown, maximums)
 
-    def note_standstill(self) -> None:
+    def record_current_standstill(self) -> None:
         """Store whether automatic checks can run now, to explain late watches afterwards."""
         with translate_db_errors(), self._writing.begin() as connection:
             record_standstill(connection)
@@ -231,14 +231,14 @@ class PostgresWatches:
         pages: int | None,
         *,
         is_paced: bool,
-        depth: WalkScope | None = None,
+        depth: CheckDepth | None = None,
     ) -> tuple[Sequence[DueDomain], Sequence[DueDomain]]:
         """Return the checks to request now, as (checks outside the share, checks within it).
 
         An explicitly chosen interval, such as a list's, is not limited by the share. Neither are
         watches, unless `is_paced`. With a provider, every check is within the share.
         """
-        depth = depth or WalkScope()
+        depth = depth or CheckDepth()
         with translate_db_errors(), self._writing.begin() as connection:
             read_due = partial(_read_due, connection, every, count, pages)
             pace = read_pace(connection, is_automatic=True)
@@ -279,7 +279,7 @@ def _plan_billed(
     read_due: Callable[..., list[DueDomain]],
     *,
     every: timedelta | None,
-    depth: WalkScope,
+    depth: CheckDepth,
     pages: int | None,
 ) -> Sequence[DueDomain]:
     """Select the checks that fit a provider's plan, and record shares and watchers' notices."""
@@ -299,7 +299,7 @@ def _plan_billed(
 def _fit_stopped(
     connection: Connection,
     every: timedelta | None,
-    depth: WalkScope,
+    depth: CheckDepth,
     *,
     share: float,
     pages: int | None,

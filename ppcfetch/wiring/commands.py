@@ -12,15 +12,15 @@ from functools import partial
 
 from ppcfetch.accounts.users import Users
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.checks.lifecycle.postgres.bulk_request import PostgresImports
-from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks
+from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
 from ppcfetch.errors import DatabaseUnavailable, ReleaseOutdated
 from ppcfetch.infrastructure.audit import PostgresAudit
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.lists.lists import PostgresLists
+from ppcfetch.lists.lists import Lists
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.jobs import JobViews
 from ppcfetch.operations.ledger import LedgerSnapshot, read_ledger_snapshot
@@ -51,10 +51,10 @@ class CommandServices:
     catalogue: Catalogue
     """Queries the stored ads."""
     users: Users
-    fetches: PostgresFetches
+    fetches: PostgresChecks
     """Requests and looks up checks; `imports` requests them in bulk."""
-    imports: PostgresImports
-    lists: PostgresLists
+    imports: BulkChecks
+    lists: Lists
     publisher: RedisPublisher
     pauses: PostgresPauses
     jobs: JobViews
@@ -66,7 +66,7 @@ class CommandServices:
     """Reads the state of the queue and of the rate limits in Redis."""
     audit: PostgresAudit
     alarms: Alarms
-    read_books: Callable[[], LedgerSnapshot]
+    read_ledger: Callable[[], LedgerSnapshot]
     """Reads the jobs in PostgreSQL and their messages in Redis, to compare them."""
     examine_servers: Callable[[], list[Diagnosis]]
 
@@ -107,9 +107,9 @@ def command_services(
         writing=writing,
         catalogue=Catalogue(reading),
         users=Users(writing),
-        fetches=PostgresFetches(writing, settings.window),
-        imports=PostgresImports(writing, settings.window),
-        lists=PostgresLists(reading, writing),
+        fetches=PostgresChecks(writing, settings.window),
+        imports=BulkChecks(writing, settings.window),
+        lists=Lists(reading, writing),
         publisher=RedisPublisher(redis, keys),
         pauses=PostgresPauses(writing),
         jobs=JobViews(reading),
@@ -119,7 +119,7 @@ def command_services(
         inspector=RedisInspector(redis, keys),
         audit=PostgresAudit(writing),
         alarms=make_alarms(writing, clients, settings),
-        read_books=partial(read_ledger_snapshot, reading, redis),
+        read_ledger=partial(read_ledger_snapshot, reading, redis),
         examine_servers=partial(
             examine_servers,
             partial(database_facts, writing, reading),

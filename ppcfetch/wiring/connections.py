@@ -30,8 +30,8 @@ from ppcfetch.infrastructure.redis.connections import Connections, connect
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms, build_alarm_causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
-from ppcfetch.operations.idleness import quiet_alarms
-from ppcfetch.operations.monitoring.alarm_news import (
+from ppcfetch.operations.idleness import skippable_alarms
+from ppcfetch.operations.monitoring.alarm_senders import (
     AlarmSender,
     AlarmWebhook,
     combine_senders,
@@ -127,7 +127,7 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
         client = make_client(
             on_extra=limiter.charge,
             is_on_trial=limiter.is_on_trial,
-            rest_after_change=FORMAT_CHANGE_COOLDOWN,
+            format_change_delay=FORMAT_CHANGE_COOLDOWN,
         )
     else:
         client = make_client()
@@ -175,7 +175,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
         patience=lease,
         # A copy that was restored as a rehearsal (a drill) must not notify anybody.
         post=(lambda news: not is_drill(engine) and post(news)) if post else None,
-        quiet=partial(quiet_alarms, engine),
+        quiet=partial(skippable_alarms, engine),
     )
 
 

@@ -3,8 +3,8 @@
 A *drill* is a rehearsal of disaster recovery: `ppcfetch restore --drill` makes a copy of the site
 that must not, for example, e-mail real users or spend paid searches.
 
-Workers suspend all jobs in a drill (`checks.lifecycle.postgres.hold`), and account e-mails stay
-queued. Any other code that connects to the outside must test for a drill first: alarms, the
+Workers suspend all jobs in a drill (`checks.lifecycle.postgres.auto_pause`), and account e-mails
+stay queued. Any other code that connects to the outside must test for a drill first: alarms, the
 certificate check, the archive verifier, provider account queries, e-mail address probes and
 commands.
 """

@@ -60,7 +60,7 @@ _DEMO_SHOPS_FILE = "demo-shops"
 _SHARED_CODE = (
     "gunicorn.app.wsgiapp",
     "ppcfetch.ad_content.transcribe",
-    "ppcfetch.wiring.first_look",
+    "ppcfetch.wiring.startup_scan",
     "sqlalchemy.dialects.postgresql.psycopg",
     "web.wsgi",
     "workers.main",
@@ -151,7 +151,7 @@ class LocalStack:
         program = self._program(name, module, *arguments)
         return self._supervisor.run_once(program, is_shown=is_shown, notices=(DB_WAIT_MESSAGE,))
 
-    def look_after_servers(self) -> None:
+    def restart_dead_servers(self) -> None:
         """Restart an embedded server that has died; it keeps its data and address.
 
         A failed restart is retried with backoff: a full disk must not stop site and workers.

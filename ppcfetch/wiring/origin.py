@@ -20,7 +20,7 @@ from ppcfetch.archive.postgres.origin import (
     record_source,
 )
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.checks.lifecycle.postgres.hold import GuardedPauses, ReleasePauses
+from ppcfetch.checks.lifecycle.postgres.auto_pause import GuardedPauses, ReleasePauses
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors

@@ -178,7 +178,7 @@ def _bucket_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRul
     rules = RateRules()
     if limits.first_rest:
         # With long cooldowns, a reduced rate recovers day by day instead of with each response.
-        rules = RateRules(recovery=0, longest_rest=limits.first_rest)
+        rules = RateRules(recovery=0, max_cooldown=limits.first_rest)
     # Limit the trial request after a cooldown: if its worker dies, all others wait for it.
     rules = replace(rules, trial=min(rules.trial, settings.limits.lease / 2))
     if lane is Lane.SCRIPTS:

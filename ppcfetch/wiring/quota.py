@@ -9,7 +9,7 @@ from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.archive.sources.client import ProviderClient
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.database.restored import is_drill
-from ppcfetch.queue.sweep import try_chore
+from ppcfetch.queue.sweep import try_task
 
 
 def start_quota_updates(
@@ -28,11 +28,11 @@ def start_quota_updates(
             update_quota(database, client.account, force=force)
 
     first_update = partial(update, force=True)
-    # `try_chore` logs a failure, here of the task "account", instead of raising it.
-    Thread(target=try_chore, args=["account", first_update], name="account", daemon=True).start()
+    # `try_task` logs a failure, here of the task "account", instead of raising it.
+    Thread(target=try_task, args=["account", first_update], name="account", daemon=True).start()
 
     def update_if_due() -> None:
-        try_chore("account", update)
+        try_task("account", update)
         then()
 
     return update_if_due

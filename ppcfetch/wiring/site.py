@@ -24,16 +24,16 @@ from ppcfetch.accounts.users import EmailAddress, Users
 from ppcfetch.ad_content.request import ContentRequests
 from ppcfetch.brand_alerts.alerts import Alerts
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.checks.lifecycle.postgres.bulk_request import PostgresImports
-from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks
+from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
 from ppcfetch.checks.lifecycle.postgres.requesters import PostgresRequesters
 from ppcfetch.evidence.bundle import write_evidence
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.mail import Mail, MailServer, can_send_to, send
-from ppcfetch.infrastructure.redis.form_answers import FormAnswers
+from ppcfetch.infrastructure.redis.form_responses import FormResponseCache
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.lists.lists import PostgresLists
+from ppcfetch.lists.lists import Lists
 from ppcfetch.name_search.request import SuggestionRequests
 from ppcfetch.notifications.subscriptions import Subscriptions
 from ppcfetch.operations.monitoring.metrics import Metrics
@@ -42,14 +42,14 @@ from ppcfetch.operations.servers.new_connections import ConnectionProbe
 from ppcfetch.queue.redis.stream import RedisPublisher
 from ppcfetch.reports.choices import ReportChoices
 from ppcfetch.reports.links import ReportLinks
-from ppcfetch.reports.list_addresses import ListAddresses
 from ppcfetch.reports.logos import Logos
 from ppcfetch.reports.offer_links import OfferLinks
 from ppcfetch.reports.saved_ads import SavedAds
+from ppcfetch.reports.secret_urls import ListSecretUrls
 from ppcfetch.settings import Settings
-from ppcfetch.verdicts.store import PostgresVerdicts
+from ppcfetch.verdicts.store import Verdicts
 from ppcfetch.watches.visits import Visits
-from ppcfetch.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import Watches
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.console import Console, make_console
@@ -84,17 +84,17 @@ class Services:
     second_factors: SecondFactors
     address_changes: AddressChanges
     # Requesting and tracking ads.
-    fetches: PostgresFetches
+    fetches: PostgresChecks
     """Requests updates of one domain's ads; `imports` does so in bulk."""
     content: ContentRequests
     """Queues downloads of the previews and details of ads that a user is viewing."""
     publisher: RedisPublisher
-    watches: PostgresWatches
+    watches: Watches
     """The domains that users want updated regularly."""
-    lists: PostgresLists
-    imports: PostgresImports
+    lists: Lists
+    imports: BulkChecks
     requesters: PostgresRequesters
-    verdicts: PostgresVerdicts
+    verdicts: Verdicts
     """Users' decisions on whether an advertiser is a domain's owner, a partner or somebody else."""
     subscriptions: Subscriptions
     suggestions: SuggestionRequests
@@ -105,11 +105,11 @@ class Services:
     logos: Logos
     saved_ads: SavedAds
     offer_links: OfferLinks
-    list_addresses: ListAddresses
+    list_addresses: ListSecretUrls
     write_evidence: Callable[..., Generator[bytes]]
     # Operating the site.
     console: Console
-    form_answers: FormAnswers
+    form_responses: FormResponseCache
     """Cached responses to forms, so that a double click gets the same response."""
     database_facts: Callable[[], DatabaseFacts]
     read_metrics: Callable[[], bytes]
@@ -155,18 +155,18 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             read_own_data=partial(read_own_data, writing),
             send_mail=None if mail_server is None else partial(send, mail_server),
             # `window` limits how many queued jobs are kept ready for the workers.
-            fetches=PostgresFetches(writing, settings.window),
+            fetches=PostgresChecks(writing, settings.window),
             content=ContentRequests(
                 writing, publisher, previews=settings.previews, window=settings.window
             ),
             publisher=publisher,
             suggestions=SuggestionRequests(writing, publisher, window=settings.window),
-            watches=PostgresWatches(reading, writing),
-            lists=PostgresLists(reading, writing),
-            imports=PostgresImports(writing, settings.window),
+            watches=Watches(reading, writing),
+            lists=Lists(reading, writing),
+            imports=BulkChecks(writing, settings.window),
             requesters=PostgresRequesters(reading, writing),
             alerts=Alerts(writing),
-            verdicts=PostgresVerdicts(writing),
+            verdicts=Verdicts(writing),
             subscriptions=Subscriptions(
                 writing, publisher, window=settings.window, networks=settings.private_networks
             ),
@@ -188,12 +188,12 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             write_evidence=partial(write_evidence, reading),
             reports=ReportLinks(writing),
             offer_links=OfferLinks(writing),
-            list_addresses=ListAddresses(writing),
+            list_addresses=ListSecretUrls(writing),
             saved_ads=SavedAds(writing),
             report_choices=ReportChoices(writing),
             logos=Logos(writing),
             second_factors=SecondFactors(writing),
             address_changes=AddressChanges(writing),
-            form_answers=FormAnswers(redis, Keys()),
+            form_responses=FormResponseCache(redis, Keys()),
             limiter_storage=addresses.redis,
         )

@@ -9,13 +9,16 @@ from ppcfetch.infrastructure.database.releases import with_release
 from ppcfetch.infrastructure.mail import send
 from ppcfetch.infrastructure.memory import RELEASE_EVERY, limit_free_memory, release_memory
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.monitoring.background import repeat_in_background, watch_without_workers
+from ppcfetch.operations.monitoring.background import (
+    evaluate_alarms_without_workers,
+    repeat_in_background,
+)
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.running_releases import SITE_CONNECTION
 from ppcfetch.operations.shared_settings import record_shared_settings
 from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.redis.consumers import this_process
-from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, try_chore
+from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, try_task
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
@@ -38,7 +41,7 @@ def site_background(settings: Settings) -> Iterator[None]:
         redis = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
         # Only one process checks the alarms at a time: `holder` takes a lock that lasts for `turn`.
         check_alarms = partial(
-            watch_without_workers,
+            evaluate_alarms_without_workers,
             engine,
             make_alarms(engine, redis, settings),
             watch_database(engine, redis, settings),
@@ -46,7 +49,7 @@ def site_background(settings: Settings) -> Iterator[None]:
             turn=every * SWEEP_LOCK_ROUNDS,
         )
         # Store the settings, so that `ppcfetch doctor` can compare them between processes.
-        try_chore("settings", partial(record_shared_settings, engine, "the site", settings.shared))
+        try_task("settings", partial(record_shared_settings, engine, "the site", settings.shared))
         stack.enter_context(repeat_in_background("alarms", check_alarms, every))
         server = settings.mail_server
         sender = None if server is None else partial(send, server)

@@ -18,7 +18,7 @@ from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.recording.journal import Journal
-from ppcfetch.archive.verify import ProbeContext, answers_as_expected, verify
+from ppcfetch.archive.verify import ProbeContext, responds_as_expected, verify
 from ppcfetch.checks.permits.gate import Gate
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, Retryable
@@ -32,7 +32,7 @@ from ppcfetch.operations.verification import (
     store_verification,
 )
 from ppcfetch.pool import Pool
-from ppcfetch.queue.sweep import try_chore
+from ppcfetch.queue.sweep import try_task
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client
@@ -68,7 +68,7 @@ class Verifier:
     def start(self) -> None:
         """Call `run` in a thread, unless one is running. Waiting for permits can take minutes."""
         if self._thread is None or not self._thread.is_alive():
-            self._thread = Thread(target=try_chore, args=["verify", self.run], daemon=True)
+            self._thread = Thread(target=try_task, args=["verify", self.run], daemon=True)
             self._thread.start()
 
     def stop(self) -> None:
@@ -133,7 +133,7 @@ def _due_for_this_worker(settings: Settings, database: Engine) -> DueVerificatio
 
 def _run_due_probes(due: DueVerification, session: ProbeContext, database: Engine) -> bool:
     """Run the due probes and store the result. Return True if a single spot check was enough."""
-    if due is DueVerification.ONE_QUESTION and answers_as_expected(session):
+    if due is DueVerification.ONE_QUESTION and responds_as_expected(session):
         record_good_response(database)
         return True
     probes = verify(session, with_one_search=due is DueVerification.FIRST_PAGE)

@@ -17,12 +17,12 @@ from threading import Event
 from ppcfetch.ad_content.chart_samples import ChartSampler
 from ppcfetch.ad_content.countries import read_countries
 from ppcfetch.ad_content.details import read_details, read_many_details
-from ppcfetch.ad_content.line import PREVIEW_SLOTS
 from ppcfetch.ad_content.picture_cache import PictureCache
+from ppcfetch.ad_content.preview_queue import PREVIEW_SLOTS
 from ppcfetch.ad_content.previews import SAVE_BATCH_SIZE, PreviewAccess, read_previews
 from ppcfetch.ad_content.profile import read_profile
 from ppcfetch.ad_content.request import COUNTRIES, DETAILS, PREVIEWS, PROFILE, fill_preview_slots
-from ppcfetch.ad_content.summary import finish_queued, finish_walk
+from ppcfetch.ad_content.summary import finish_check, finish_queued
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.ad_copy.postgres.wording_queue import process_wording_queue
 from ppcfetch.archive.ad import PreviewKind
@@ -36,9 +36,9 @@ from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.sources.source import Feature, Source
 from ppcfetch.archive.transport import Transport
-from ppcfetch.brand_alerts.chore import update_alerts
-from ppcfetch.checks.lifecycle.fetch import WALK
-from ppcfetch.checks.lifecycle.postgres.bulk_request import PostgresImports
+from ppcfetch.brand_alerts.maintenance import update_alerts
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks
 from ppcfetch.checks.paging.billing import Provider
 from ppcfetch.checks.paging.fetch_page import ArchiveAccess
 from ppcfetch.checks.paging.postgres.history import read_history
@@ -58,10 +58,10 @@ from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.lists.summary import store_missing_summaries
 from ppcfetch.name_search.job import fetch_suggestions
 from ppcfetch.name_search.request import SUGGESTIONS
-from ppcfetch.notifications.delivery import NotificationSender, send_message
+from ppcfetch.notifications.delivery import NotificationSender, send_notification
 from ppcfetch.notifications.due import MESSAGE, queue_due
 from ppcfetch.operations.clock_change import correct_future_times
-from ppcfetch.operations.idleness import idle_chores
+from ppcfetch.operations.idleness import idle_tasks
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
 from ppcfetch.operations.servers import Severity, database_facts, examine_servers, redis_facts
 from ppcfetch.operations.servers.new_connections import ConnectionProbe, check_redis_login
@@ -84,11 +84,11 @@ from ppcfetch.queue.redis.consumers import ConsumerName, lock_consumer_name, thi
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
 from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 from ppcfetch.queue.redis.stream import RedisAcknowledger, RedisDeliveries, RedisPublisher
-from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, SweepChore
+from ppcfetch.queue.sweep import SWEEP_LOCK_ROUNDS, SweepTask
 from ppcfetch.queue.worker_ports import Handler, JobRun, WorkerPorts
 from ppcfetch.settings import Settings, why_country_is_unread
 from ppcfetch.watches.schedule import schedule
-from ppcfetch.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import Watches
 from ppcfetch.wiring.addresses import find_addresses, find_source, is_invented
 from ppcfetch.wiring.connections import (
     make_alarms,
@@ -149,7 +149,7 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
     limiters = _limiters(tools)
     archive, access = _open_archive(tools, source, limiters[Lane.SEARCHES])
     search_handlers = {
-        WALK: _check_handler(tools, source, access),
+        CHECK_JOB: _check_handler(tools, source, access),
         **_content_handlers(tools, source, archive, access),
     }
     # A database may be restricted to one country, which then applies to every search.
@@ -163,7 +163,7 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         window=settings.previews,
     )
     sender = NotificationSender(settings.links_to, settings.mail_server, settings.private_networks)
-    notify = partial(send_message, database=tools.database, steps=tools.steps, outlet=sender)
+    notify = partial(send_notification, database=tools.database, steps=tools.steps, outlet=sender)
     return {**handlers, PREVIEWS: previews, MESSAGE: notify}
 
 
@@ -209,7 +209,7 @@ def _check_handler(tools: Tools, source: Source, access: ArchiveAccess) -> Handl
     """Return the handler that pages through a domain's ads."""
     settings = tools.settings
     finish = partial(
-        finish_walk,
+        finish_check,
         previews=settings.previews,
         with_countries=False,
         placements=settings.placements,
@@ -222,7 +222,7 @@ def _check_handler(tools: Tools, source: Source, access: ArchiveAccess) -> Handl
         rate_limiter=access.rate_limiter,
         clock=tools.clock,
         patience=access.patience,
-        ask_above=settings.ask_above_pages,
+        first_check_limit=settings.ask_above_pages,
         meter=access.meter,
         gate=access.gate,
         read_history=read_check_history,
@@ -370,13 +370,14 @@ def open_worker(
         open_jobs = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
         leasing = open_pool(f"ppcfetch lease {pool}", size=LEASE_CONNECTIONS, one_plan=True)
         yield WorkerPorts(
-            # Taking jobs, renewing their leases (`beat_jobs`), and acknowledging their messages.
+            # Taking jobs, renewing their leases (`heartbeat_jobs`), and acknowledging their
+            # messages.
             holder=name.holder,
             name=name,
             jobs=open_jobs(leasing),
             presence=PostgresPresence(leasing, limits, sending={MESSAGE}),
             signs_of_life=RedisSignsOfLife(redis.renewing, keys),
-            beat_jobs=open_jobs(open_pool(f"ppcfetch beat {pool}", size=1)),
+            heartbeat_jobs=open_jobs(open_pool(f"ppcfetch beat {pool}", size=1)),
             deliveries=RedisDeliveries(
                 redis, keys, pool=pool, consumer=consumer, lease=limits.lease
             ),
@@ -406,13 +407,13 @@ def open_worker(
             watch=_make_monitor(tools),
             # Wakes the jobs that wait for the rate limit. This is needed even without a limit,
             # because jobs may still be waiting under an earlier one.
-            call_next=partial(_gate(tools).call_next, RedisPublisher(redis.rest, keys)),
+            wake_next=partial(_gate(tools).wake_next, RedisPublisher(redis.rest, keys)),
             # Hooks for shutdown, for skipping idle tasks, and for reporting the worker's health.
             hurry=tools.stopping.close,
-            idle_chores=partial(idle_chores, engine),
-            note_database=watch_database(engine, redis, settings),
+            idle_tasks=partial(idle_tasks, engine),
+            report_database=watch_database(engine, redis, settings),
             is_first_start=read_sweeper_lock(engine) is None,
-            note_failure=mark_crashed,
+            record_crash=mark_crashed,
             log_in=partial(_check_logins, ConnectionProbe(addresses.database), addresses.redis),
         )
 
@@ -552,13 +553,13 @@ def _track_crashes(
 
 def _make_scheduler(
     settings: Settings, engine: Engine, redis: Connections, pauses: Pauses
-) -> SweepChore:
+) -> SweepTask:
     """Return the sweep task that queues outdated watched domains and waiting previews."""
     queue_checks = partial(
         schedule,
         settings.schedule_every,
-        watched=PostgresWatches(engine, engine),
-        imports=PostgresImports(engine, settings.window),
+        watched=Watches(engine, engine),
+        imports=BulkChecks(engine, settings.window),
         publisher=RedisPublisher(redis.rest, Keys()),
         pauses=pauses,
         reach=settings.reach,

@@ -11,7 +11,7 @@ from time import perf_counter
 
 from sqlalchemy import text
 
-from ppcfetch.ad_content.summary import finish_queued, finish_walk
+from ppcfetch.ad_content.summary import finish_check, finish_queued
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.postgres.page_write import PostgresPages
 from ppcfetch.events.activity import count_queued
@@ -42,7 +42,7 @@ def check(engine, domain):
     with engine.begin() as connection:
         connection.execute(text(EARLIER_PAGES), values)
     previews = Settings.model_fields["previews"].default
-    pages = PostgresPages(engine, partial(finish_walk, previews=previews, with_countries=False))
+    pages = PostgresPages(engine, partial(finish_check, previews=previews, with_countries=False))
     last = page(*(ad(number, last_shown=now) for number in range(100)))
 
     begun = perf_counter()

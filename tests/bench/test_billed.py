@@ -8,10 +8,10 @@ import pytest
 
 from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.providers.billing import Plan
-from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.checks.lifecycle.price import price_check
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from tests.bench.test_requests import DOMAINS, fewest_pages
@@ -24,7 +24,7 @@ DAY = timedelta(days=1)
 CHECKS = (("first check", DAY, 1.05), ("daily refresh", timedelta(0), 1.10))
 """How long ago each is, and the most that it may be billed, as a ratio to the fewest searches."""
 SMALLEST_HOURLY_LIMIT = 50
-FULL = WalkScope(full=True)
+FULL = CheckDepth(full=True)
 ACTIVE = """
 SELECT subject, false AS needs_consent FROM jobs WHERE state = 'queued'
 UNION ALL SELECT domain, true FROM stopped_checks
@@ -63,8 +63,8 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
             prices = {domain: price_check(size, reach) for domain, size in sizes.items()}
 
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
-                asked = RefreshRequest(
-                    DomainName(domain), FetchReason.IMPORT, force=True, reach=reach
+                asked = CheckRequest(
+                    DomainName(domain), CheckReason.IMPORT, force=True, reach=reach
                 )
                 postgres.fetches.request(asked)
             read_all(worker)
@@ -82,7 +82,7 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
         with worker.engine.connect() as connection:
             sizes = read_sizes(connection, DOMAINS[::5])
         for domain in sizes:
-            asked = RefreshRequest(DomainName(domain), FetchReason.IMPORT, force=True, reach=FULL)
+            asked = CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True, reach=FULL)
             postgres.fetches.request(asked)
         read_all(worker)
         prices = {domain: price_check(size, FULL) for domain, size in sizes.items()}
@@ -94,7 +94,7 @@ def read_all(worker):
     worker.work()
     while rows := worker.postgres.run(ACTIVE):
         for domain in (row.subject for row in rows if row.needs_consent):
-            agreed = RefreshRequest(DomainName(domain), FetchReason.COMMAND, gives_consent=True)
+            agreed = CheckRequest(DomainName(domain), CheckReason.COMMAND, gives_consent=True)
             worker.postgres.fetches.request(agreed)
         worker.passes(min(max(worker.work() or timedelta(0), timedelta(0)), DAY / 24))
 

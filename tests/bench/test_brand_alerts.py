@@ -5,7 +5,7 @@ from statistics import median
 from time import perf_counter
 
 from ppcfetch.brand_alerts.alerts import Alerts
-from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.news import read_alert_events
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.queries.selection import EventFilter

@@ -7,7 +7,7 @@ from statistics import median, quantiles
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from tests.e2e.deployment import Deployment
 from tests.support.waiting import wait_until
 
@@ -47,12 +47,12 @@ def deployment(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[De
 def test_fairness(deployment: Deployment) -> None:
     """Starts of interactive jobs, from request to lease, by the database clock."""
     alone, _ = one_after_another(deployment, first=1)
-    deployment.ask(GIANT, reason=FetchReason.IMPORT)
+    deployment.ask(GIANT, reason=CheckReason.IMPORT)
     crowd = [f"ads-{2000 + number}.example" for number in range(CROWD)]
-    deployment.ask(*crowd, reason=FetchReason.IMPORT)
+    deployment.ask(*crowd, reason=CheckReason.IMPORT)
     wait_until(lambda: deployment.one(BUSY) == SLOTS, describe="bulk is full", timeout=60)
 
-    ids = deployment.ask("ads-950.example", reason=FetchReason.SCHEDULE)
+    ids = deployment.ask("ads-950.example", reason=CheckReason.SCHEDULE)
     loaded, busy = one_after_another(deployment, first=1 + JOBS)
     wait_until(
         lambda: deployment.query(WAITED, ids), describe="the other's job is done", timeout=600
@@ -78,7 +78,7 @@ def one_after_another(deployment: Deployment, *, first: int) -> tuple[list[float
     """Ask for domains one by one; gives how long each waited, and how full bulk was meanwhile."""
     waited, busy = [], []
     for number in range(JOBS):
-        ids = deployment.ask(f"ads-{first + number}.example", reason=FetchReason.COMMAND)
+        ids = deployment.ask(f"ads-{first + number}.example", reason=CheckReason.COMMAND)
         busy.append(fullest(deployment))
         waited.append(seconds(deployment, ids))
     return waited, busy

@@ -18,7 +18,7 @@ from ppcfetch.archive.ad import Query
 from ppcfetch.archive.rate_limit.shared import RateRules, burst_of
 from ppcfetch.archive.transport import ArchiveRequest, Transport
 from ppcfetch.archive.wire.page import PATH, request_body
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.domains.domain_name import DomainName
 from tests.e2e.deployment import Deployment
 from tests.support.waiting import wait_until
@@ -63,7 +63,7 @@ def test_a_fetch_of_a_hundred_pages(deployment: Deployment, requests_per_second:
 
 def fetch(deployment: Deployment, domain: str) -> float:
     """Fetch a domain; return the seconds from its lease to its end, as the database knows them."""
-    [number] = deployment.ask(domain, reason=FetchReason.IMPORT)
+    [number] = deployment.ask(domain, reason=CheckReason.IMPORT)
     wait_until(lambda: deployment.query(TOOK, number), describe=f"{domain} is fetched", timeout=120)
     [row] = deployment.query(TOOK, number)
     assert row["pages"] >= PAGES

@@ -19,7 +19,7 @@ from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.export import ExportSelection, FileFormat, export_ads
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
-from ppcfetch.catalogue.search.results import look_up_words
+from ppcfetch.catalogue.search.results import run_search
 from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.activity import record_activity
@@ -123,9 +123,7 @@ def looks(address: str, site: Site, domain: str) -> Iterator[tuple[str, Look]]:
     yield "progress", partial(catalogue.state, name)
     yield (
         "words in ads",
-        partial(
-            catalogue.read, look_up_words, SearchWords.parse(f"jackets domain:{domain}"), LIMIT
-        ),
+        partial(catalogue.read, run_search, SearchWords.parse(f"jackets domain:{domain}"), LIMIT),
     )
 
 

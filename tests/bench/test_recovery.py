@@ -18,7 +18,7 @@ from tests.e2e.successors import (
     supervised,
     wait_for_takeover,
 )
-from workers.deaths import GRACE_SECONDS
+from workers.dead_workers import GRACE_SECONDS
 
 ROUNDS = 5
 MAX_SECONDS = 3

@@ -22,8 +22,8 @@ from PIL import Image
 
 from fixtures.emulator.faults import Reply
 from ppcfetch.archive.pace import Lane
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.settings import Settings
@@ -67,7 +67,7 @@ def test_requests_for_200_domains(database_url, redis_url, previews):
             reach = worker.start(previews=previews, previews_per_second=10_000).settings.reach
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
                 postgres.fetches.request(
-                    RefreshRequest(DomainName(domain), FetchReason.IMPORT, force=True, reach=reach)
+                    CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True, reach=reach)
                 )
             worker.finish()
             assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]

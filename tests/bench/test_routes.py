@@ -24,7 +24,7 @@ from tests.bench.used_site.market import DOMAINS, MARKET
 from tests.support.routes import METRICS
 from tests.support.site import open_test_site
 from web.domain_page.cache import PageCache
-from web.domain_page.watching import SharedProgress
+from web.domain_page.polling import SharedProgress
 from web.http.visitor import API_PREFIX, cookie_name
 
 LIMIT, ROUNDS = 1.5, 15

@@ -4,7 +4,7 @@ import psycopg
 import pytest
 from playwright.sync_api import expect
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.infrastructure.local_servers import running
 from tests.browser import walk_throughs as steps
@@ -64,7 +64,7 @@ def test_a_newcomer_registers_by_mail_and_gets_the_ads_of_unknown_and_imported_d
     phone.see("Who pays")
     expect(phone.page).to_have_url(f"{deployment.site}/domains/ads-30.example")
 
-    deployment.ask("ads-40.example", reason=FetchReason.IMPORT)  # No bulk worker runs.
+    deployment.ask("ads-40.example", reason=CheckReason.IMPORT)  # No bulk worker runs.
     with phone.page.expect_request("**/refresh") as request:
         phone.look_up("ads-40.example")
     assert "visit=yes" in request.value.post_data

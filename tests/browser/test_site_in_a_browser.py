@@ -10,7 +10,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from ppcfetch.archive.ad import AdFormat, TotalRange
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.check import Check, CheckState
 from tests.browser.accessibility import OF_APPEARANCE, load_axe, violations
 from tests.browser.conftest import Window
 from tests.e2e.deployment import Deployment
@@ -22,7 +22,7 @@ from tests.support.waiting import wait_until
 pytestmark = pytest.mark.proof
 
 RUNNING = a_fetch(
-    FetchState.ACTIVE,
+    CheckState.ACTIVE,
     id=42,
     asked_at=NOW - timedelta(seconds=4),
     started_at=NOW - timedelta(seconds=4),
@@ -68,7 +68,7 @@ LOAD_FROM_ELSEWHERE = """() => {
 """What a page would do if somebody could put markup into it. The policy blocks all of it."""
 
 
-def store(site: Site, *fetches: Fetch, **changes: Any) -> None:
+def store(site: Site, *fetches: Check, **changes: Any) -> None:
     """Store a domain with a year of ads, some of which can be seen."""
     usual: dict[str, Any] = {"ads": ADS, "total": TotalRange(200, 300), "count": 231}
     site.store(*(fetches or (RUNNING, LONG_AGO)), **(usual | changes))

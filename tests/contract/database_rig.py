@@ -10,12 +10,12 @@ from typing import Any
 from sqlalchemy import Engine, Row, text
 
 from ppcfetch.archive.ad import Ad, ArchivePage
-from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason, Freshness, WalkTask
-from ppcfetch.checks.lifecycle.postgres.bulk_request import PostgresImports
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason, CheckTask, Freshness
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks
+from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
 from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS, stop_check
-from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
 from ppcfetch.checks.lifecycle.postgres.requesters import PostgresRequesters
-from ppcfetch.checks.lifecycle.request import Fetches, RefreshRequest, RefreshResult
+from ppcfetch.checks.lifecycle.request import CheckRequest, Checks, RequestedCheck
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.passes import checkpoint_after
 from ppcfetch.checks.paging.postgres.page_write import PostgresPages
@@ -23,7 +23,7 @@ from ppcfetch.checks.paging.run_job import Pages, Progress
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import PostgresAudit
 from ppcfetch.infrastructure.database.engine import make_engine
-from ppcfetch.lists.lists import PostgresLists
+from ppcfetch.lists.lists import Lists
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
@@ -35,7 +35,7 @@ from ppcfetch.queue.postgres.dead_jobs import PostgresDeadJobs
 from ppcfetch.queue.postgres.jobs import PostgresJobs, job_of
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.postgres.sweep import PostgresSweepStore
-from ppcfetch.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import Watches
 from tests.support import builders
 from tests.support.fakes.database import FakeDatabase
 from tests.support.fakes.tables import LIMITS
@@ -80,7 +80,7 @@ class _Ports(ABC):
     """The ports under test, and how to see what they store."""
 
     jobs: Jobs
-    fetches: Fetches
+    fetches: Checks
     due: SweepStore
     pages: Pages
     pauses: Pauses
@@ -96,15 +96,15 @@ class _Ports(ABC):
     def ask(
         self,
         domain: str = "shop.example",
-        reason: FetchReason = FetchReason.PERSON,
+        reason: CheckReason = CheckReason.PERSON,
         *,
         who: int | None = None,
         limit: int | None = None,
         pages_per_day: int | None = None,
-    ) -> RefreshResult:
+    ) -> RequestedCheck:
         """Request a fetch, also of a fresh domain."""
         name = DomainName(domain)
-        request = RefreshRequest(
+        request = CheckRequest(
             name, reason, asked_by=who, force=True, limit=limit, pages_per_day=pages_per_day
         )
         return self.fetches.request(request)
@@ -142,7 +142,7 @@ class _Ports(ABC):
 
     def fetch_id(self, job_id: int) -> int:
         """Return the fetch that a job belongs to."""
-        return WalkTask.from_json(self.row(job_id).task).fetch_id
+        return CheckTask.from_json(self.row(job_id).task).fetch_id
 
     def row(self, job_id: int) -> Job:
         """Return a job's row, which must exist."""
@@ -209,18 +209,18 @@ class RealRig(_Ports):
         self.url = url
         self.engine = engine or make_engine(url, application="contract", pool_size=8, lease=LEASE)
         super().__init__(
-            jobs=PostgresJobs(self.engine, LIMITS, JOB_HOOKS, runs={WALK}),
-            fetches=PostgresFetches(self.engine),
+            jobs=PostgresJobs(self.engine, LIMITS, JOB_HOOKS, runs={CHECK_JOB}),
+            fetches=PostgresChecks(self.engine),
             due=PostgresSweepStore(self.engine, LIMITS, Pruner(self.engine, KEEPING).prune),
             pages=PostgresPages(self.engine),
             pauses=PostgresPauses(self.engine),
             dead=PostgresDeadJobs(self.engine, JOB_HOOKS, ADMISSION_WINDOW),
         )
         self.audit = PostgresAudit(self.engine)
-        self.imports = PostgresImports(self.engine, ADMISSION_WINDOW)
+        self.imports = BulkChecks(self.engine, ADMISSION_WINDOW)
         self.requesters = PostgresRequesters(self.engine, self.engine)
-        self.watches = PostgresWatches(self.engine, self.engine)
-        self.lists = PostgresLists(self.engine, self.engine)
+        self.watches = Watches(self.engine, self.engine)
+        self.lists = Lists(self.engine, self.engine)
 
     def passes(self, length: timedelta, *, but: Collection[str] = ()) -> None:
         for table in (one for one in _TIMES if one not in but):
@@ -246,7 +246,7 @@ class RealRig(_Ports):
         return Freshness(row.checked_at, row.attempted_at)
 
     def let_in(self, *, window: int) -> None:
-        self.fetches = PostgresFetches(self.engine, window)
+        self.fetches = PostgresChecks(self.engine, window)
         prune = Pruner(self.engine, KEEPING).prune
         self.due = PostgresSweepStore(self.engine, LIMITS, prune, window)
         self.dead = PostgresDeadJobs(self.engine, JOB_HOOKS, window)

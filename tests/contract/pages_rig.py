@@ -9,10 +9,10 @@ from typing import Any
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, TotalRange
-from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason, WalkScope, WalkTask
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckDepth, CheckReason, CheckTask
+from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
 from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS
-from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.postgres.page_write import PostgresPages
 from ppcfetch.checks.paging.run_job import Progress
@@ -57,11 +57,11 @@ def page(*ads: Ad, cursor: str | None = "next", total: TotalRange | None = None)
 
 def lease_of(engine: Engine, domain: str = "shoes.example") -> Lease:
     """Return the lease of a full walk through a domain, which is requested unless it is active."""
-    request = RefreshRequest(
-        DomainName(domain), FetchReason.SCHEDULE, force=True, reach=WalkScope(full=True)
+    request = CheckRequest(
+        DomainName(domain), CheckReason.SCHEDULE, force=True, reach=CheckDepth(full=True)
     )
-    job_id = PostgresFetches(engine).request(request).fetch.job_id or 0
-    lease = PostgresJobs(engine, LIMITS, JOB_HOOKS, runs={WALK}).take_lease(
+    job_id = PostgresChecks(engine).request(request).fetch.job_id or 0
+    lease = PostgresJobs(engine, LIMITS, JOB_HOOKS, runs={CHECK_JOB}).take_lease(
         [LeaseRequest(job_id, f"r{job_id}")], holder=LeaseHolder("bulk.1", "p1"), pool=Pool.BULK
     )[job_id]
     assert isinstance(lease, Lease), lease
@@ -90,7 +90,7 @@ def fetched(
     lease = lease_of(engine, domain)
     with _ending(engine, lease, at) if at else nullcontext():
         walk(engine, lease, [page(*ads, cursor=None)])
-    return WalkTask.from_json(lease.job.task).fetch_id
+    return CheckTask.from_json(lease.job.task).fetch_id
 
 
 @contextmanager

@@ -9,8 +9,8 @@ from time import monotonic
 
 from redis import Redis
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.settings import load_settings
@@ -122,7 +122,7 @@ class Case:
 
     def _ask(self, site: Services) -> None:
         """Request one domain, and another one whose job has no message."""
-        request_refresh(_request(self.domain), fetches=site.fetches, publisher=site.publisher)
+        request_check(_request(self.domain), fetches=site.fetches, publisher=site.publisher)
         site.fetches.request(_request(self.due_without_message))
         setting = self.point.setting
         if setting == "exhausted":
@@ -265,8 +265,8 @@ class Case:
         self.deployment.query(f"{statement} RETURNING 1", *values)
 
 
-def _request(domain: str) -> RefreshRequest:
-    return RefreshRequest(parse_target(domain), FetchReason.COMMAND)
+def _request(domain: str) -> CheckRequest:
+    return CheckRequest(parse_target(domain), CheckReason.COMMAND)
 
 
 def _has_met(crashing: Process, action: str) -> bool:

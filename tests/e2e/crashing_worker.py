@@ -22,7 +22,7 @@ import click
 import structlog
 from sqlalchemy import Connection, Engine, event
 
-from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure import logs
 from ppcfetch.pool import Pool
@@ -39,7 +39,7 @@ HANDLER = ("archive", "pages", "rate_limiter")
 WATCHED = (
     "name",
     "jobs",
-    "beat_jobs",
+    "heartbeat_jobs",
     "deliveries",
     "acks",
     "renewing_acks",
@@ -151,11 +151,11 @@ class Watched:
 def watching(trap: Trap, settings: Settings, *, pool: Pool, threads: int) -> Iterator[WorkerPorts]:
     """Open the ports of a worker, with points around each call."""
     with open_worker(settings, pool=pool, threads=threads) as ports:
-        handler = unwrap(ports.handlers[WALK])
+        handler = unwrap(ports.handlers[CHECK_JOB])
         assert isinstance(handler, partial)
         parts = {n: Watched(handler.keywords[n], n, trap) for n in HANDLER}
         watched: dict[str, Any] = {n: Watched(getattr(ports, n), n, trap) for n in WATCHED}
-        yield replace(ports, handlers={WALK: partial(handler, **parts)}, **watched)
+        yield replace(ports, handlers={CHECK_JOB: partial(handler, **parts)}, **watched)
 
 
 @click.command()

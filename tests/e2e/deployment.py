@@ -21,8 +21,8 @@ import psycopg
 from bs4 import BeautifulSoup
 from redis import Redis
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.settings import load_settings
@@ -220,7 +220,7 @@ class Deployment:
     def ask(
         self,
         *domains: str,
-        reason: FetchReason = FetchReason.PERSON,
+        reason: CheckReason = CheckReason.PERSON,
         who: int | None = None,
     ) -> list[int]:
         """Request domains as the site does; return their fetches, in order."""
@@ -229,10 +229,10 @@ class Deployment:
             redis_url=self.redis,
             window=self.settings.get("PPCFETCH_WINDOW", 32),
         )
-        requests = [RefreshRequest(DomainName(domain), reason, asked_by=who) for domain in domains]
+        requests = [CheckRequest(DomainName(domain), reason, asked_by=who) for domain in domains]
         with open_site(settings, threads=1) as site:
             return [
-                request_refresh(one, fetches=site.fetches, publisher=site.publisher).fetch.id
+                request_check(one, fetches=site.fetches, publisher=site.publisher).fetch.id
                 for one in requests
             ]
 
@@ -292,7 +292,7 @@ class Deployment:
             self.start_worker("interactive")
             self.start_worker("bulk")
             self._has_reading_workers = True
-        self.ask(domain, reason=FetchReason.COMMAND)
+        self.ask(domain, reason=CheckReason.COMMAND)
         self.wait_for_end(domain)
 
         def is_finished() -> bool:

@@ -22,8 +22,8 @@ import httpx
 import structlog
 from redis import Redis
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import Unavailable
 from ppcfetch.settings import load_settings
@@ -95,8 +95,8 @@ class Run:
     def check(self, domain: str) -> None:
         """Request a check of a domain."""
         with suppress(Unavailable):
-            request_refresh(
-                RefreshRequest(DomainName(domain), FetchReason.COMMAND),
+            request_check(
+                CheckRequest(DomainName(domain), CheckReason.COMMAND),
                 fetches=self.services.fetches,
                 publisher=self.services.publisher,
             )

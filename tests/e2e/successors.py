@@ -9,7 +9,7 @@ from datetime import datetime
 
 import psycopg
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.deployment import SLOW_PAGE_MS, Process
 from tests.e2e.test_compose import SERVICES
@@ -19,7 +19,7 @@ from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
 LONG = "ads-200000.example"
-REASONS = {"interactive": FetchReason.PERSON, "bulk": FetchReason.IMPORT}
+REASONS = {"interactive": CheckReason.PERSON, "bulk": CheckReason.IMPORT}
 SUPERVISORS = ("make run", "systemd", "Compose")
 RECOVERED_AFTER = """
 SELECT extract(epoch FROM min(recovered_at))::float FROM recoveries

@@ -39,7 +39,7 @@ from workers.main import run_worker
 @contextmanager
 def failing(*arguments, **options):
     with open_worker(*arguments, **options) as ports:
-        yield replace(ports, note_database=lambda problem: 1 / 0)
+        yield replace(ports, report_database=lambda problem: 1 / 0)
 
 sys.exit(run_worker(load_settings(), pool=Pool.BULK, threads=1, opening=failing))
 """

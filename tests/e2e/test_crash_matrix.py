@@ -42,7 +42,7 @@ FIRST_LONG = 2501
 
 NEVER_CALLED = {
     "jobs": {"beat", "refund_starts"},
-    "beat_jobs": {"take_lease", "settle", "actively_held"},
+    "heartbeat_jobs": {"take_lease", "settle", "actively_held"},
     "acks": {"renew"},
     "renewing_acks": {"settle", "move", "dead_letter"},
     "name": {"release"},

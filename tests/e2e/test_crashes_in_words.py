@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.days import archive_today
 from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.e2e.crash_case import SETTINGS
@@ -75,7 +75,7 @@ def add(deployment: Deployment, headline: str, days_ago: int = 0, **more: object
 
 
 def check_and_read(deployment: Deployment, ads: int) -> None:
-    deployment.ask(DOMAIN, reason=FetchReason.COMMAND)
+    deployment.ask(DOMAIN, reason=CheckReason.COMMAND)
     deployment.wait_for_end(DOMAIN)
     wait_until(
         lambda: deployment.one(_READ) == ads and not deployment.query(_JOBS),

@@ -8,7 +8,7 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from tests.e2e.deployment import Deployment
 from tests.support.servers.embedded import libpq
 from tests.support.source import ROOT
@@ -29,7 +29,7 @@ def test_the_program_runs_its_own_kind_of_job_and_checks(
     ):
         try:
             wait_until(lambda: "3 of 3: 12" in output.read_text(), describe="the sum")
-            deployment.ask("ads-40.example", reason=FetchReason.IMPORT)
+            deployment.ask("ads-40.example", reason=CheckReason.IMPORT)
             deployment.wait_for_end("ads-40.example")
         finally:
             running.send_signal(signal.SIGTERM)

@@ -3,7 +3,7 @@
 import pytest
 from redis import Redis
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from tests.e2e.deployment import SHORT_LEASES, Deployment, assert_truth
 from tests.support.waiting import wait_until
 
@@ -16,7 +16,7 @@ STORED = "SELECT count(*) FROM page_log"
 @pytest.mark.proof
 def test_kills_and_an_emptied_redis_lose_and_double_nothing(deployment: Deployment) -> None:
     deployment.settings |= {**SHORT_LEASES, "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND": "5"}
-    deployment.ask(*LISTED, reason=FetchReason.IMPORT)
+    deployment.ask(*LISTED, reason=CheckReason.IMPORT)
     deployment.ask(*LOOK_UPS)
     waits = 0
 

@@ -7,7 +7,7 @@ from zipfile import ZipFile
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from tests.support.archives.sources import environment_for
 from tests.support.waiting import wait_until
 
@@ -26,7 +26,7 @@ def add_ads(deployment, country, count, days_ago=100):
 
 
 def check(deployment, state="done"):
-    deployment.ask(OAK, reason=FetchReason.COMMAND)
+    deployment.ask(OAK, reason=CheckReason.COMMAND)
     return deployment.wait_for_end(OAK, state)
 
 
@@ -70,7 +70,7 @@ def test_a_restore_with_a_changed_or_forgotten_setting_makes_no_news(
 
     french = deployment.start_worker()
     wait_until(lambda: french.events("alarm.began"), describe="the alarm has begun")
-    deployment.ask(OAK, reason=FetchReason.COMMAND)
+    deployment.ask(OAK, reason=CheckReason.COMMAND)
     for command in (["doctor"], ["fetch", OAK], ["archive", "record", OAK, "oak.json"]):
         code, output = deployment.run(*command)
         assert code != 0

@@ -7,7 +7,7 @@ from threading import Event
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from tests.contract.database_rig import RealRig
 from tests.contract.notifications.messages_rig import Reader
 from tests.contract.notifications.test_receivers import queue
@@ -88,11 +88,11 @@ def test_a_job_that_crashes_after_progress_is_slow_and_told_and_its_neighbours_f
             "SELECT max(message) FROM alarms WHERE name = 'crash_loop' AND began_at IS NOT NULL"
         )
 
-    deployment.ask(LONG, SMALL[0], reason=FetchReason.IMPORT)
+    deployment.ask(LONG, SMALL[0], reason=CheckReason.IMPORT)
     login = as_login(deployment.database, "workers")
     deployment.start("crashing", "-c", CRASHING, LONG, PPCFETCH_DATABASE_URL=login)
     wait_until(takeovers, describe="the first crash")
-    deployment.ask(*SMALL[1:], reason=FetchReason.IMPORT)
+    deployment.ask(*SMALL[1:], reason=CheckReason.IMPORT)
     wait_until(lambda: not deployment.one(UNFINISHED, LONG), describe="the others end", timeout=600)
 
     jobs = deployment.query("SELECT state FROM jobs WHERE kind = 'walk' AND id > 1")
@@ -136,7 +136,7 @@ def test_a_worker_whose_proxy_is_down_keeps_its_jobs_and_repeats_nothing(deploym
 
         with postgres.engine.connect() as lock, proxy():
             url = as_login(deployment.database.replace(server, str(folder)), "workers")
-            deployment.ask(*SMALL, reason=FetchReason.IMPORT)
+            deployment.ask(*SMALL, reason=CheckReason.IMPORT)
             lock.exec_driver_sql("SET LOCAL idle_in_transaction_session_timeout = 0")
             lock.exec_driver_sql("LOCK page_log IN SHARE MODE")
             holder = deployment.start_worker("bulk", threads=4, PPCFETCH_DATABASE_URL=url)
@@ -162,7 +162,7 @@ def test_a_worker_whose_proxy_is_down_keeps_its_jobs_and_repeats_nothing(deploym
 def test_a_notification_waits_for_its_lease_while_a_check_beside_it_goes_on(deployment, webhook):
     received, _ = webhook
     deployment.behave(latency_ms=20_000)
-    deployment.ask(LONG, reason=FetchReason.IMPORT)
+    deployment.ask(LONG, reason=CheckReason.IMPORT)
     holder = deployment.start_worker("bulk")
     wait_until(lambda: received and deployment.requests()["searches"], describe="both jobs run")
 

@@ -3,7 +3,7 @@
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ppcfetch.checks.lifecycle.fetch import WALK, FetchState
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckState
 from ppcfetch.checks.paging.run_job import MAX_BARREN_PAGES
 from ppcfetch.queue.job import ACTIVE_JOB_STATES, JobState
 from ppcfetch.queue.outcome import MAX_DELAY
@@ -96,7 +96,7 @@ class Judge:
         """I6, I12: what is neither ended nor cleared away."""
         database, redis = self.world.database, self.world.redis
         left = [f"{row.job}" for row in self._walks() if row.job.state in ACTIVE_JOB_STATES]
-        left += [f"{f}" for f in database.fetches.values() if f.state is FetchState.ACTIVE]
+        left += [f"{f}" for f in database.fetches.values() if f.state is CheckState.ACTIVE]
         for pool, stream in redis.state.streams.items():
             pending = stream.group.pending if stream.group else {}
             if stream.entries or pending:
@@ -106,7 +106,7 @@ class Judge:
         return left
 
     def _walks(self) -> list[JobRow]:
-        return [row for row in self.world.database.jobs.values() if row.job.kind == WALK]
+        return [row for row in self.world.database.jobs.values() if row.job.kind == CHECK_JOB]
 
     def _accuse(self, what: str) -> None:
         self.world.ledger.violation(what)
@@ -126,7 +126,7 @@ class Judge:
         lost = self.world.ledger.acknowledged - database.fetches.keys()
         if lost:
             self._accuse(f"I1: acknowledged fetches {lost} have no row")
-        jobs = Counter(database.fetch_of(row.job).id for row in self._walks())
+        jobs = Counter(database.check_of(row.job).id for row in self._walks())
         if any(count != 1 for count in jobs.values()) or jobs.keys() != database.fetches.keys():
             self._accuse(f"I2: a request made more than one job, or none: {jobs}")
 
@@ -150,10 +150,10 @@ class Judge:
             if fetch.pages > MAX_PAGES_AGAIN * (ledger.useful[fetch.id] + MAX_BARREN_PAGES):
                 self._accuse(f"I6: fetch {fetch.id} read {fetch.pages} pages for nothing new")
             whole = self.world.archive.creatives(fetch.domain.name)
-            if self.world.archive.is_still and fetch.state is FetchState.DONE and found != whole:
+            if self.world.archive.is_still and fetch.state is CheckState.DONE and found != whole:
                 self._accuse(f"I4: fetch {fetch.id} is done without {whole ^ found}")
             row = database.job_of(fetch)
-            if fetch.state is FetchState.DONE and (not row or row.job.state is not JobState.DONE):
+            if fetch.state is CheckState.DONE and (not row or row.job.state is not JobState.DONE):
                 self._accuse(f"I4: fetch {fetch.id} is done although its job is {row}")
 
     def _work(self) -> None:
@@ -188,7 +188,7 @@ class Judge:
         """A job that only a newer release can run waits for it, and costs nothing."""
         for row in self.world.database.jobs.values():
             touched = row.job.state is not JobState.QUEUED or row.job.starts or row.job.fence
-            if row.job.kind != WALK and touched:
+            if row.job.kind != CHECK_JOB and touched:
                 self._accuse(f"a job of an unknown kind was not left alone: {row.job}")
 
     def _names(self) -> None:

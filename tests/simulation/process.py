@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import TYPE_CHECKING, Any
 
-from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.checks.paging.run_job import Progress, run_job
 from ppcfetch.errors import LeaseLost, PpcFetchError, StreamUnavailable
 from ppcfetch.pool import Pool
@@ -233,7 +233,7 @@ class Process:
             holder=name.holder,
             name=redis.port(name, "name", self.post.pool, name.holder),
             jobs=database,
-            beat_jobs=database,
+            heartbeat_jobs=database,
             deliveries=redis.port(deliveries, "deliveries", self.post.pool, self.consumer),
             acks=acks,
             renewing_acks=acks,
@@ -241,9 +241,9 @@ class Process:
             publisher=redis.port(world.redis),
             maintenance=redis.port(world.redis),
             pauses=database,
-            handlers={WALK: self._walk},
+            handlers={CHECK_JOB: self._walk},
             clock=self.clock,
-            idle_chores=lambda: ["wordings"],  # It does nothing here, in a real thread.
+            idle_tasks=lambda: ["wordings"],  # It does nothing here, in a real thread.
             presence=database,
             signs_of_life=self._signs,
         )

@@ -9,7 +9,7 @@ from typing import Any
 
 import structlog
 
-from ppcfetch.checks.lifecycle.fetch import FetchKind
+from ppcfetch.checks.lifecycle.check import CheckKind
 from tests.simulation.ledger import Ledger
 from tests.simulation.world import World
 
@@ -85,7 +85,7 @@ def walks_of(world: World, ledger: Ledger) -> Counter[str]:
     fetches, rows = database.fetches.values(), database.jobs.values()
     return Counter(
         laps=sum("lap" in row.job.checkpoint for row in rows),
-        refreshes=sum(one.kind is FetchKind.REFRESH for one in fetches),
+        refreshes=sum(one.kind is CheckKind.SHORT for one in fetches),
         out_of_order=sum(not one.in_order for one in fetches),
         complete=ledger.complete,
     )

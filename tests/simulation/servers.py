@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from ppcfetch.archive.ad import Ad, ArchivePage, Query
 from ppcfetch.archive.egress import DIRECT, Permit
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.run_job import Progress
 from ppcfetch.domains.domain_name import DomainName
@@ -62,14 +62,14 @@ class WatchedDatabase(FakeDatabase):
 
     def take_lease(
         self,
-        takings: Sequence[LeaseRequest],
+        lease_requests: Sequence[LeaseRequest],
         *,
         holder: LeaseHolder,
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
         before = {job_id: row.request for job_id, row in self.jobs.items()}
-        answers = super().take_lease(takings, holder=holder, pool=pool, suspects=suspects)
+        answers = super().take_lease(lease_requests, holder=holder, pool=pool, suspects=suspects)
         for answer in answers.values():
             if isinstance(answer, Lease) and answer.request != before[answer.job.id]:
                 self.ledger.started(answer, pool)
@@ -117,7 +117,7 @@ class WatchedDatabase(FakeDatabase):
         return ours
 
     def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
-        before, was = len(self.page_log), self.fetch_of(lease.job).state
+        before, was = len(self.page_log), self.check_of(lease.job).state
         try:
             progress = super().write_page(lease, page, checkpoint)
         except LeaseLost:
@@ -125,8 +125,8 @@ class WatchedDatabase(FakeDatabase):
             raise
         if len(self.page_log) > before:
             self.ledger.stored(lease, progress.job.pages, page)
-            fetch = self.fetch_of(lease.job)
-            if was is FetchState.ACTIVE and fetch.state is FetchState.DONE and fetch.in_order:
+            fetch = self.check_of(lease.job)
+            if was is CheckState.ACTIVE and fetch.state is CheckState.DONE and fetch.in_order:
                 self._completed(lease, checkpoint)
         return progress
 

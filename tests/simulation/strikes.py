@@ -5,7 +5,7 @@ from datetime import timedelta
 from functools import partial
 from typing import TYPE_CHECKING
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveRejected,
@@ -258,7 +258,7 @@ def repeat_ads(fates: "Fates", fault: Fault) -> None:
 
 def cancel(fates: "Fates", fault: Fault) -> None:
     fetches = fates.world.database.fetches.values()
-    active = [one.id for one in fetches if one.state is FetchState.ACTIVE]
+    active = [one.id for one in fetches if one.state is CheckState.ACTIVE]
     if active:
         fetch_id = active[int(fault.pick * len(active))]
         fates.later(0, lambda: fates.world.site_database.cancel(fetch_id))

@@ -8,8 +8,8 @@ from functools import partial
 from typing import Any
 
 from ppcfetch.archive.rate_limit.shared import RateRules
-from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow, StreamUnavailable
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseLimits, RunBudget
@@ -33,9 +33,9 @@ from tests.support.fakes.redis import State
 
 LEASE = timedelta(seconds=8.5)
 RULES = RateRules(
-    throttled_rest=timedelta(seconds=5.3),
-    failed_rest=timedelta(seconds=2.3),
-    longest_rest=timedelta(seconds=17.4),
+    throttled_cooldown=timedelta(seconds=5.3),
+    failed_cooldown=timedelta(seconds=2.3),
+    max_cooldown=timedelta(seconds=17.4),
     trial=timedelta(seconds=4.4),
 )
 
@@ -75,7 +75,7 @@ class World:
             max_attempts=8,
         )
         pages = self.dice.randint(1, 3)
-        self.reach = WalkScope()
+        self.reach = CheckDepth()
         self.budgets = {
             Pool.INTERACTIVE: RunBudget(pages, timedelta(seconds=5)),
             Pool.BULK: RunBudget(pages + 1, timedelta(seconds=7)),
@@ -174,7 +174,7 @@ class World:
         if is_moving(self.seed):
             dice = random.Random(f"archive {self.seed}")
             self.archive = MovingArchive(self, dice)
-            self.reach = WalkScope(overlap=timedelta(hours=1))
+            self.reach = CheckDepth(overlap=timedelta(hours=1))
         self.rate_limiter = FakeRateLimiter(self.rate, self.now, RULES, self.archive.ways)
 
     def _draw_archive(self) -> SimArchive:
@@ -205,24 +205,24 @@ class World:
         for _ in range(self.dice.randint(3, 6)):
             at = self.dice.uniform(0, 4) * LEASE.total_seconds()
             number = self.dice.randrange(len(self.archive.pages))
-            reason = self.dice.choice([*[FetchReason.PERSON] * 3, FetchReason.SCHEDULE])
+            reason = self.dice.choice([*[CheckReason.PERSON] * 3, CheckReason.SCHEDULE])
             self._will_ask(at, number, reason)
         if is_moving(self.seed):
             # The large domain again, so that it is refreshed as well.
-            self._will_ask(6 * LEASE.total_seconds(), 0, FetchReason.SCHEDULE)
+            self._will_ask(6 * LEASE.total_seconds(), 0, CheckReason.SCHEDULE)
 
-    def _will_ask(self, at: float, number: int, reason: FetchReason) -> None:
-        request = RefreshRequest(a_domain(number), reason, asked_by=1, force=True, reach=self.reach)
+    def _will_ask(self, at: float, number: int, reason: CheckReason) -> None:
+        request = CheckRequest(a_domain(number), reason, asked_by=1, force=True, reach=self.reach)
         self.asking += 1
         self.scheduler.spawn(partial(self._ask, at, request))
 
-    def _ask(self, at: float, request: RefreshRequest) -> None:
+    def _ask(self, at: float, request: CheckRequest) -> None:
         """Request a refresh, again while no answer comes, as a person would."""
         self.scheduler.sleep(at)
         while True:
             rewound = self.database.rewound
             try:
-                asked = request_refresh(
+                asked = request_check(
                     request, fetches=self.site_database, publisher=self.site_redis
                 )
             except DatabaseUnavailable:

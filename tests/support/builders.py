@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 from typing import Any
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind
-from ppcfetch.checks.lifecycle.fetch import WALK, WalkTask
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckTask
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState
@@ -31,10 +31,10 @@ def a_job(**changes: Any) -> Job:
     """Return a running interactive job that has not saved a page yet."""
     values: dict[str, Any] = {
         "id": 1,
-        "kind": WALK,
+        "kind": CHECK_JOB,
         "pool": Pool.INTERACTIVE,
         "subject": BLUEBIRD.name,
-        "task": WalkTask(1, BLUEBIRD).to_json(),
+        "task": CheckTask(1, BLUEBIRD).to_json(),
         "state": JobState.RUNNING,
         "fence": 1,
         "starts": 1,

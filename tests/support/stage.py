@@ -12,8 +12,8 @@ from queue import SimpleQueue
 from ppcfetch.archive.ad import Ad, ArchivePage, Query
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.ports import Archive
-from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, RefreshResult, request_refresh
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, RequestedCheck, request_check
 from ppcfetch.checks.paging.billing import CheckHistory
 from ppcfetch.checks.paging.run_job import Progress, run_job
 from ppcfetch.errors import ArchiveUnreadable, Retryable
@@ -22,7 +22,7 @@ from ppcfetch.queue.lease import LeaseLimits, RunBudget
 from ppcfetch.queue.outcome import Outcome
 from ppcfetch.queue.ports import Deliveries
 from ppcfetch.queue.settle import EndedRun
-from ppcfetch.queue.sweep import SweepChore, SweepReport, nothing_scheduled, sweep
+from ppcfetch.queue.sweep import SweepReport, SweepTask, nothing_scheduled, sweep
 from ppcfetch.queue.worker_ports import JobRun, WorkerPorts
 from tests.support.builders import BLUEBIRD, a_limits, a_page, an_ad
 from tests.support.fakes.consumer import FakeDeliveries, FakeName
@@ -30,9 +30,9 @@ from tests.support.fakes.database import FakeDatabase
 from tests.support.fakes.redis import FakeRedis
 from workers.active_leases import ActiveLease, ActiveLeases
 from workers.admitter import Admitter
-from workers.consumer import JobRunner
 from workers.heartbeat import Heartbeat
-from workers.leases import Leasing
+from workers.job_runner import JobRunner
+from workers.leasing import Leasing
 from workers.receiver import Receiver
 from workers.settler import Settler
 
@@ -159,7 +159,7 @@ class Seat:
 
     def begin(self, held: ActiveLease) -> Iterator[Progress | None]:
         """Start a handler that the test runs page by page."""
-        return self.ports.handlers[WALK](held)  # type: ignore[return-value] # it is a walk
+        return self.ports.handlers[CHECK_JOB](held)  # type: ignore[return-value] # it is a walk
 
     def finish(self, held: ActiveLease) -> Outcome:
         """Run a leased job as a worker thread does, and settle its outcome."""
@@ -187,14 +187,14 @@ class Stage:
         self.redis.ensure_groups()
         self.archive = StageArchive(pages)
         self.walked: Archive = self.archive
-        self.ask_above: int | None = None
+        self.first_check_limit: int | None = None
         self._processes = 0
         self.rate_limiter = StageRateLimiter()
 
-    def request(self, reason: FetchReason = FetchReason.PERSON, *, who: int = 1) -> RefreshResult:
+    def request(self, reason: CheckReason = CheckReason.PERSON, *, who: int = 1) -> RequestedCheck:
         """Request a refresh of the domain, as the site does."""
-        request = RefreshRequest(BLUEBIRD, reason, asked_by=who, window=timedelta(days=1))
-        return request_refresh(request, fetches=self.database, publisher=self.redis)
+        request = CheckRequest(BLUEBIRD, reason, asked_by=who, window=timedelta(days=1))
+        return request_check(request, fetches=self.database, publisher=self.redis)
 
     def worker(
         self,
@@ -221,7 +221,7 @@ class Stage:
             holder=name.holder,
             name=name,
             jobs=self.database,
-            beat_jobs=self.database,
+            heartbeat_jobs=self.database,
             deliveries=deliveries,
             acks=acks,
             renewing_acks=acks,
@@ -229,7 +229,7 @@ class Stage:
             publisher=self.redis,
             maintenance=self.redis,
             pauses=self.database,
-            handlers={WALK: self.walk},
+            handlers={CHECK_JOB: self.walk},
             clock=self.clock,
             presence=self.database,
             signs_of_life=self.redis,
@@ -244,12 +244,12 @@ class Stage:
             rate_limiter=self.rate_limiter,
             clock=self.clock,
             patience=self.limits.lease,
-            ask_above=self.ask_above,
+            first_check_limit=self.first_check_limit,
             read_history=lambda task: CheckHistory(found=self.database.get(task.fetch_id).found),
         )
 
     def sweep(
-        self, seat: Seat, *, turn: timedelta = MINUTE, schedule: SweepChore = nothing_scheduled
+        self, seat: Seat, *, turn: timedelta = MINUTE, schedule: SweepTask = nothing_scheduled
     ) -> SweepReport | None:
         """Run one round of the sweeper in a worker."""
         return sweep(

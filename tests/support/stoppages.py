@@ -6,7 +6,7 @@ from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
 from ppcfetch.archive.postgres.blocks import record_block
 from ppcfetch.archive.postgres.quota import (
-    QuotaHold,
+    QuotaPause,
     choose_provider,
     record_provider_account,
     record_provider_refusal,
@@ -29,4 +29,4 @@ def stop_checks(engine, cause):
             return
         choose_provider(connection, "serpapi")
         record_provider_account(connection, ProviderAccount(searches_left=250))
-        record_provider_refusal(connection, QuotaHold(cause))
+        record_provider_refusal(connection, QuotaPause(cause))

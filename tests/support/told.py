@@ -6,7 +6,7 @@ from ppcfetch.news.grouping.ranking import merge
 from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.notifications.webhook_data import read_domains_data
-from ppcfetch.watches.news import read_domain_statuses, read_now
+from ppcfetch.watches.domain_status import read_domain_statuses, read_now
 
 
 class Told(NamedTuple):

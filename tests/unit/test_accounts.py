@@ -95,7 +95,7 @@ def test_a_hash_with_other_parameters_is_outdated(passwords: Passwords) -> None:
 
 class Busy(Passwords):
     def hash(self, password: str) -> str:
-        with self._seat(), self._seat():
+        with self._hashing_slot(), self._hashing_slot():
             return super().hash(password)
 
 

@@ -5,7 +5,7 @@
 
 from datetime import timedelta
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import RunBudget
@@ -23,7 +23,7 @@ def test_a_request_is_a_row_and_a_message() -> None:
     asked = stage.request()
 
     job = stage.database.jobs[1].job
-    assert asked.fetch.state is FetchState.ACTIVE
+    assert asked.fetch.state is CheckState.ACTIVE
     assert (job.state, job.pool) == (JobState.QUEUED, Pool.INTERACTIVE)
     assert stage.messages() == 1
 
@@ -38,7 +38,7 @@ def test_a_worker_walks_through_the_archive_and_stores_every_page() -> None:
     assert outcomes == [Done()]
     assert stage.archive.asked == [None, "1", "2", *LAP]
     assert stage.stored() == stage.archive.creatives()
-    assert stage.database.get(asked.fetch.id).state is FetchState.DONE
+    assert stage.database.get(asked.fetch.id).state is CheckState.DONE
     assert stage.messages() == 0
 
 

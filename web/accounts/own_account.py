@@ -12,7 +12,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.views import account_page
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services, sign_out
 
 DELETED = _("Your account was deleted.")

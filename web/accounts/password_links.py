@@ -19,9 +19,9 @@ from ppcfetch.accounts.users import MAX_EMAIL_LENGTH, EmailAddress, User
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.mail import parse_address
-from ppcfetch.queue.sweep import try_chore
+from ppcfetch.queue.sweep import try_task
 from web.http.after_restore import require_admission
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.return_path import return_url
 from web.http.visitor import services, sign_in, site
 
@@ -150,8 +150,8 @@ def send_queued_mail() -> None:
     queue, send_mail = services().account_mail, services().send_mail
     if send_mail is not None:
         send_next = partial(queue.send_next, send_mail, site().address)
-        # `try_chore` runs the function, and logs any failure under the given name.
-        Thread(target=try_chore, args=("account mail", send_next), daemon=True).start()
+        # `try_task` runs the function, and logs any failure under the given name.
+        Thread(target=try_task, args=("account mail", send_next), daemon=True).start()
 
 
 def require_reachable(email: EmailAddress) -> None:

@@ -24,7 +24,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.views import finish_sign_in
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.return_path import return_url
 from web.http.visitor import current_session, require_user, services, session_token, sign_in, site
 from web.rendering.formatting import qr_code

@@ -85,7 +85,7 @@ def send_sign_in() -> Response:
     is_correct = passwords.verify(account.password_hash if account else None, password)
     if account is None or not is_correct:
         structlog.get_logger().warning("login.failed")
-        services().sessions.note_wrong_password(account.user.id if account else None)
+        services().sessions.audit_wrong_password(account.user.id if account else None)
         return sign_in_form(HTTPStatus.UNPROCESSABLE_ENTITY, WRONG_CREDENTIALS)
     if account.is_disabled:
         return sign_in_form(HTTPStatus.FORBIDDEN, DISABLED)
@@ -226,6 +226,6 @@ def account_page(problem: str | None = None) -> Response:
         codes_left=services().second_factors.recovery_codes_left(require_user().id),
         keys=services().keys.of(require_user().id),
         shortest=MIN_PASSWORD_LENGTH,
-        running=services().requesters.active_of(require_user().id, MAX_RUNNING),
+        running=services().requesters.requested_domains(require_user().id, MAX_RUNNING),
     )
     return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)

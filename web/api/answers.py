@@ -22,7 +22,9 @@ from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState, WalkScope
+from ppcfetch.checks.lifecycle.check import Check as StoredCheck
+from ppcfetch.checks.lifecycle.check import CheckDepth
+from ppcfetch.checks.lifecycle.check import CheckState as StoredCheckState
 from ppcfetch.checks.lifecycle.price import CheckCost, DomainSize, price_check
 from ppcfetch.days import archive_day
 from ppcfetch.verdicts import Verdict
@@ -209,13 +211,13 @@ class Ads(WithExtent):
 class CheckState(StrEnum):
     """The state of a check. Only `active` is in progress; `asking` can be continued."""
 
-    ACTIVE = FetchState.ACTIVE.value
+    ACTIVE = StoredCheckState.ACTIVE.value
     ASKING = "asking"
     """The newest ads have been read. A POST to the check's `read-all` reads the rest."""
-    DONE = FetchState.DONE.value
-    PARTIAL = FetchState.PARTIAL.value
-    FAILED = FetchState.FAILED.value
-    CANCELLED = FetchState.CANCELLED.value
+    DONE = StoredCheckState.DONE.value
+    PARTIAL = StoredCheckState.PARTIAL.value
+    FAILED = StoredCheckState.FAILED.value
+    CANCELLED = StoredCheckState.CANCELLED.value
 
 
 class Check(Answer):
@@ -446,7 +448,7 @@ def wording_of(same: SameAds) -> Wording:
 
 
 def serialise_check(
-    fetch: Fetch,
+    fetch: StoredCheck,
     *,
     is_asking: bool = False,
     is_unknown: bool = False,
@@ -455,7 +457,9 @@ def serialise_check(
 ) -> Check:
     """Return a check as the API shows it. `rest` is the cost to finish one that `is_asking`."""
     rest = (
-        (rest or price_check(DomainSize(fetch.asked_at), WalkScope(), fetch)) if is_asking else None
+        (rest or price_check(DomainSize(fetch.asked_at), CheckDepth(), fetch))
+        if is_asking
+        else None
     )
     return Check(
         id=fetch.id,

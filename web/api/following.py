@@ -21,7 +21,7 @@ from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, RunningAds, WithExtent, day_of
 from web.api.operations import ApiResponse
 from web.api.questions import Question
-from web.http.problems import InvalidQuestion, WrongValue
+from web.http.problems import InvalidApiRequest, WrongValue
 from web.http.requests import check_service
 from web.http.visitor import require_user, require_write_key, services
 
@@ -127,7 +127,7 @@ def create_list(question: NewList) -> ApiResponse:
     """
     user, domains = require_write_key(), _parse_domains(question.domains)
     if question.read_all and not question.watch:
-        raise InvalidQuestion(WrongValue(name="read_all", problem="needs `watch`"))
+        raise InvalidApiRequest(WrongValue(name="read_all", problem="needs `watch`"))
     clients = set(domains)
     rivals = [rival for rival in _parse_domains(question.rivals, "rivals") if rival not in clients]
     list_id, warning = check_service().create_list(question.name, domains, user.id, rivals)
@@ -142,7 +142,7 @@ def create_list(question: NewList) -> ApiResponse:
 
 
 def _parse_domains(texts: Sequence[str], field: str = "domains") -> Sequence[DomainName]:
-    """Parse and deduplicate domains. Raises: InvalidQuestion, which lists the invalid entries."""
+    """Parse and deduplicate domains. Raises: InvalidApiRequest, which lists the invalid entries."""
     domains: dict[DomainName, None] = {}
     problems: list[WrongValue] = []
     for index, text in enumerate(texts):
@@ -151,7 +151,7 @@ def _parse_domains(texts: Sequence[str], field: str = "domains") -> Sequence[Dom
         except InvalidDomain as error:
             problems.append(WrongValue(name=f"{field}.{index}", problem=str(error)))
     if problems:
-        raise InvalidQuestion(*problems)
+        raise InvalidApiRequest(*problems)
     return list(domains)
 
 

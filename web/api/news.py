@@ -15,17 +15,17 @@ from pydantic import Field, field_validator
 from ppcfetch.inbox.news import NewsSelection
 from ppcfetch.inbox.watched import NewsPage, read_news_page
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.act_rows import is_third_party_act
+from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.selection import EventFilter
-from ppcfetch.news.sentences.act_words import act_data
 from ppcfetch.news.sentences.descriptions import describe
+from ppcfetch.news.sentences.volume_changes import volume_change_data
 from ppcfetch.news_kinds import Kind, MoveKind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.watches.watch_list import read_news_start
 from web.api.answers import Answer, RunningAds, WithExtent
 from web.api.questions import Question
 from web.http.visitor import require_user, services
-from web.inbox.summary import sentences_of
+from web.inbox.summary import event_sentences
 
 _INTEGER_LIMIT = 10**18
 
@@ -146,7 +146,7 @@ def get_news(question: Since) -> WatchedNews:
                 running_ads=entry.status.running_ads,
                 active=entry.status.active,
                 checked_at=entry.status.checked_at,
-                sentences=list(sentences_of(entry, news_page.now)),
+                sentences=list(event_sentences(entry, news_page.now)),
                 tracked_since=entry.began,
                 **entry.status.extent.fields,
             )
@@ -196,7 +196,7 @@ def _serialise_event(event: Event) -> NewsEvent:
         sentence=str(event_text),
         move=event.move.kind if event.move else None,
         # `act` is a volume change, such as a launch. `move` is a copy change, such as a price cut.
-        **(act_data(event, event.act) if event.act else {}),
-        paid_by=event.advertiser_id if is_third_party_act(event) else None,
+        **(volume_change_data(event, event.act) if event.act else {}),
+        paid_by=event.advertiser_id if is_third_party_volume_change(event) else None,
         level=event.move.level if event.move else None,
     )

@@ -14,7 +14,7 @@ from pydantic import ValidationError
 
 from web.api.answers import Answer
 from web.api.questions import Question
-from web.http.problems import InvalidQuestion, WrongValue
+from web.http.problems import InvalidApiRequest, WrongValue
 
 MAX_BODY_BYTES = 2**20
 """The size limit of a request body, enough for a thousand URLs."""
@@ -70,7 +70,7 @@ class Operation:
         return self.path.replace("{", "<").replace("}", ">")
 
     def as_view(self) -> Callable[..., Response]:
-        """Return the function that Flask calls. It raises InvalidQuestion, and what `view` does."""
+        """Return the function for Flask. It raises InvalidApiRequest, and what `view` does."""
 
         @wraps(self.view)
         def respond(**path: str) -> Response:
@@ -84,14 +84,14 @@ class Operation:
 
 
 def _parse_request(model: type[Question]) -> Question:
-    """Validate the request's JSON body or query string. Raises: InvalidQuestion."""
+    """Validate the request's JSON body or query string. Raises: InvalidApiRequest."""
     try:
         if request.method == "POST":
             request.max_content_length = MAX_BODY_BYTES
             return model.model_validate_json(request.get_data())
         repeated = [name for name, values in request.args.lists() if len(values) > 1]
         if repeated:
-            raise InvalidQuestion(WrongValue(name=repeated[0], problem="given more than once"))
+            raise InvalidApiRequest(WrongValue(name=repeated[0], problem="given more than once"))
         return model.model_validate(request.args.to_dict())
     except ValidationError as error:
-        raise InvalidQuestion.of(error) from None
+        raise InvalidApiRequest.of(error) from None

@@ -6,7 +6,7 @@ from http import HTTPStatus
 from flask import url_for
 from pydantic import Field
 
-from ppcfetch.name_search.answers import MAX_LENGTH, MIN_LENGTH, SearchState, read_search
+from ppcfetch.name_search.results import MAX_LENGTH, MIN_LENGTH, SearchState, read_search
 from web.api.answers import Answer
 from web.api.operations import ApiResponse
 from web.api.questions import Question

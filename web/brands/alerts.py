@@ -31,15 +31,15 @@ from ppcfetch.domains.targets import parse_advertiser, parse_target
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow
 from ppcfetch.formatting import _, plural
 from ppcfetch.inbox.reviews import read_review
-from ppcfetch.name_search.answers import read_cached_suggestions
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.name_search.results import read_cached_suggestions
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from web.domain_page.selection import parse_enum
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services, site
-from web.inbox.menu import count_waiting
+from web.inbox.menu import count_pending_reviews
 from web.review import rows
 from web.review.rows import REVIEW_LABELS
 
@@ -75,7 +75,7 @@ def show(domain: str) -> Response:
     findings = read(
         read_review, user_id, alert.id, review_filter, page=rows.requested_page_number()
     )
-    count_waiting()  # Updates the menu's count of pending reviews.
+    count_pending_reviews()  # Updates the menu's count of pending reviews.
     return make_response(
         render_template(
             "brands/findings.html",
@@ -109,7 +109,7 @@ def save(domain: str) -> Response:
             user_id, brand, request.form.get("words", ""), _submitted_verdicts(accounts)
         )
         if "mail" in request.form and _offers_mail(brand):
-            at_once = SubscriptionOptions(rhythm=Rhythm.AT_ONCE)
+            at_once = SubscriptionOptions(rhythm=Frequency.AT_ONCE)
             services().subscriptions.add_or_resume_mail(user_id, at_once)
     except (NotAllowedNow, InvalidAdvertiser) as error:
         return _render_form(brand, str(error))

@@ -29,7 +29,7 @@ from ppcfetch.evidence.stored import BrandAds
 from ppcfetch.formatting import _
 from web.brands import evidence
 from web.domain_page.selection import parse_enum
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.rendering.formatting import MAX_TEXT_LENGTH, ad_text, highlight_matches
 from web.review.rows import REVIEW_LABELS

@@ -35,7 +35,7 @@ from ppcfetch.infrastructure.database.spool import spooled
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from web.http.requests import require_feature
 from web.http.visitor import require_user, services, site
-from web.inbox.selection import whole_number
+from web.inbox.selection import parse_whole_number
 from web.rendering.costs import allowance_left
 
 MAX_ADS = 50_000
@@ -99,7 +99,7 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
     if scope == "countries":
         require_feature(Feature.DETAILS)
     # Never request more than the number of ads whose cost the page showed.
-    priced_count = whole_number(request.form.get("priced_ads"))
+    priced_count = parse_whole_number(request.form.get("priced_ads"))
     if priced_count is not None:
         gaps = replace(gaps, next_countries=gaps.next_countries[:priced_count])
     content, user_id = services().content, require_user().id

@@ -17,7 +17,7 @@ from ppcfetch.operations.retry_price import describe_retry_price
 from ppcfetch.operations.status import MAX_COUNTED_JOBS
 from ppcfetch.queue.job import JobState
 from web.console import blueprint
-from web.console.requests import by_this_operator, field, ops_services, parse_id
+from web.console.requests import field, operator_action, ops_services, parse_id
 from web.console.responses import PAGE_SIZE, page, redirect_with_flash
 
 MAX_JOBS_PER_REQUEST = 1000
@@ -60,7 +60,7 @@ def retry() -> Response:
     services = ops_services()
     results = retry_dead(
         _confirmed_job_ids(),
-        by_this_operator(AuditAction.RETRY),
+        operator_action(AuditAction.RETRY),
         from_start="from_start" in request.form,
         dead_jobs=services.dead_jobs,
         letters=services.letters,
@@ -74,7 +74,7 @@ def retry() -> Response:
 @blueprint.post("/dead/discard")
 def discard() -> Response:
     """Take the confirmed jobs off the list."""
-    services, audit_entry = ops_services(), by_this_operator(AuditAction.DISCARD)
+    services, audit_entry = ops_services(), operator_action(AuditAction.DISCARD)
     if not audit_entry.reason:
         raise NotAllowedNow(_("Please give a reason for the audit log."))
     results = discard_dead(

@@ -15,7 +15,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.wiring.kinds import KINDS
 from web.console import blueprint
-from web.console.requests import after_id, by_this_operator, console, field, ops_services, parse_id
+from web.console.requests import after_id, console, field, operator_action, ops_services, parse_id
 from web.console.responses import PAGE_SIZE, page, redirect_with_flash
 
 _DEFAULT_STATE = "unfinished or dead"
@@ -59,7 +59,7 @@ def show_job(job: str) -> Response:
 def cancel(job: str) -> Response:
     """Stop a job for everybody, and keep what it has saved."""
     job_id = ops_services().jobs.get(parse_id(job)).id
-    audit_entry = by_this_operator(AuditAction.CANCEL)
+    audit_entry = operator_action(AuditAction.CANCEL)
     result = cancel_job(ops_services().writing, KINDS, job_id, audit_entry)
     if result.refused:
         message = _("This job was not changed: {}.").format(result.refused)

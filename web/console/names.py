@@ -10,7 +10,7 @@ from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.operations.hidden_names import hidden_advertisers, hide_name
 from web.console import blueprint
-from web.console.requests import by_this_operator, field, ops_services
+from web.console.requests import field, operator_action, ops_services
 from web.console.responses import PAGE_SIZE, page, redirect_with_flash, sentence
 
 _ADVERTISER_ID_PATTERN = re.compile(r"\bAR[0-9]+\b")
@@ -39,7 +39,7 @@ def change_name() -> Response:
             _("Enter an advertiser’s ID, which begins with AR, or a link to its page.")
         )
     hidden = "undo" not in request.form
-    action = by_this_operator(AuditAction.HIDE_NAME if hidden else AuditAction.SHOW_NAME)
+    action = operator_action(AuditAction.HIDE_NAME if hidden else AuditAction.SHOW_NAME)
     try:
         hide_name(ops_services().writing, match[0], action, hidden=hidden)
     except NotFound as refusal:

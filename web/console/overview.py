@@ -27,7 +27,7 @@ from ppcfetch.operations.status import MAX_COUNTED_JOBS
 from ppcfetch.pool import Pool
 from ppcfetch.watches.spending import read_spending
 from web.console import blueprint
-from web.console.requests import by_this_operator, console, ops_services
+from web.console.requests import console, operator_action, ops_services
 from web.console.responses import page, redirect_with_flash, sentence
 from web.http.visitor import site
 
@@ -77,7 +77,7 @@ def show_overview() -> Response:
 def _dismiss_restore() -> Response:
     """Dismiss the checklist that is shown after a restore, which opens the site."""
     with translate_db_errors(), ops_services().writing.begin() as connection:
-        dismiss_restore_notice(connection, by_this_operator(AuditAction.DISMISS_RESTORE).record)
+        dismiss_restore_notice(connection, operator_action(AuditAction.DISMISS_RESTORE).record)
     return redirect_with_flash("ops.show_overview", _("The notice is dismissed."))
 
 

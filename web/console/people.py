@@ -32,7 +32,7 @@ from ppcfetch.infrastructure.audit import AuditAction
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.password_links import queue_link
 from web.console import blueprint
-from web.console.requests import by_this_operator, field, ops_services, parse_id
+from web.console.requests import field, operator_action, ops_services, parse_id
 from web.console.responses import PAGE_SIZE, page, redirect_with_flash
 from web.http.visitor import require_user, services, site
 
@@ -86,7 +86,7 @@ def invite() -> Response:
 
     Somebody who has not accepted an earlier invitation gets a new link.
     """
-    audit_entry = by_this_operator(AuditAction.ADD_USER)
+    audit_entry = operator_action(AuditAction.ADD_USER)
     colleague = "colleague" in request.form
     try:
         existing = services().users.by_email(EmailAddress.parse(field("email")))
@@ -125,7 +125,7 @@ def show_account(person: str, problem: str | None = None) -> Response:
 def change_account(person: str) -> Response:
     """Change the role or state of an account, or let its owner set a new password."""
     user = ops_services().catalogue.read(read_person, parse_id(person))
-    audit_entry = by_this_operator(AuditAction(field("change")))
+    audit_entry = operator_action(AuditAction(field("change")))
     if audit_entry.action in NEED_PASSWORD and not knows_password(require_user()):
         return show_account(person, INCORRECT_PASSWORD)
     if audit_entry.action is AuditAction.SET_PASSWORD:
@@ -150,9 +150,9 @@ def require_second_factor() -> Response:
     if not knows_password(require_user()):
         return list_accounts(INCORRECT_PASSWORD)
     if "undo" in request.form:
-        services().second_factors.set_required(by_this_operator(AuditAction.WAIVE_SECOND_FACTOR))
+        services().second_factors.set_required(operator_action(AuditAction.WAIVE_SECOND_FACTOR))
         return redirect_with_flash("ops.list_accounts", _("A second factor is now optional."))
-    services().second_factors.set_required(by_this_operator(AuditAction.REQUIRE_SECOND_FACTOR))
+    services().second_factors.set_required(operator_action(AuditAction.REQUIRE_SECOND_FACTOR))
     return redirect_with_flash("ops.list_accounts", _("Everybody now needs a second factor."))
 
 

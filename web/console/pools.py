@@ -11,7 +11,7 @@ from ppcfetch.operations.status import MAX_COUNTED_JOBS, pool_states
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import parse_pause_length
 from web.console import blueprint
-from web.console.requests import by_this_operator, field, ops_services
+from web.console.requests import field, operator_action, ops_services
 from web.console.responses import page, redirect_with_flash, sentence
 
 
@@ -33,7 +33,7 @@ def pause(pool: str) -> Response:
     except NotAllowedNow as refusal:
         return confirm_pause(pool, str(refusal))
     changed = ops_services().pauses.pause(
-        _parse_pool(pool), by_this_operator(AuditAction.PAUSE), length
+        _parse_pool(pool), operator_action(AuditAction.PAUSE), length
     )
     message = _("You paused the {} pool.") if changed else _("The {} pool was already paused.")
     return redirect_with_flash("ops.show_overview", message.format(pool))
@@ -42,7 +42,7 @@ def pause(pool: str) -> Response:
 @blueprint.post("/pools/<pool>/resume")
 def resume(pool: str) -> Response:
     """Resume a pool."""
-    changed = ops_services().pauses.resume(_parse_pool(pool), by_this_operator(AuditAction.RESUME))
+    changed = ops_services().pauses.resume(_parse_pool(pool), operator_action(AuditAction.RESUME))
     message = _("You resumed the {} pool.") if changed else _("The {} pool was not paused.")
     return redirect_with_flash("ops.show_overview", message.format(pool))
 
@@ -56,7 +56,7 @@ def list_workers() -> Response:
 @blueprint.post("/workers/remove")
 def remove_worker() -> Response:
     """Remove the name of a worker that is gone."""
-    name, action = field("name"), by_this_operator(AuditAction.REMOVE_CONSUMER)
+    name, action = field("name"), operator_action(AuditAction.REMOVE_CONSUMER)
     try:
         remove_consumer(
             name, action, maintenance=ops_services().maintenance, audit=ops_services().audit

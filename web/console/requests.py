@@ -47,6 +47,6 @@ def after_id() -> int | None:
     return parse_id(text) if text else None
 
 
-def by_this_operator(action: AuditAction) -> OperatorAction:
+def operator_action(action: AuditAction) -> OperatorAction:
     """Build the audit record of an action by the signed-in operator, with the form's reason."""
     return OperatorAction(require_user().email, action, field("reason") or None)

@@ -8,7 +8,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.logs import without_passwords
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 
 PAGE_SIZE = 50
 MAX_DIAGNOSTIC_LENGTH = 1000

@@ -9,7 +9,7 @@ from datetime import timedelta
 from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.views import DomainPage, WaitStatus
 from ppcfetch.catalogue.words import count_ads, public_error
-from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.checks.lifecycle.check import Check
 from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
 from ppcfetch.checks.permits.forecast import Forecast
@@ -38,7 +38,7 @@ _LOCAL_WAIT_REASONS = frozenset({*PAYER_LIMITS, WaitReason.DISK_FULL})
 
 
 def active_bar(
-    page: DomainPage, check: Fetch, user: User | None, remaining_cost: RemainingCost | None
+    page: DomainPage, check: Check, user: User | None, remaining_cost: RemainingCost | None
 ) -> FreshnessBar:
     """Return the bar of an active check, without its button.
 
@@ -47,7 +47,7 @@ def active_bar(
     return _waiting_bar(page, check, user) or _running_bar(page, check, remaining_cost)
 
 
-def _waiting_bar(page: DomainPage, check: Fetch, user: User | None) -> FreshnessBar | None:
+def _waiting_bar(page: DomainPage, check: Check, user: User | None) -> FreshnessBar | None:
     """Return the bar of a paused, postponed or queued check; None to show its progress."""
     waiting = page.waiting
     ads_so_far = _describe_ads_so_far(page, check) if check.found else ""
@@ -112,7 +112,7 @@ def _describe_pause(pause: Pause, *, is_operator: bool) -> str:
     return " ".join([*parts, _("This check continues afterwards.")])
 
 
-def _running_bar(page: DomainPage, check: Fetch, cost: RemainingCost | None) -> FreshnessBar:
+def _running_bar(page: DomainPage, check: Check, cost: RemainingCost | None) -> FreshnessBar:
     """Return the progress bar of a check that is paging."""
     if check.pages == 0:
         return _starting_bar(page)
@@ -127,7 +127,7 @@ def _running_bar(page: DomainPage, check: Fetch, cost: RemainingCost | None) -> 
     )
 
 
-def _describe_outlook(page: DomainPage, check: Fetch, cost: RemainingCost | None) -> str:
+def _describe_outlook(page: DomainPage, check: Check, cost: RemainingCost | None) -> str:
     """Say when a running check will end, or which limit will stop it."""
     pace, forecast = page.waiting.pace, page.waiting.forecast
     outlook = (
@@ -169,14 +169,14 @@ def _describe_forecast(forecast: Forecast) -> str:
     return ""
 
 
-def _describe_ads_so_far(page: DomainPage, check: Fetch) -> str:
+def _describe_ads_so_far(page: DomainPage, check: Check) -> str:
     """Count only new ads if an earlier check was complete, and otherwise all ads found."""
     if page.complete:
         return plural(check.new, "{} new ad so far.", "{} new ads so far.")
     return _("{} so far, the most recently shown first.").format(count_ads(check.found))
 
 
-def _running_headline(page: DomainPage, check: Fetch) -> str:
+def _running_headline(page: DomainPage, check: Check) -> str:
     """Say whether this is a first check, and give the archive's total unless it is exceeded."""
     if page.complete:
         return _("Checking again.")

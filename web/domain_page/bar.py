@@ -9,7 +9,7 @@ from enum import StrEnum
 from markupsafe import Markup, escape
 
 from ppcfetch.archive.ad import TotalRange
-from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.checks.lifecycle.check import Check
 from ppcfetch.formatting import _, number
 
 EMPTY_HTML = Markup()
@@ -117,7 +117,7 @@ class FreshnessBar:
         return replace(self, detail=join_details(self.detail, *sentences))
 
 
-def describe_total(total: TotalRange | None, check: Fetch | None) -> str:
+def describe_total(total: TotalRange | None, check: Check | None) -> str:
     """Format the archive's estimate of a domain's ads, such as "200–300", or say why it is missing.
 
     `check` is the latest check that could have received the estimate.

@@ -20,10 +20,10 @@ from ppcfetch.catalogue.words import (
     describe_no_ads,
     public_error,
 )
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost
 from ppcfetch.formatting import _, ago, format_moment, number, sanitise_text
-from ppcfetch.watches.budget.cost import describe_rest_price
+from ppcfetch.watches.budget.cost import describe_remaining_price
 from web.domain_page.bar import EMPTY_HTML, BarState, FreshnessBar, describe_total, join_details
 from web.domain_page.estimates import expected_page_range, format_rough_duration
 from web.rendering.costs import describe_allowance, describe_plan_balance
@@ -33,7 +33,7 @@ JUST_NOW = timedelta(minutes=1)
 
 
 def agreement_bar(
-    page: DomainPage, check: Fetch, user: User | None, remaining_cost: RemainingCost | None
+    page: DomainPage, check: Check, user: User | None, remaining_cost: RemainingCost | None
 ) -> FreshnessBar:
     """Return the bar of a check that stopped at its spending limit, with the cost of finishing.
 
@@ -41,7 +41,7 @@ def agreement_bar(
     bar estimates pages and time instead.
     """
     # A short check of a partly downloaded domain adds to the ads already stored.
-    adds_to_stored_ads = check.is_refresh and not page.complete
+    adds_to_stored_ads = check.is_short and not page.complete
     ad_count = page.ads if adds_to_stored_ads else check.found
     headline = _("The newest {} have been found.").format(count_ads(ad_count))
     stop_notice = _("The check has stopped.")
@@ -52,7 +52,7 @@ def agreement_bar(
         return FreshnessBar(BarState.ASKING, headline, detail)
 
     price = remaining_cost.price
-    parts = [stop_notice, describe_rest_price(check, price)]
+    parts = [stop_notice, describe_remaining_price(check, price)]
     if user:
         parts.append(describe_plan_balance(page.waiting.pace.quota, price.estimate))
         parts.append(describe_allowance(remaining_cost.allowance, price.estimate))
@@ -61,7 +61,7 @@ def agreement_bar(
     return FreshnessBar(BarState.ASKING, headline, join_details(*parts), max_searches=price.ceiling)
 
 
-def _describe_remaining_pages(page: DomainPage, check: Fetch) -> str:
+def _describe_remaining_pages(page: DomainPage, check: Check) -> str:
     """Estimate how many pages a stopped check has left and, if possible, how long they take."""
     min_pages, _max_pages = expected_page_range(check)
     pages_left = max(1, min_pages - check.pages)
@@ -77,7 +77,7 @@ def _describe_remaining_pages(page: DomainPage, check: Fetch) -> str:
 
 
 def ended_bar(
-    page: DomainPage, latest: Fetch | None, max_age: timedelta, outcome: Markup = EMPTY_HTML
+    page: DomainPage, latest: Check | None, max_age: timedelta, outcome: Markup = EMPTY_HTML
 ) -> FreshnessBar:
     """Return a bar that says how fresh the data is, and whether the latest check went wrong.
 
@@ -92,16 +92,16 @@ def ended_bar(
         return FreshnessBar(BarState.UNKNOWN, _("Not checked yet."))
     if page.complete is None:
         return _incomplete_bar(page, latest)
-    if latest.state is FetchState.DONE:
+    if latest.state is CheckState.DONE:
         return _checked_bar(page, page.complete, max_age, outcome)
     return _with_interruption(_checked_bar(page, page.complete, max_age), latest, outcome)
 
 
-def _with_interruption(bar: FreshnessBar, latest: Fetch, outcome: Markup) -> FreshnessBar:
+def _with_interruption(bar: FreshnessBar, latest: Check, outcome: Markup) -> FreshnessBar:
     """Add to the bar of an older, complete check that the `latest` check was stopped or failed."""
     partial_result = escape(_("It had found {}.")).format(outcome) if outcome else EMPTY_HTML
     requested_at = time_tag(latest.asked_at, format_moment(latest.asked_at))
-    if latest.state is FetchState.CANCELLED:
+    if latest.state is CheckState.CANCELLED:
         ending = Markup(_("The check of {} was stopped.")).format(requested_at)  # noqa: S704 - our catalogue
         detail = join_details(bar.detail, ending, partial_result)
         return replace(bar, state=BarState.STOPPED, detail=detail)
@@ -117,20 +117,20 @@ def _with_interruption(bar: FreshnessBar, latest: Fetch, outcome: Markup) -> Fre
     return replace(bar, state=BarState.FAILED, detail=detail, is_warning=True)
 
 
-def _describe_broken_listing(check: Fetch) -> str:
+def _describe_broken_listing(check: Check) -> str:
     """Say after how many of the expected ads the archive's listing ended prematurely."""
     template = _("The archive’s list broke off after {} of {} ads.")
     return template.format(number(check.found), describe_total(check.total, check))
 
 
-def _incomplete_bar(page: DomainPage, latest: Fetch) -> FreshnessBar:
+def _incomplete_bar(page: DomainPage, latest: Check) -> FreshnessBar:
     """Return the bar of a domain whose checks have all failed or been stopped."""
     total = describe_total(page.total, latest)
     reference = _("Reference {}.").format(latest.id)
     if page.ads:
         of_total = _("{} of {} ads were found").format(number(page.ads), total)
         progress = of_total if page.total else _("{} were found").format(count_ads(page.ads))
-        if latest.state is FetchState.CANCELLED:
+        if latest.state is CheckState.CANCELLED:
             detail = _("{}, the most recently shown first.").format(progress)
             return FreshnessBar(BarState.STOPPED, _("Stopped."), join_details(detail))
         if latest.broke_off:
@@ -140,7 +140,7 @@ def _incomplete_bar(page: DomainPage, latest: Fetch) -> FreshnessBar:
         return FreshnessBar(
             BarState.PARTIAL, f"{progress}.", join_details(ending, reference), is_warning=True
         )
-    if latest.state is FetchState.CANCELLED:
+    if latest.state is CheckState.CANCELLED:
         detail = _("The check was stopped before anything was found.")
         return FreshnessBar(BarState.STOPPED, _("Not checked yet."), join_details(detail))
     error = sanitise_text(public_error(latest.error)).rstrip(".")
@@ -150,7 +150,7 @@ def _incomplete_bar(page: DomainPage, latest: Fetch) -> FreshnessBar:
 
 
 def _checked_bar(
-    page: DomainPage, complete: Fetch, max_age: timedelta, outcome: Markup = EMPTY_HTML
+    page: DomainPage, complete: Check, max_age: timedelta, outcome: Markup = EMPTY_HTML
 ) -> FreshnessBar:
     """Return a bar with the age of the last complete check, and any caveat about its result."""
     checked_at = page.freshness.checked_at or complete.asked_at
@@ -202,7 +202,7 @@ def _no_ads_bar(page: DomainPage, checked: Markup) -> FreshnessBar:
     return FreshnessBar(BarState.NONE, no_ads, checked)
 
 
-def _describe_missing_ads(check: Fetch) -> str:
+def _describe_missing_ads(check: Check) -> str:
     """Explain why a check returned far fewer ads than were known before."""
     if check.lost:
         return describe_loss(check.lost)

@@ -8,7 +8,7 @@ from math import ceil
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.views import WaitStatus
-from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.checks.lifecycle.check import Check
 from ppcfetch.formatting import _, duration
 
 ADS_PER_PAGE = 100
@@ -24,12 +24,12 @@ PICKUP_TIME = timedelta(seconds=3)
 """An idle worker picks up a job within this time."""
 
 
-def expected_page_range(check: Fetch) -> tuple[int, int]:
+def expected_page_range(check: Check) -> tuple[int, int]:
     """Return the minimum and maximum number of pages that a check will read; zeros if unknown.
 
     A short check reads only recently shown ads, so the archive's total does not apply.
     """
-    if check.total is None or check.is_refresh:
+    if check.total is None or check.is_short:
         return 0, 0
     return ceil(check.total.lower / ADS_PER_PAGE), ceil(check.total.upper / ADS_PER_PAGE)
 
@@ -58,7 +58,7 @@ def describe_queue_wait(waiting: WaitStatus, now: datetime) -> str:
     return _("All workers are busy. This check should start within {}.").format(estimate)
 
 
-def describe_time_left(check: Fetch, now: datetime, pace: Pace | None = None) -> str:
+def describe_time_left(check: Check, now: datetime, pace: Pace | None = None) -> str:
     """Return a sentence on when a running check will end; empty if that is unknown."""
     min_pages, max_pages = expected_page_range(check)
     if not max_pages or check.started_at is None or check.pages == 0:

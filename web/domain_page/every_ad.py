@@ -25,10 +25,10 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.formatting import _, sanitise_text
 from web.domain_page.facets import SHOWN_LABELS, Option, describe_matches
+from web.domain_page.polling import page_poll_interval
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import PageSelection, parse_enum, period_and_platform, selection_from
 from web.domain_page.unread import reading_form
-from web.domain_page.watching import page_poll_interval
 from web.http.visitor import services
 
 ADS_ON_PAGE = 24

@@ -22,7 +22,7 @@ class Figure:
     address: str | None = None
 
 
-def figures_of(page: DomainPage, selection: PageSelection) -> tuple[Figure, ...]:
+def comparison_figures(page: DomainPage, selection: PageSelection) -> tuple[Figure, ...]:
     """Return the three figures, or none for a domain without ads."""
     if page.as_of is None:
         return ()

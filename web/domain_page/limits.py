@@ -7,7 +7,7 @@ requests. `render` calls this module.
 from flask import url_for
 
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.lifecycle.postgres.budget import describe_next_check, limit_reached
 from ppcfetch.checks.lifecycle.request import TooManyActive
 from ppcfetch.errors import NotAllowedNow, WaitReason
@@ -34,7 +34,7 @@ def within_limits(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
     if user is None:
         return bar
     read, daily_pages = services().catalogue.read, site().pages_per_day
-    is_active = page.latest is not None and page.latest.state is FetchState.ACTIVE
+    is_active = page.latest is not None and page.latest.state is CheckState.ACTIVE
     if bar.action is BarAction.CHECK and not is_active:
         # At a paid provider, "Read all" is limited by billed requests, which `bar_for` has tested.
         is_billed_read_all = bar.state is BarState.ASKING and site().source.is_billed

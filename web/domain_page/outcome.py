@@ -9,7 +9,7 @@ from markupsafe import Markup
 from ppcfetch.catalogue.extent import has_missed_ads
 from ppcfetch.catalogue.pages.check import CheckOutcome, read_outcome
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.days import archive_day
 from ppcfetch.formatting import _, day_in_words, plural
 from web.domain_page.bar import EMPTY_HTML, link_tag
@@ -17,13 +17,13 @@ from web.domain_page.cache import page_cache
 from web.http.visitor import services
 
 
-def describe_new_ads(check: Fetch, outcome: CheckOutcome, since: str) -> str:
+def describe_new_ads(check: Check, outcome: CheckOutcome, since: str) -> str:
     """Return a phrase such as "6 new ads since 27 December", where `since` names the day.
 
     The phrase is empty if an incomplete check found nothing new, because that proves nothing.
     """
     # A check that ended midway is described as such, so its count needs no "at least".
-    is_complete = check.state is FetchState.DONE
+    is_complete = check.state is CheckState.DONE
     may_be_more = outcome.may_be_more or (is_complete and has_missed_ads(check))
     if outcome.new_ads:
         ads = plural(outcome.new_ads, "{} new ad", "{} new ads")
@@ -40,7 +40,7 @@ def describe_new_ads(check: Fetch, outcome: CheckOutcome, since: str) -> str:
 def link_to_outcome(page: DomainPage) -> Markup:
     """Return the latest check's result as a link to its page; empty if there is nothing to say."""
     check = page.latest
-    if check is None or check.state is FetchState.ACTIVE or len(page.fetches) == 1:
+    if check is None or check.state is CheckState.ACTIVE or len(page.fetches) == 1:
         return EMPTY_HTML
     outcome = _cached_outcome(page, check)
     if outcome.before is None:
@@ -53,7 +53,7 @@ def link_to_outcome(page: DomainPage) -> Markup:
     return link_tag(url, phrase)
 
 
-def _cached_outcome(page: DomainPage, check: Fetch) -> CheckOutcome:
+def _cached_outcome(page: DomainPage, check: Check) -> CheckOutcome:
     """Return the check's outcome, cached because the bar is built for every request."""
     cache = page_cache().outcomes
     outcome = cache.get(page.domain, page.fetches)

@@ -4,7 +4,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName, subdomain_in
 from ppcfetch.formatting import _
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 
 _SUBDOMAIN_NOTE = _(
     "The archive lists ads by whole domain, so this page covers all of {}, not only {}."

@@ -23,7 +23,7 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import disambiguated_names
 from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost, read_remaining_cost
 from ppcfetch.checks.lifecycle.postgres.promotion import promotion_refusal
 from ppcfetch.checks.lifecycle.postgres.spending import read_price
@@ -55,15 +55,15 @@ from web.domain_page.outcome import link_to_outcome
 from web.domain_page.paid_domains import PaidDomains, paid_domains
 from web.domain_page.payers import PayerPage, page_of_payers, payer_rows, with_every_warning
 from web.domain_page.placements import country_options, estimate_look_up
-from web.domain_page.places import keep_positions
+from web.domain_page.polling import page_content_hash, page_poll_interval, progress_hash
+from web.domain_page.positions import keep_positions
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import ORDERS, Order, PageSection, PageSelection
 from web.domain_page.shares import shares_of
 from web.domain_page.summary import summarize, summary_html
 from web.domain_page.unread import lacks_preview, reading_form
-from web.domain_page.watching import page_content_hash, page_poll_interval, progress_hash
 from web.domain_page.wordings import MAX_TAB_ITEMS, Cards, Wordings, cards_of, wordings_of
-from web.http import notes
+from web.http import flash
 from web.http.visitor import cookie, current_user, may_browse, services, site
 from web.rendering.costs import allowance_left, cost_of_watch
 from web.rendering.facts import show_facts
@@ -82,7 +82,7 @@ _WITHDRAWN_AND_STOPPED = _(
 
 def render_page(state: DomainPage, selection: PageSelection) -> bytes:
     """Render the whole page from a freshly read state. Anonymous visitors share cached HTML."""
-    is_personal = current_user() or cookie(notes.COOKIE) or "HX-Request" in request.headers
+    is_personal = current_user() or cookie(flash.COOKIE) or "HX-Request" in request.headers
     # An advertiser's page also changes with the checks of its domains.
     if is_personal or not state.ads or state.domain.advertiser_id:
         return _render(read_domain(selection.query, state), selection).encode()
@@ -126,7 +126,7 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     `are_cards_filled` means that no visible ad still lacks its text or picture.
     """
     user, latest = current_user(), page.latest
-    active = latest if latest and latest.state is FetchState.ACTIVE else None
+    active = latest if latest and latest.state is CheckState.ACTIVE else None
     unfinished = latest if latest and (active or latest.needs_consent) else None
     requested = bool(user and active and services().requesters.include(active.id, user.id))
     remaining_cost = _read_remaining_cost(unfinished, user)
@@ -149,7 +149,7 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     return with_price(bar, price, allowance_left(price.ordinary))
 
 
-def _read_remaining_cost(unfinished: Fetch | None, user: User | None) -> RemainingCost | None:
+def _read_remaining_cost(unfinished: Check | None, user: User | None) -> RemainingCost | None:
     """Return what finishing a check will cost; None without such a check or a provider's quota."""
     read = services().catalogue.read
     quota = read(read_quota) if site().source.is_billed else None
@@ -159,7 +159,7 @@ def _read_remaining_cost(unfinished: Fetch | None, user: User | None) -> Remaini
     return read(read_remaining_cost, quota, unfinished, user_id=user_id, per_day=per_day)
 
 
-def _read_promotion_refusal(check: Fetch, user: User) -> NotAllowedNow | None:
+def _read_promotion_refusal(check: Check, user: User) -> NotAllowedNow | None:
     """Return the error for a limit that keeps the user from promoting or taking over a check."""
     limits = {"at_once": site().fetches_at_once, "per_day": site().pages_per_day}
     return services().catalogue.read(promotion_refusal, check.id, user.id, **limits)

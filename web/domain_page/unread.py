@@ -15,7 +15,7 @@ from ppcfetch.catalogue.views import ContentState, DomainPage, StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.pool import Pool
-from web.domain_page.watching import digest
+from web.domain_page.polling import digest
 from web.http.visitor import current_user, require_user, services
 
 MAX_ADS_PER_FORM = 48

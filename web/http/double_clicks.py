@@ -62,9 +62,9 @@ def install(app: Flask) -> None:
         if request.endpoint not in ONE_TIME_ENDPOINTS or is_cross_site(request):
             return None
         limit_form_size()
-        # `form_answers` is the cache in Redis, and `StreamUnavailable` means that Redis is down.
+        # `form_responses` is the cache in Redis, and `StreamUnavailable` means that Redis is down.
         if request.form.get(TOKEN_FIELD):
-            cache = services().form_answers
+            cache = services().form_responses
             with suppress(StreamUnavailable):
                 key = _submission_key()
                 # Wait for an earlier submission's response, or reserve the key for this one.

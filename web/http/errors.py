@@ -33,10 +33,10 @@ from ppcfetch.errors import (
 )
 from ppcfetch.formatting import _
 from ppcfetch.reports.logos import LOGO_RULE
+from web.http.flash import FlashMessage, set_flash
 from web.http.forms import SAFE_METHODS, ForeignForm, FormExpired, NotOverHttps, OtherAccount
-from web.http.notes import FlashMessage, set_flash
-from web.http.pasted_links import address_without_stray_ending
-from web.http.problems import InvalidQuestion, problem_response
+from web.http.pasted_links import url_without_stray_ending
+from web.http.problems import InvalidApiRequest, problem_response
 from web.http.responses import request_id
 from web.http.return_path import return_url
 from web.http.unsent import is_long_form, show_unsent
@@ -68,7 +68,7 @@ STATUSES = {
     InvalidAdvertiser: 404,  # like any other unknown ID
     InvalidDomain: 400,
     InvalidFilter: 400,
-    InvalidQuestion: 422,
+    InvalidApiRequest: 422,
     NotAllowedNow: 409,
     NotFound: 404,
     Unavailable: 503,
@@ -89,7 +89,7 @@ def install(app: Flask, forms: Mapping[str, FormRenderer]) -> None:
         if is_api():
             return _api_error(status, error)
         # Repair a link that was pasted with trailing punctuation, as in `/domains/oak.example).`
-        if _is_broken_link(status) and (url := address_without_stray_ending()):
+        if _is_broken_link(status) and (url := url_without_stray_ending()):
             keep_private()  # It may be a secret link.
             return redirect(url, HTTPStatus.MOVED_PERMANENTLY)
         text = _specific_message(error) or _default_explanation(status)[1]
@@ -123,11 +123,11 @@ def _api_error(status: int, error: Exception) -> BaseResponse:
     detail: str | None
     if isinstance(error, Unauthorized | Forbidden):
         detail = error.description
-    elif isinstance(error, NotFound | InvalidQuestion):
+    elif isinstance(error, NotFound | InvalidApiRequest):
         detail = str(error)
     else:
         detail = _specific_message(error)
-    errors = error.errors if isinstance(error, InvalidQuestion) else None
+    errors = error.errors if isinstance(error, InvalidApiRequest) else None
     reference = request_id() if status >= HTTPStatus.INTERNAL_SERVER_ERROR else None
     response = problem_response(
         status, detail or _default_explanation(status)[1], errors, reference

@@ -13,7 +13,7 @@ from web.http.return_path import PATH_SAFE, with_query
 _STRAY_ENDINGS = "/)]}>.,;:!*'\"” "
 
 
-def address_without_stray_ending() -> str | None:
+def url_without_stray_ending() -> str | None:
     """Return the request's URL without any trailing slash or punctuation.
 
     Return None if the path has no such ending, or if the trimmed path matches no route.

@@ -31,7 +31,7 @@ class Problem(BaseModel):
     reference: str | None = Field(default=None, description="name it when you report an error")
 
 
-class InvalidQuestion(PpcFetchError):
+class InvalidApiRequest(PpcFetchError):
     """The query string or the body is not as documented."""
 
     def __init__(self, *errors: WrongValue) -> None:
@@ -46,7 +46,7 @@ class InvalidQuestion(PpcFetchError):
         super().__init__("; ".join(parts))
 
     @classmethod
-    def of(cls, invalid: ValidationError) -> "InvalidQuestion":
+    def of(cls, invalid: ValidationError) -> "InvalidApiRequest":
         """Convert pydantic's validation errors, leaving out the submitted values."""
         return cls(
             *(

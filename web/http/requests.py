@@ -7,15 +7,15 @@ from flask import request
 
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.errors import NotAllowedNow
-from ppcfetch.watches.requests import CheckRequests
+from ppcfetch.watches.requests import UserActions
 from web.http.visitor import services, site
 
 
-def check_service() -> CheckRequests:
+def check_service() -> UserActions:
     """Return the service that starts checks, configured for the current form or API request."""
     site_services, config = services(), site()
     is_api = request.blueprint == "api"
-    return CheckRequests(
+    return UserActions(
         catalogue=site_services.catalogue,
         lists=site_services.lists,
         watches=site_services.watches,

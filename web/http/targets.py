@@ -37,7 +37,7 @@ def is_about_advertiser() -> bool:
     return request.path.removeprefix(API_PREFIX.rstrip("/")).startswith(ADVERTISERS)
 
 
-def target_of(name: str) -> DomainName:
+def parse_path_target(name: str) -> DomainName:
     """Parse `name` as an advertiser or a domain, depending on the path. Raises: InvalidDomain."""
     return parse_advertiser(name) if is_about_advertiser() else DomainName.parse(name)
 

@@ -26,10 +26,10 @@ from ppcfetch.news.queries.feed import FeedEntry, read_feed_page, read_url_id_cu
 from ppcfetch.news.queries.selection import EventFilter, read_events
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
-from ppcfetch.watches.news import read_now
-from web.http.targets import target_of
+from ppcfetch.watches.domain_status import read_now
+from web.http.targets import parse_path_target
 from web.http.visitor import keep_private, services
-from web.inbox.selection import whole_number
+from web.inbox.selection import parse_whole_number
 from web.inbox.summary import count_more, count_warnings, history_address
 from web.pages import blueprint
 
@@ -77,7 +77,7 @@ class FeedItem:
 @blueprint.get("/advertisers/<advertiser:domain>/new.<any(atom, json):kind>")
 def domain_feed(domain: str, kind: str) -> Response:
     """Serve the feed of a domain or advertiser."""
-    target = target_of(domain)
+    target = parse_path_target(domain)
     progress = services().catalogue.progress(target)  # raises if nobody has looked it up
     read = services().catalogue.read  # `read(f, ...)` calls `f(connection, ...)`.
     events = read(read_events, [target], EventFilter(known_after=read(read_now) - DOMAIN_FEED_AGE))
@@ -106,7 +106,7 @@ def watch_feed(feed: UUID, kind: str) -> Response:
 
 def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_domain: bool) -> Feed:
     """Build the requested feed page. If more pages follow, a last entry counts their events."""
-    page_number = whole_number(request.args.get("page")) or 1
+    page_number = parse_whole_number(request.args.get("page")) or 1
     feed_page = services().catalogue.read(read_feed_page, events, page_number, ads=MAX_AD_IDS)
     items = [
         _brand_item(entry)

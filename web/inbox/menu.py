@@ -19,7 +19,7 @@ MENU_COOKIE_TTL = timedelta(minutes=1)
 _COOKIE_PATTERN = re.compile(r"([0-9]{1,9})\.([0-9]{1,9})")
 
 
-def count_waiting(rows: int = 0) -> PendingDecisions:
+def count_pending_reviews(rows: int = 0) -> PendingDecisions:
     """Query the pending reviews, with up to `rows` rows, and cache the counts for the menu."""
     pending = services().catalogue.read(read_pending_decisions, require_user().id, rows)
     g.waiting = pending
@@ -34,7 +34,7 @@ def menu_counts() -> PendingDecisions:
     if request.method in SAFE_METHODS and (match := _COOKIE_PATTERN.fullmatch(cookie(COOKIE))):
         return PendingDecisions(int(match[1]), int(match[2]))
     try:
-        return count_waiting()
+        return count_pending_reviews()
     except Unavailable:
         return PendingDecisions(0, 0)
 

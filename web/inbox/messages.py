@@ -18,22 +18,22 @@ from ppcfetch.catalogue.words import public_error
 from ppcfetch.errors import UNEXPECTED, NotAllowedNow
 from ppcfetch.formatting import LOCALE, _
 from ppcfetch.notifications.chat import Service, service_of
-from ppcfetch.notifications.rhythm import Rhythm, is_time_zone, time_zones
+from ppcfetch.notifications.frequency import Frequency, is_time_zone, time_zones
 from ppcfetch.notifications.subscriptions import (
     WEEKDAY_NAMES,
     Subscription,
     SubscriptionOptions,
     Subscriptions,
-    describe_rhythm,
+    describe_frequency,
 )
 from ppcfetch.notifications.webhook import mask_webhook_url
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services, site
 from web.rendering.formatting import safe_path
 
 SCHEDULE_LABELS = {
-    Rhythm.AT_ONCE.value: _("Soon after a check has found something"),
-    Rhythm.DAILY.value: _("Every day"),
+    Frequency.AT_ONCE.value: _("Soon after a check has found something"),
+    Frequency.DAILY.value: _("Every day"),
     **{str(number): _("Every {}").format(day) for number, day in enumerate(WEEKDAY_NAMES, start=1)},
 }
 """The labels of the form's `time` field, by value: "at once", "daily" or a weekday's number."""
@@ -82,7 +82,7 @@ def add() -> Response:
         )
     options = _parse_options()
     if_no_news = request.form.get("quiet")
-    is_weekly_mail = by_mail and options.rhythm is Rhythm.WEEKLY
+    is_weekly_mail = by_mail and options.rhythm is Frequency.WEEKLY
     if if_no_news == "send" or (is_weekly_mail and if_no_news != "skip"):
         options = replace(options, even_if_nothing=True)
     try:
@@ -172,7 +172,7 @@ def _settings_page(problem: str | None = None, secret: str | None = None) -> Res
         subscriptions=store.of(user_id),
         unscheduled=store.unscheduled(user_id, watched=site().schedule_every is not None),
         lists=store.lists_of(user_id),
-        describe_rhythm=describe_rhythm,
+        describe_frequency=describe_frequency,
         chosen_time=_time_field_value,
         masked=mask_webhook_url,
         service=lambda url: CHAT_SERVICE_NAMES.get(service_of(url)),
@@ -193,7 +193,7 @@ def _settings_page(problem: str | None = None, secret: str | None = None) -> Res
 def _parse_options() -> SubscriptionOptions:
     """Parse the subscription form. Invalid values fall back to the defaults."""
     schedule, defaults = request.form.get("time", ""), SubscriptionOptions()
-    frequency = next((option for option in Rhythm if option == schedule), Rhythm.WEEKLY)
+    frequency = next((option for option in Frequency if option == schedule), Frequency.WEEKLY)
     is_weekday = schedule in SCHEDULE_LABELS and schedule.isdecimal()
     hour = request.form.get("hour", defaults.hour, type=int)
     return SubscriptionOptions(
@@ -206,7 +206,7 @@ def _parse_options() -> SubscriptionOptions:
 
 
 def _time_field_value(options: SubscriptionOptions) -> str:
-    return str(options.weekday) if options.rhythm is Rhythm.WEEKLY else options.rhythm
+    return str(options.weekday) if options.rhythm is Frequency.WEEKLY else options.rhythm
 
 
 def _zone_choices(current: str) -> Sequence[str]:

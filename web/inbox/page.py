@@ -11,7 +11,7 @@ from functools import cache, partial
 
 from flask import render_template, request, url_for
 
-from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.brand_alerts.alerts import read_full_alerts
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import diff_words
@@ -27,26 +27,26 @@ from ppcfetch.lists.grouping import read_checked_lists
 from ppcfetch.lists.roles import read_rivals
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import group_events, is_routine, is_update, split_minor
+from ppcfetch.news.sentences.copy_changes import opening_sentence
 from ppcfetch.news.sentences.descriptions import name_day, since_tracking_began
-from ppcfetch.news.sentences.move_words import opening_sentence
 from ppcfetch.news.sentences.sentences import count_rows, describe_row
-from ppcfetch.notifications.subscriptions import describe_rhythm
+from ppcfetch.notifications.subscriptions import describe_frequency
 from ppcfetch.watches.budget.share import DAY
 from ppcfetch.watches.budget.watch_cost import read_growth
+from ppcfetch.watches.domain_status import read_now
 from ppcfetch.watches.lateness.late_reasons import Stoppage, explain_late
 from ppcfetch.watches.lateness.lateness import read_late_watches
 from ppcfetch.watches.lateness.stoppages import read_stoppages
-from ppcfetch.watches.news import read_now
 from ppcfetch.watches.visits import Visit
 from ppcfetch.watches.watch_list import read_look_ups, read_news_start
 from ppcfetch.watches.watches import MAX_WATCHES
 from web.http.visitor import require_user, services, site
-from web.inbox.menu import count_waiting
+from web.inbox.menu import count_pending_reviews
 from web.inbox.messages import problem_of
 from web.inbox.rivals import read_busiest_rows
-from web.inbox.selection import chosen_day, selection_of
+from web.inbox.selection import chosen_day, parse_news_selection
 from web.inbox.summary import count_new_ads, count_warnings, start_day_choices, title_of
-from web.rendering.agreements import checks_awaiting_consent
+from web.rendering.agreements import checks_awaiting_agreement
 from web.rendering.formatting import day_near
 from web.review import rows
 
@@ -64,14 +64,14 @@ def show() -> str:
     """Render the inbox. Viewing it does not mark anything as read."""
     expanded = request.args.get("all")
     review_limit = decisions.REVIEW_PAGE_SIZE if expanded == "decisions" else INBOX_REVIEW_ROWS
-    reviews = count_waiting(review_limit)
+    reviews = count_pending_reviews(review_limit)
     # The page's script is reloading only the review rows.
     if rows.is_htmx_request():
         return render_template("inbox/update.html", waiting=reviews, whole=expanded, is_update=True)
     # Load the news. `read(f, ...)` calls `f(connection, ...)` in a database snapshot.
     user, read = require_user().id, services().catalogue.read
     visit = _record_visit(user)
-    selection = selection_of(visit)
+    selection = parse_news_selection(visit)
     since, now = news_start_time(visit), read(read_now)
     chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
     followed = read(read_followed_domains, user, since, now - site().stale_window)
@@ -94,7 +94,7 @@ def show() -> str:
         for item in items
     ]
     # Large domains whose first check waits for the user to agree to its cost.
-    agreement_form = checks_awaiting_consent()
+    agreement_form = checks_awaiting_agreement()
     need_agreement = [check.domain for check in agreement_form.checks] if agreement_form else []
     overdue = _explain_overdue_checks(user, followed)
     explained = {*need_agreement, *(domain for stoppage in overdue for domain in stoppage.titles)}
@@ -128,7 +128,7 @@ def show() -> str:
         look_ups=look_ups,
         feed=visit.feed,
         subscriptions=services().subscriptions.of(user),
-        describe_rhythm=describe_rhythm,
+        describe_frequency=describe_frequency,
         problem_of=problem_of,
         sends_mail=site().sends_mail,
         full_alerts=read(read_full_alerts, user),
@@ -174,7 +174,9 @@ def _news_context(
 ) -> dict[str, object]:
     """Return the template variables of the news section."""
     unchecked, is_all_lists = followed.unchecked_names, selection.list_id is None
-    requested = services().requesters.active_of(require_user().id, MAX_WATCHES) if unchecked else ()
+    requested = (
+        services().requesters.requested_domains(require_user().id, MAX_WATCHES) if unchecked else ()
+    )
     first_day, counted_from = selection.span.first_day, selection.span.counted_from
     is_unread = _selects_unread(selection)
     # Pin `until` in links to further pages, so that news that arrives meanwhile is not marked read.

@@ -9,14 +9,14 @@ from flask import request
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.inbox.news import NewsSelection
 from ppcfetch.news.queries.selection import EventFilter
-from ppcfetch.watches.news import read_now
+from ppcfetch.watches.domain_status import read_now
 from ppcfetch.watches.visits import Visit
 from web.http.visitor import services
 
 _MAX_DIGITS = 18
 
 
-def selection_of(visit: Visit) -> NewsSelection:
+def parse_news_selection(visit: Visit) -> NewsSelection:
     """Return the news that the URL selects, by default the unread news. Ignore invalid values.
 
     `since` is a date. It overrides `after` and `until`, which are events' serial numbers.
@@ -24,11 +24,11 @@ def selection_of(visit: Visit) -> NewsSelection:
     if day := chosen_day():
         span = EventFilter(first_day=day)
     else:
-        after = whole_number(request.args.get("after"))
+        after = parse_whole_number(request.args.get("after"))
         span = _unread_span(visit) if after is None else EventFilter(after=after)
-        span = replace(span, until=whole_number(request.args.get("until")))
-    page = whole_number(request.args.get("page")) or 1
-    return NewsSelection(span, whole_number(request.args.get("list")), page)
+        span = replace(span, until=parse_whole_number(request.args.get("until")))
+    page = parse_whole_number(request.args.get("page")) or 1
+    return NewsSelection(span, parse_whole_number(request.args.get("list")), page)
 
 
 def chosen_day() -> date | None:
@@ -38,7 +38,7 @@ def chosen_day() -> date | None:
     return None
 
 
-def whole_number(text: str | None) -> int | None:
+def parse_whole_number(text: str | None) -> int | None:
     """Parse a non-negative integer that fits a PostgreSQL bigint; None for any other text."""
     if text and text.isascii() and text.isdigit() and len(text) <= _MAX_DIGITS:
         return int(text)

@@ -13,7 +13,7 @@ from ppcfetch.inbox.watched import WatchedDomainNews
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import is_warning
 from ppcfetch.news.sentences.descriptions import describe, name_day
-from ppcfetch.watches.news import describe_failing, format_past_day
+from ppcfetch.watches.domain_status import describe_failing, format_past_day
 
 DAY = timedelta(days=1)
 
@@ -65,7 +65,7 @@ def count_new_ads(events: Sequence[Event], followed: int | None) -> str:
     return _("{} on {} of your {} domains").format(ads, number(len(targets)), number(followed))
 
 
-def sentences_of(watched: WatchedDomainNews, now: datetime) -> Sequence[str]:
+def event_sentences(watched: WatchedDomainNews, now: datetime) -> Sequence[str]:
     """Return a sentence per event of a domain, then a link to omitted events and any failure."""
     status = watched.status
     sentences = [str(describe(event, now)) for event in watched.events]

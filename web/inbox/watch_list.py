@@ -22,14 +22,14 @@ from ppcfetch.errors import InvalidDomain, NotAllowedNow
 from ppcfetch.formatting import _, number
 from ppcfetch.inbox.watched import WatchedDomainNews, read_news_page
 from web.domain_page.download import BYTE_ORDER_MARK
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.requests import check_service
 from web.http.targets import submitted_role
 from web.http.visitor import require_user, services
 from web.inbox import page as inbox
-from web.inbox.selection import selection_of, whole_number
-from web.inbox.summary import sentences_of
-from web.rendering.agreements import record_form_consent
+from web.inbox.selection import parse_news_selection, parse_whole_number
+from web.inbox.summary import event_sentences
+from web.rendering.agreements import record_form_agreement
 from web.rendering.costs import cost_of_watch
 
 COLUMNS = (
@@ -54,7 +54,7 @@ def download() -> Response:
     user = require_user()
     visit = services().visits.read(user.id)
     since = inbox.news_start_time(visit)
-    news = services().catalogue.read(read_news_page, user.id, selection_of(visit), since)
+    news = services().catalogue.read(read_news_page, user.id, parse_news_selection(visit), since)
     file = StringIO()
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(COLUMNS)
@@ -81,7 +81,7 @@ def add() -> BaseResponse:
 @blueprint.post("/watch/agree")
 def agree() -> BaseResponse:
     """Record the user's agreement to the cost of the first checks, as shown in the inbox."""
-    record_form_consent()
+    record_form_agreement()
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     set_flash(
         response, FlashMessage(_("Agreed. What fits your share is read now, the cheapest first."))
@@ -92,7 +92,7 @@ def agree() -> BaseResponse:
 @blueprint.post("/watch/read")
 def mark_read() -> BaseResponse:
     """Mark news as read up to `position`, the newest event when the inbox was rendered."""
-    user_id, position = require_user().id, whole_number(request.form.get("position"))
+    user_id, position = require_user().id, parse_whole_number(request.form.get("position"))
     if position is None:
         abort(HTTPStatus.BAD_REQUEST)
     visit = services().visits.read(user_id)
@@ -124,7 +124,7 @@ def renew_feed() -> BaseResponse:
 
 def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
     status = watched.status
-    first, *others = sentences_of(watched, now) or [""]
+    first, *others = event_sentences(watched, now) or [""]
     # Leave counts blank where a zero could just mean that checks are missing or failing.
     has_counts = status.checked_at and (status.new or not status.failing_since)
     times = (status.checked_at, status.failing_since)

@@ -12,12 +12,12 @@ from werkzeug.wrappers import Response
 from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.formatting import _, plural
 from web.http.confirmation import accepts_losses, ask_to_accept
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.requests import check_service
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 from web.lists.draft import submitted_draft
-from web.rendering.agreements import record_form_consent
+from web.rendering.agreements import record_form_agreement
 
 CHECK_INTERVALS = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
 """Maps the form's `refresh` value to the interval between a list's automatic checks."""
@@ -55,7 +55,7 @@ def watch(list_id: int) -> Response:
             return ask_to_accept(error, question=question, button=_("Unwatch all"), back=back)
     else:
         services().lists.watch(list_id, user.id)
-        record_form_consent()  # Records the user's agreement to the cost that the form showed.
+        record_form_agreement()  # Records the user's agreement to the cost that the form showed.
     return _redirect_to_list(list_id)
 
 

@@ -18,10 +18,10 @@ from ppcfetch.formatting import _, plural
 from ppcfetch.lists.attached_alerts import read_list_alerts
 from ppcfetch.lists.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
 from ppcfetch.lists.roles import Role, read_rivals, read_roles
-from ppcfetch.reports.list_addresses import AddressKind
+from ppcfetch.reports.secret_urls import SecretUrlKind
 from web.domain_page.selection import parse_enum
 from web.http.confirmation import accepts_losses, ask_to_accept
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.targets import submitted_role
 from web.http.visitor import require_user, services
 from web.lists import blueprint
@@ -120,7 +120,7 @@ def show_mentions(list_id: int) -> Response:
 @blueprint.post("/lists/<int:list_id>/addresses/revoke")
 def revoke_address(list_id: int) -> Response:
     """Let a list's owner revoke one of its secret URLs, whoever created it."""
-    kind = parse_enum(AddressKind, request.form.get("kind"))
+    kind = parse_enum(SecretUrlKind, request.form.get("kind"))
     key = request.form.get("key", type=int)
     if kind is None or key is None:
         raise BadRequest(_("The form does not name a secret address."))

@@ -17,7 +17,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import plural
 from ppcfetch.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
 from ppcfetch.lists.roles import read_roles
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.requests import check_service
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint

@@ -18,7 +18,7 @@ from ppcfetch.errors import InvalidFilter
 from ppcfetch.formatting import LOCALE, _, with_one_full_stop
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.news.queries.history import describe_wording_limit
-from ppcfetch.news.sentences.move_words import move_sentence
+from ppcfetch.news.sentences.copy_changes import change_sentence
 from ppcfetch.news.sentences.sentences import describe_row
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reports.facts import read_facts_page
@@ -151,5 +151,5 @@ def _group_by_state(offers: Sequence[Offer]) -> Mapping[OfferState, Sequence[Off
 def _opening_sentence(overview: ListOverview) -> str:
     """Describe the period's most important change, or return "" if there is none."""
     if row := overview.opening:
-        return move_sentence(row) or with_one_full_stop(f"{describe_row(row)}.")
+        return change_sentence(row) or with_one_full_stop(f"{describe_row(row)}.")
     return ""

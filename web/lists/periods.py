@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 from ppcfetch.days import archive_today, today_in
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
 from ppcfetch.formatting import _, day
-from ppcfetch.notifications.rhythm import is_time_zone
+from ppcfetch.notifications.frequency import is_time_zone
 from ppcfetch.reports.period import ReportPeriod
 from web.http.visitor import require_user
 

@@ -15,9 +15,9 @@ from ppcfetch.inbox.reviews import read_list_review
 from ppcfetch.lists.table import LIST_PAGE_SIZE
 from ppcfetch.verdicts import Verdict
 from web.domain_page.selection import parse_enum
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services
-from web.inbox.menu import count_waiting
+from web.inbox.menu import count_pending_reviews
 from web.lists import blueprint
 from web.lists.table import parse_row_choice
 
@@ -30,7 +30,7 @@ def review(list_id: int) -> str:
     rows = services().catalogue.read(
         read_list_review, user.id, list_id, choice.text, page=choice.page
     )
-    count_waiting()  # Updates the menu's count of pending reviews.
+    count_pending_reviews()  # Updates the menu's count of pending reviews.
     return render_template("lists/review.html", kept=domain_list, text=choice.text, found=rows)
 
 

@@ -13,7 +13,7 @@ from ppcfetch.formatting import _, number
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.news.queries.selection import read_ads_by_key
 from ppcfetch.reports.saved_ads import MAX_NOTE
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 

@@ -14,15 +14,15 @@ from werkzeug.wrappers import Response
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.export import FileFormat
 from ppcfetch.catalogue.running_count import read_running_counts
-from ppcfetch.checks.lifecycle.postgres.hold import read_any_pause
+from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.days import archive_today
 from ppcfetch.formatting import _
 from ppcfetch.lists.choice import RowChoice, Tab
 from ppcfetch.lists.headlines import read_headlines, read_taken_down
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.lists.rows import backlog_of_list, read_list_rows
-from ppcfetch.lists.strangers import has_disputed_account
 from ppcfetch.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
+from ppcfetch.lists.third_parties import has_disputed_account
 from ppcfetch.pool import Pool
 from ppcfetch.reports.overview import is_list_unfinished
 from ppcfetch.verdicts.words import VERDICT_LABELS

@@ -15,7 +15,7 @@ from werkzeug.wrappers import Response
 from ppcfetch.ad_content.store import MAX_EARLIER
 from ppcfetch.ad_content.window import unread_among
 from ppcfetch.archive.ad import Ad
-from ppcfetch.archive.content import WordsOrigin
+from ppcfetch.archive.content import TextOrigin
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform, Targeting
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
@@ -192,7 +192,7 @@ def _format_citation(page: AdPage) -> str:
         f"“{excerpt}”." if excerpt else "",
         with_one_full_stop(attribution),
         _describe_dates(creative),
-        _("Words read from its picture.") if stored.content.source is WordsOrigin.PICTURE else "",
+        _("Words read from its picture.") if stored.content.source is TextOrigin.PICTURE else "",
         source,
         url_for(
             "pages.ad",

@@ -17,7 +17,7 @@ from web.domain_page.selection import (
     selection_or_problem,
     submitted_selection,
 )
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.return_path import with_query
 from web.http.visitor import require_user, services
 from web.pages import blueprint

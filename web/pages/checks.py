@@ -1,6 +1,6 @@
-"""The Flask view for the page of one check (`Fetch`): one download of a domain's ads.
+"""The Flask view for the page of one check (`Check`): one download of a domain's ads.
 
-A full check reads the whole listing in Google's ad archive. A short check (`is_refresh`) stops at
+A full check reads the whole listing in Google's ad archive. A short check (`is_short`) stops at
 the ads that are already stored, which works only if the listing is in date order.
 """
 
@@ -22,28 +22,28 @@ from ppcfetch.catalogue.words import (
     count_pages,
     describe_loss,
 )
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import Check, CheckReason, CheckState
 from ppcfetch.formatting import _, duration, shown_day
 from web.domain_page.bar import describe_total
 from web.domain_page.outcome import describe_new_ads
-from web.http.targets import target_of
+from web.http.targets import parse_path_target
 from web.http.visitor import current_user, services
 from web.pages import blueprint
 
-MAX_FETCH_ID = 2**63 - 1
+MAX_CHECK_ID = 2**63 - 1
 CARDS = 12
 
 OUTCOMES = {
-    FetchState.ACTIVE: _("This check is still running."),
-    FetchState.PARTIAL: _("This check ended early. We kept what was found."),
-    FetchState.FAILED: _("This check failed."),
-    FetchState.CANCELLED: _("This check was stopped on request. We kept what was found."),
+    CheckState.ACTIVE: _("This check is still running."),
+    CheckState.PARTIAL: _("This check ended early. We kept what was found."),
+    CheckState.FAILED: _("This check failed."),
+    CheckState.CANCELLED: _("This check was stopped on request. We kept what was found."),
 }
 REASONS = {
-    FetchReason.PERSON: _("Requested by a person"),
-    FetchReason.COMMAND: _("Requested by an operator’s command"),
-    FetchReason.IMPORT: _("Requested with a list of domains"),
-    FetchReason.SCHEDULE: _("Automatic, because it is watched"),
+    CheckReason.PERSON: _("Requested by a person"),
+    CheckReason.COMMAND: _("Requested by an operator’s command"),
+    CheckReason.IMPORT: _("Requested with a list of domains"),
+    CheckReason.SCHEDULE: _("Automatic, because it is watched"),
 }
 
 
@@ -66,8 +66,8 @@ class AdSection:
 @blueprint.get("/advertisers/<advertiser:domain>/fetches/<int:fetch_id>")
 def fetch(domain: str, fetch_id: int) -> str:
     """Show when and why a domain was checked, how that went, and what was new."""
-    target = target_of(domain)
-    page = services().catalogue.read(read_check, target, min(fetch_id, MAX_FETCH_ID))
+    target = parse_path_target(domain)
+    page = services().catalogue.read(read_check, target, min(fetch_id, MAX_CHECK_ID))
     check, user = page.fetch, current_user()
     is_requester = user is not None and check.is_requested_by(user.id)
     profile = services().catalogue.read(read_profiles, [target.name]).get(target.name)
@@ -79,7 +79,7 @@ def fetch(domain: str, fetch_id: int) -> str:
         title=services().catalogue.read(read_titles, [target])[target],
         searched=target.unicode,
         outcome=_describe_outcome(check, services().catalogue.read(read_outcome, check)),
-        missed=describe_missed_ads(check) if check.state is FetchState.DONE else "",
+        missed=describe_missed_ads(check) if check.state is CheckState.DONE else "",
         not_covered=POLITICAL_NOTE if profile and profile.is_political else None,
         reason=_("Requested by you") if is_requester else REASONS[check.reason],
         read=_describe_download(check),
@@ -92,9 +92,9 @@ def fetch(domain: str, fetch_id: int) -> str:
     )
 
 
-def _describe_outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
+def _describe_outcome(fetch: Check, outcome: CheckOutcome) -> str:
     """Return the page's opening sentence: how the check ended and what it found."""
-    if fetch.state is not FetchState.DONE:
+    if fetch.state is not CheckState.DONE:
         return OUTCOMES[fetch.state]
     if fetch.shrunk:  # almost all known ads were missing
         return MISSING_ADS_NOTE
@@ -102,7 +102,7 @@ def _describe_outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
         return describe_loss(fetch.lost)
     if outcome.before is None:  # there is no earlier check that read all running ads
         ads = count_ads(fetch.found)
-        if has_missed_ads(fetch) or fetch.is_refresh:
+        if has_missed_ads(fetch) or fetch.is_short:
             return _("This check found {}.").format(ads)
         return _("This was the first complete check. It found {}.").format(ads)
     since = _("the previous check, on {} (Pacific time)").format(shown_day(outcome.before))
@@ -111,12 +111,12 @@ def _describe_outcome(fetch: Fetch, outcome: CheckOutcome) -> str:
     return _("Only a part of the ads could be compared with {}.").format(since)
 
 
-def _describe_download(fetch: Fetch) -> str:
+def _describe_download(fetch: Check) -> str:
     """Say how many ads and pages were downloaded, how far back, and how long that took."""
     if not fetch.pages:
         return _("nothing")
     text = _("{} on {} of the archive").format(count_ads(fetch.found), count_pages(fetch.pages))
-    if fetch.is_refresh and fetch.in_order and not has_missed_ads(fetch):
+    if fetch.is_short and fetch.in_order and not has_missed_ads(fetch):
         text = _("{}, back to {}; older ones were already known").format(
             text, shown_day(fetch.until)
         )

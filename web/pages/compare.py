@@ -22,7 +22,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import describe_doubt, split_entries
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.formatting import _, number
-from web.domain_page.figures import Figure, figures_of
+from web.domain_page.figures import Figure, comparison_figures
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import PageSelection, selection_from
 from web.pages import blueprint
@@ -33,7 +33,7 @@ MAX_INPUT_LENGTH = 5_000  # enough for four long links
 MAX_SUGGESTED_DOMAINS = 8
 ADS_PER_DOMAIN = 2
 ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"))
-"""The row labels, in the order of the figures that `figures_of` returns."""
+"""The row labels, in the order of the figures that `comparison_figures` returns."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,7 +112,7 @@ def _build_column(domain: DomainName, domains: Sequence[DomainName]) -> Comparis
     return ComparisonColumn(
         page=page,
         selection=selection,
-        figures=figures_of(page, selection),
+        figures=comparison_figures(page, selection),
         formats=_describe_formats(page),
         cards=group_into_cards(ads_with_content)[:ADS_PER_DOMAIN],
         without=_compare_url([other for other in domains if other != domain]),

@@ -13,7 +13,7 @@ from ppcfetch.catalogue.domain_index import (
     read_index_rows,
 )
 from ppcfetch.days import archive_day
-from ppcfetch.watches.news import read_now
+from ppcfetch.watches.domain_status import read_now
 from web.http.return_path import return_url
 from web.http.visitor import may_browse, services
 from web.pages import blueprint

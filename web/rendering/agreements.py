@@ -78,7 +78,7 @@ def first_checks_of(
     return _build_form(read(read_first_checks, [*rivals, *clients]), rivals, clients)
 
 
-def checks_awaiting_consent() -> FirstChecks | None:
+def checks_awaiting_agreement() -> FirstChecks | None:
     """Return the first checks that are waiting for the signed-in user's agreement, if any."""
     if not site().source.is_billed:
         return None
@@ -97,7 +97,7 @@ def watch_limit() -> str:
     return template.format(number(services().catalogue.read(read_default_ceiling)))
 
 
-def record_form_consent() -> None:
+def record_form_agreement() -> None:
     """Record the agreement in the submitted form, if any. Raises: InvalidDomain, NotAllowedNow."""
     estimates: dict[DomainName, int | None] = {}
     maximums: dict[DomainName, int] = {}

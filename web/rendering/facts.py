@@ -13,8 +13,9 @@ from statistics import median_low
 
 from babel.lists import format_list
 
-from ppcfetch.ad_volume.acts import FALL_KINDS
-from ppcfetch.ad_volume.change_words import (
+from ppcfetch.ad_volume.activity import Activity, is_big_difference
+from ppcfetch.ad_volume.comparison import Comparison, measure_difference, rounded
+from ppcfetch.ad_volume.comparison_sentences import (
     count_date_suffix,
     describe_before,
     describe_count,
@@ -22,9 +23,8 @@ from ppcfetch.ad_volume.change_words import (
     format_ad_count,
     remark_on,
 )
-from ppcfetch.ad_volume.comparison import Comparison, measure_difference, rounded
-from ppcfetch.ad_volume.levels import Activity, is_big_difference
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, HORIZON
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, day_in_words, isolate_bidi, number, plural

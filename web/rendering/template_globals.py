@@ -9,7 +9,7 @@ from datetime import datetime
 from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
-from ppcfetch.ad_volume.change_words import LATE_ADS_NOTE, format_ad_count
+from ppcfetch.ad_volume.comparison_sentences import LATE_ADS_NOTE, format_ad_count
 from ppcfetch.archive.only_country import (
     country_note,
     country_phrase,
@@ -34,10 +34,10 @@ from ppcfetch.formatting import (
     sanitise_text,
 )
 from ppcfetch.news.sentences.line import DOUBT_NOTE
-from ppcfetch.reports.typed import direction_of
+from ppcfetch.reports.user_text import direction_of
 from ppcfetch.wiring.addresses import is_local_link
+from web.http.flash import pop_flash
 from web.http.forms import form_token
-from web.http.notes import pop_flash
 from web.http.return_path import return_url
 from web.http.visitor import may_browse, services, site
 from web.pages.pictures import picture_address

@@ -12,7 +12,7 @@ from ppcfetch.formatting import with_one_full_stop
 from ppcfetch.news.sentences.clause import Clause
 from ppcfetch.news.sentences.line import DOUBT_MARK
 from ppcfetch.reports.changes import RivalChange
-from ppcfetch.reports.grounds import row_dependencies
+from ppcfetch.reports.dependencies import row_dependencies
 from ppcfetch.reports.repeats import contains_phrase
 from web.rendering.facts import ShownFacts
 

@@ -11,7 +11,7 @@ from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.current_offers import CurrentOffer, find_offers
 from ppcfetch.reports.edits import MAX_NAME, key_domain
 from ppcfetch.reports.pins import quote_pins
-from ppcfetch.reports.typed import parse_line
+from ppcfetch.reports.user_text import parse_line
 from web.http.visitor import services
 
 

@@ -36,7 +36,7 @@ from ppcfetch.reports.drafts import (
 from ppcfetch.reports.links import ReportLink
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.saved_form import FormEdit, FormKey, SavedForm
-from ppcfetch.reports.typed import clean_line, clean_lines
+from ppcfetch.reports.user_text import clean_line, clean_lines
 from web.http.unsent import label_of
 from web.http.visitor import require_user, services
 from web.reports.edit_fields import ROW_KEY, edits_in

@@ -26,8 +26,8 @@ from web.http.assets import CACHE_FOREVER, FOLDER
 from web.http.visitor import keep_private, services, site
 from web.lists.periods import is_over
 from web.reports import blueprint
-from web.reports.seen import fingerprint, has_changed
-from web.reports.words import content_context
+from web.reports.context import content_context
+from web.reports.preview_fingerprint import fingerprint, has_changed
 
 _LOGO_PLACEHOLDER = UUID(int=0)
 """Reserves the logo's position in a stored page. Each visit shows the author's current logo."""

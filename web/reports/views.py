@@ -29,7 +29,7 @@ from ppcfetch.reports.report import (
     MAX_SENDER,
     MAX_TITLE,
 )
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import keep_private, require_user, services
 from web.lists.periods import describe_early_end, is_over, named_periods, user_local_date
 from web.reports import blueprint

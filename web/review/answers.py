@@ -18,7 +18,7 @@ from ppcfetch.domains.targets import parse_target
 from ppcfetch.formatting import _, plural
 from ppcfetch.inbox.decisions import MAX_QUESTIONS, REVIEW_PAGE_SIZE
 from web.domain_page.selection import parse_enum
-from web.http.notes import FlashMessage, set_flash
+from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.rendering.formatting import safe_path
 from web.review import blueprint

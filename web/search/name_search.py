@@ -18,7 +18,7 @@ from ppcfetch.catalogue.titles import short_id
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, country, number, sanitise_text
-from ppcfetch.name_search.answers import (
+from ppcfetch.name_search.results import (
     InvalidName,
     NameSearch,
     read_checked_ad_counts,

@@ -7,12 +7,12 @@ $60" from 10 March. The cut is found in three steps:
 2. A worker's background thread calls `wording_queue.process_wording_queue`, and
    `phrase_store.record_words` stores a *version* of B: the ad's text over a range of days.
    `Phrasebook` recognises the phrases, and `text.prices.terms.read_terms` finds the price.
-3. Once the older ads are read, `write_moves` runs `OfferChangeDetector`, which finds A among
+3. Once the older ads are read, `write_copy_changes` runs `OfferChangeDetector`, which finds A among
    the ads that `stored_history` has loaded for B. `evidence_levels.strongest_claim` decides what
    the two ads prove. The result is stored as an event, which gets its position in the news at
    commit.
 
-The cut is then ranked and sent like other news. `news.sentences.move_words` writes its sentence.
+The cut is then ranked and sent like other news. `news.sentences.copy_changes` writes its sentence.
 
 The tables now hold:
 

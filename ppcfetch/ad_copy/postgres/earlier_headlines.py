@@ -6,15 +6,15 @@ from datetime import date
 import msgspec
 from sqlalchemy import Connection
 
-from ppcfetch.ad_copy.moves import Move
+from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.postgres.phrase_store import read_phrases
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.text.prices.terms import changed_terms
 
-_COPY_CHANGE_DECODER = msgspec.json.Decoder(Move)
+_COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 
 # One row per requested ad and confirmed change to one of its current offers, oldest first. `place`
 # is the ad's index in the arrays, and `topic` an offer's ID. `domain || ''` and `OFFSET 0` make

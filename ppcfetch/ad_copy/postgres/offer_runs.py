@@ -12,12 +12,12 @@ from datetime import date, timedelta
 from itertools import accumulate
 from typing import NamedTuple
 
-from ppcfetch.ad_copy.moves import (
-    MIN_REACH,
+from ppcfetch.ad_copy.copy_changes import (
+    MIN_IMPACT,
     REPLACEMENT_GRACE,
     REPLACING_KINDS,
-    Move,
-    weigh_move,
+    CopyChange,
+    copy_change_impact,
 )
 from ppcfetch.ad_copy.runs import OfferRun, join_runs
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
@@ -40,7 +40,7 @@ class OfferEvent(NamedTuple):
 
     id: int
     day: date
-    move: Move
+    move: CopyChange
     away_since: date | None = None
     """For an ending, the last day on which the offer was shown."""
     is_doubted: bool = False
@@ -151,7 +151,7 @@ def _begins_offer(event: OfferEvent) -> bool:
 
 
 def _impact(event: OfferEvent) -> float:
-    return weigh_move(event.move, event.ads, event.read_ads)
+    return copy_change_impact(event.move, event.ads, event.read_ads)
 
 
 def _rank_events(events: Sequence[OfferEvent]) -> Iterator[_RankedEvent]:
@@ -165,4 +165,4 @@ def _rank_events(events: Sequence[OfferEvent]) -> Iterator[_RankedEvent]:
         is_change = (
             copy_change.kind in REPLACING_KINDS or copy_change.kind is MoveKind.PERHAPS_CHANGED
         )
-        yield _RankedEvent(event_id, impact, is_change, copy_change.is_minor or impact < MIN_REACH)
+        yield _RankedEvent(event_id, impact, is_change, copy_change.is_minor or impact < MIN_IMPACT)

@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.ad_copy.moves import Move
+from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.postgres.offer_runs import AdDays, OfferEvent, rows_of_offer
 from ppcfetch.ad_copy.postgres.phrase_store import extend_idle_timeout, read_phrases
 from ppcfetch.ad_copy.runs import OfferRun
@@ -24,7 +24,7 @@ from ppcfetch.news_kinds import MoveKind
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
 from ppcfetch.text.prices.terms import Terms
 
-_COPY_CHANGE_DECODER = msgspec.json.Decoder(Move)
+_COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 _Offer = tuple[str, int]
 """An advertiser and a topic."""
 

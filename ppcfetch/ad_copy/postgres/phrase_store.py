@@ -18,9 +18,9 @@ from sqlalchemy import Connection, Row, TextClause, text
 from ppcfetch.ad_copy.phrase import HIDDEN_MARKER, Phrase, search_keys
 from ppcfetch.ad_copy.phrasebook import MAX_PHRASES_PER_KEY, Phrasebook
 from ppcfetch.ad_copy.splitting import Piece, Place, split_ad
-from ppcfetch.archive.content import WordsOrigin
+from ppcfetch.archive.content import TextOrigin
 from ppcfetch.days import archive_day
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.text.prices.terms import Terms
 
 _TERMS_DECODER = msgspec.json.Decoder(Terms)
@@ -290,19 +290,19 @@ def _previews(row: Row[Any]) -> Iterator[_Preview]:
     earlier_texts = () if row.version_id else row.earlier
     for earlier in earlier_texts:
         if earlier.get("headline"):
-            is_exact = earlier.get("words_from") == WordsOrigin.SCRIPT
+            is_exact = earlier.get("words_from") == TextOrigin.SCRIPT
             texts = earlier["headline"], earlier.get("description"), earlier.get("sitelinks") or ()
             picture = None if is_exact else f"{row.creative_id} {earlier['until']}".encode()
             until = archive_day(datetime.fromisoformat(earlier["until"]))
             yield _Preview(split_ad(*texts, is_exact=is_exact), picture, until)
-    is_exact = row.source == WordsOrigin.SCRIPT
+    is_exact = row.source == TextOrigin.SCRIPT
     pieces = split_ad(row.headline, row.description, row.sitelinks, is_exact=is_exact)
     yield _Preview(pieces, None if is_exact else row.picture or b"")
 
 
 def _is_same_preview(row: Row[Any], columns: Mapping[str, list[int]]) -> bool:
     """Return whether an ad still has the preview of its current version."""
-    if row.source == WordsOrigin.SCRIPT:
+    if row.source == TextOrigin.SCRIPT:
         return row.version_picture is None and columns["phrase_ids"] == row.phrase_ids
     return bool(row.version_picture == row.picture)
 

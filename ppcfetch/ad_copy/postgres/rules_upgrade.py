@@ -20,10 +20,10 @@ from zlib import crc32
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.ad_copy.claims import ClaimReview, StoredClaim
+from ppcfetch.ad_copy.detector import CopyChangeDetector
 from ppcfetch.ad_copy.history import AdVersion
-from ppcfetch.ad_copy.judging import MoveDetector
 from ppcfetch.ad_copy.phrase import Phrase
-from ppcfetch.ad_copy.postgres.move_store import event_from_row, update_events
+from ppcfetch.ad_copy.postgres.event_store import event_from_row, update_events
 from ppcfetch.ad_copy.postgres.phrase_store import (
     correct_versions,
     extend_idle_timeout,
@@ -226,7 +226,7 @@ def settle_claims(connection: Connection, state: Row[Any], today: date, limit: i
     for version in loader.read_ads(ads, _MAX_VERSIONS_PER_AD).values():
         by_ad[version.ad].append(version)
     history, log = loader.load_around([version for group in by_ad.values() for version in group])
-    detector = MoveDetector(history, log, date.min)
+    detector = CopyChangeDetector(history, log, date.min)
     review, upheld = ClaimReview(detector, history, log), {}
     for claim in claims:
         versions = [version for ad in _ads_of(claim) for version in by_ad[ad]]

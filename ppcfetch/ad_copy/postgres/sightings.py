@@ -2,8 +2,8 @@
 
 A *version* is an ad's text over a range of days. The table `sightings` indexes versions by *topic*,
 the ID shared by equivalent phrases. A version is due for *review* when it stops or resumes, and
-again when its phrases may count as replaced or ended. After a check, `write_moves` re-examines
-only the topics of such versions.
+again when its phrases may count as replaced or ended. After a check, `write_copy_changes`
+re-examines only the topics of such versions.
 """
 
 from collections.abc import Mapping

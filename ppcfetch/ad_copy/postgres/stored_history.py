@@ -13,7 +13,8 @@ from functools import cache
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.ad_copy.findings import CopyEvent, MoveLog
+from ppcfetch.ad_copy.detector import quote_offers
+from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
 from ppcfetch.ad_copy.history import (
     MAX_COUNTED_ADS,
     MAX_SIGHTINGS,
@@ -22,10 +23,9 @@ from ppcfetch.ad_copy.history import (
     index_keys,
     topics_of,
 )
-from ppcfetch.ad_copy.judging import quote_offers
 from ppcfetch.ad_copy.offer_keys import former_price_hash, variant_hash, wording_hash
 from ppcfetch.ad_copy.phrase import Phrase, comparison_keys, word_keys
-from ppcfetch.ad_copy.postgres.move_store import read_topic_moves
+from ppcfetch.ad_copy.postgres.event_store import read_topic_events
 from ppcfetch.ad_copy.postgres.phrase_store import (
     extend_idle_timeout,
     open_phrasebook,
@@ -164,7 +164,7 @@ class StoredHistory:
         """Return the topics that the versions show."""
         return {topic for version in versions for topic in topics_of(version, self.phrases)}
 
-    def load_around(self, versions: Collection[AdVersion]) -> tuple[PhraseHistory, MoveLog]:
+    def load_around(self, versions: Collection[AdVersion]) -> tuple[PhraseHistory, CopyEventLog]:
         """Load the history and the stored copy changes that are relevant to the versions."""
         connection, domain = self._connection, self._domain
         extend_idle_timeout(connection, len(versions))
@@ -189,8 +189,8 @@ class StoredHistory:
         # The same words with other amounts have copy changes of their own.
         wordings = set(map(wording_hash, offers))
         same_wording = self._loaded_offers_in(wordings)
-        events = read_topic_moves(connection, domain, topics, with_unsettled=True)
-        events += read_topic_moves(
+        events = read_topic_events(connection, domain, topics, with_unsettled=True)
+        events += read_topic_events(
             connection, domain, {offer.topic for offer in same_wording} - topics
         )
         self._load_event_phrases(events)
@@ -207,13 +207,13 @@ class StoredHistory:
         self._load_topics({phrase.topic for phrase in (*event_phrases, *similar)})
         related_offers = [phrase for phrase in (*event_phrases, *same_wording) if phrase.terms]
         self._load_topics({*map(variant_hash, related_offers), *map(wording_hash, related_offers)})
-        events += read_topic_moves(
+        events += read_topic_events(
             connection, domain, {topic for topic in self._topics - topics if topic > 0}
         )
         self._load_event_phrases(events)
         distinct = {event.event_id: event for event in events}.values()
         in_order = sorted(distinct, key=lambda event: (event.day, event.event_id))
-        return self._build_history(), MoveLog(in_order)
+        return self._build_history(), CopyEventLog(in_order)
 
     def store_first_day(self, history: PhraseHistory) -> None:
         """Store a history's first day, if it is earlier than the stored day."""

@@ -15,7 +15,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.ad_copy.postgres.moves import write_moves
+from ppcfetch.ad_copy.postgres.detection import write_copy_changes
 from ppcfetch.ad_copy.postgres.phrase_store import NewWords, ReportingMode, record_words
 from ppcfetch.ad_copy.postgres.rules_upgrade import read_rules
 from ppcfetch.catalogue.figures import new_ad_cutoff
@@ -145,7 +145,7 @@ def process_wording_queue(engine: Engine, length: timedelta) -> int:
         with engine.connect() as connection:
             processed = _drain_queue(connection, deadline, failures)
         process_day_queue(
-            engine, "endings", timedelta(seconds=deadline - time.monotonic()), write_moves
+            engine, "endings", timedelta(seconds=deadline - time.monotonic()), write_copy_changes
         )
     return processed
 
@@ -161,7 +161,7 @@ def _drain_queue(connection: Connection, deadline: float, failures: DeferredErro
         if batch is None:
             return processed
         with failures.kept(), connection.begin():
-            processed += judge_domain(connection, *batch)
+            processed += process_queued_ads(connection, *batch)
         if time.monotonic() >= deadline:
             return processed
 
@@ -176,7 +176,7 @@ def take_next(
     return (rows[0].domain, [row.id for row in rows]) if rows else None
 
 
-def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int:
+def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) -> int:
     """Store the words of queued ads and write their events; return how many left the queue.
 
     An ad waits in the queue until a complete check has listed it.
@@ -199,7 +199,7 @@ def judge_domain(connection: Connection, domain: str, ids: Sequence[int]) -> int
     ads = [_classify_ad(row, domain_row) for row in rows if row.id not in waiting]
     record_words(connection, domain, ads)
     connection.execute(_DELETE_QUEUED, {"ids": ready_ids})
-    take_step(connection, {"task": "endings", "domain": domain}, write_moves)
+    take_step(connection, {"task": "endings", "domain": domain}, write_copy_changes)
     if any(row.is_inherited for row in rows):
         connection.execute(_MARK_AS_NEWS, {"domain": domain, "checked_at": domain_row.checked_at})
     return len(ready_ids)
@@ -209,7 +209,7 @@ def _lock_for_new_words(connection: Connection, domain: str, today: date) -> boo
     """Lock the domain's `event_queue` row; return False if a rules upgrade is unfinished."""
     connection.execute(_QUEUE_DETECTION, {"domain": domain, "day": today})
     if read_rules(connection, domain).is_upgrading:
-        take_step(connection, {"task": "endings", "domain": domain}, write_moves)
+        take_step(connection, {"task": "endings", "domain": domain}, write_copy_changes)
         connection.execute(_QUEUE_DETECTION, {"domain": domain, "day": today})
     return not read_rules(connection, domain).is_upgrading
 

@@ -89,7 +89,7 @@ UPDATE quota SET refusal = :refusal, refused_until = clock_timestamp() + CAST(:r
 """)
 
 
-class QuotaHold(StrEnum):
+class QuotaPause(StrEnum):
     """Why no search may be sent to the provider."""
 
     KEY = "key"
@@ -122,7 +122,7 @@ class Quota:
     automatic: int
     """The number of searches that automatic checks have used in this period."""
     refusal: str | None
-    """The provider's last refusal: `QuotaHold.KEY`, or `QuotaHold.HOURLY` until `refused_until`."""
+    """The provider's last refusal: `QuotaPause.KEY`, or `HOURLY` until `refused_until`."""
     refused_until: datetime | None
     began_at: datetime | None = None
     renews_early: bool = False
@@ -157,45 +157,45 @@ class Quota:
         plan_size = max(self.per_month or 0, self.left_at_start)
         return self.ends_at is not None and self.searches_left <= plan_size * _LOW_FRACTION
 
-    def hold(self, *, is_automatic: bool = False) -> QuotaHold | None:
+    def hold(self, *, is_automatic: bool = False) -> QuotaPause | None:
         """Return why a search has to wait, or None if it may be sent."""
-        if self.refusal == QuotaHold.KEY:
-            return QuotaHold.KEY
+        if self.refusal == QuotaPause.KEY:
+            return QuotaPause.KEY
         if self.ends_at is None:
-            return QuotaHold.UNREAD
+            return QuotaPause.UNREAD
         if self.searches_left <= 0:
-            return QuotaHold.USED_UP
+            return QuotaPause.USED_UP
         if is_automatic and not self.automatic_left:
-            return QuotaHold.SHARE_USED
+            return QuotaPause.SHARE_USED
         is_throttled = self.refused_until is not None and self.refused_until > self.now
-        return QuotaHold.HOURLY if is_throttled else None
+        return QuotaPause.HOURLY if is_throttled else None
 
-    def end_of(self, hold: QuotaHold) -> datetime:
+    def end_of(self, hold: QuotaPause) -> datetime:
         """Return when a pause ends or, if that is unknown, when the account is next polled."""
         next_poll = self.now + timedelta(minutes=1)
-        if hold is QuotaHold.HOURLY:
+        if hold is QuotaPause.HOURLY:
             return self.refused_until or next_poll
-        if hold in {QuotaHold.USED_UP, QuotaHold.SHARE_USED}:
+        if hold in {QuotaPause.USED_UP, QuotaPause.SHARE_USED}:
             return max(self.ends_at or next_poll, next_poll)
         return next_poll
 
-    def explain(self, hold: QuotaHold) -> str:
+    def explain(self, hold: QuotaPause) -> str:
         """Return a user-facing explanation of why work is waiting, and until when."""
         match hold:
-            case QuotaHold.KEY:
+            case QuotaPause.KEY:
                 return _(
                     "The provider does not accept our key. Checks keep their place and continue"
                     " once the operator has corrected it."
                 )
-            case QuotaHold.UNREAD:
+            case QuotaPause.UNREAD:
                 return _("The provider has not said yet how many searches are left in the plan.")
-            case QuotaHold.HOURLY:
+            case QuotaPause.HOURLY:
                 template = _(
                     "The provider’s limit of searches for this hour is reached. Checks keep their"
                     " place and are tried again on {}."
                 )
                 return template.format(format_moment(self.end_of(hold)))
-            case QuotaHold.USED_UP:
+            case QuotaPause.USED_UP:
                 template = _(
                     "The searches in our provider’s plan are used up. Checks keep their place and"
                     " continue {}."
@@ -207,7 +207,7 @@ class Quota:
                 )
         if self.renews_on:
             return template.format(_("when the plan renews on {}").format(day(self.renews_on)))
-        if hold is QuotaHold.SHARE_USED:
+        if hold is QuotaPause.SHARE_USED:
             return template.format(_("on {}").format(day(self.ends_at)))
         return template.format(_("when searches are added"))
 
@@ -278,13 +278,13 @@ def count_searches(connection: Connection, searches: int, *, is_automatic: bool)
 
 
 def record_provider_refusal(
-    connection: Connection, hold: QuotaHold, retry_after: timedelta | None = None
+    connection: Connection, hold: QuotaPause, retry_after: timedelta | None = None
 ) -> None:
     """Record that the provider refused a request, and any delay that it asked for."""
-    if hold is QuotaHold.USED_UP:
+    if hold is QuotaPause.USED_UP:
         connection.execute(_MARK_USED_UP)
         return
     delay = None
-    if hold is QuotaHold.HOURLY:
+    if hold is QuotaPause.HOURLY:
         delay = min(retry_after or _HOURLY_LIMIT_DELAY, timedelta(hours=1))
     connection.execute(_RECORD_REFUSAL, {"refusal": hold.value, "rest": delay})

@@ -7,7 +7,7 @@ from urllib.parse import unquote
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.hosts import is_picture
 from ppcfetch.archive.preview.javascript import JS_STRING_PATTERN, unescape
-from ppcfetch.archive.preview.strangers import clean_ad_text, web_link
+from ppcfetch.archive.preview.sanitising import clean_ad_text, web_link
 
 MAX_PARTS = 1_000
 """At most this many fields of an ad are read."""

@@ -11,7 +11,7 @@ from urllib.parse import unquote
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.display_ad import poster_url
 from ppcfetch.archive.preview.hosts import is_picture
-from ppcfetch.archive.preview.strangers import clean_ad_text, web_link
+from ppcfetch.archive.preview.sanitising import clean_ad_text, web_link
 
 MAX_ELEMENTS = 200
 MAX_ELEMENT_LENGTH = 4_000

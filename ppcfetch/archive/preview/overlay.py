@@ -11,8 +11,8 @@ from base64 import urlsafe_b64decode
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.display_ad import poster_url
 from ppcfetch.archive.preview.protobuf import messages, texts
+from ppcfetch.archive.preview.sanitising import clean_ad_text
 from ppcfetch.archive.preview.script import ScriptedAd
-from ppcfetch.archive.preview.strangers import clean_ad_text
 from ppcfetch.archive.preview.text_ad import MAX_SITELINKS
 
 MAX_BYTES = 64 * 1024

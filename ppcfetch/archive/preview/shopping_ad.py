@@ -7,7 +7,7 @@ from json import loads
 
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.hosts import is_picture
-from ppcfetch.archive.preview.strangers import clean_ad_text
+from ppcfetch.archive.preview.sanitising import clean_ad_text
 
 MAX_LISTS = 20
 

@@ -5,7 +5,7 @@ from base64 import urlsafe_b64decode
 
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.preview.protobuf import texts
-from ppcfetch.archive.preview.strangers import clean_ad_text
+from ppcfetch.archive.preview.sanitising import clean_ad_text
 
 MAX_SITELINKS = 20
 

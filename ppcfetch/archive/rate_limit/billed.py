@@ -8,7 +8,7 @@ import structlog
 
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.postgres.quota import (
-    QuotaHold,
+    QuotaPause,
     read_quota,
     record_provider_account,
     record_provider_refusal,
@@ -78,11 +78,11 @@ def update_quota(
 
 
 def _record_refusal(database: Engine, refusal: ProviderRefused) -> None:
-    hold = QuotaHold.USED_UP
+    hold = QuotaPause.USED_UP
     if isinstance(refusal, KeyRefused):
-        hold = QuotaHold.KEY
+        hold = QuotaPause.KEY
     elif isinstance(refusal, HourlyLimitReached):
-        hold = QuotaHold.HOURLY
+        hold = QuotaPause.HOURLY
     structlog.get_logger().warning("provider.refused", reason=hold.value)
     with translate_db_errors(), database.begin() as connection:
         record_provider_refusal(connection, hold, refusal.retry_after)

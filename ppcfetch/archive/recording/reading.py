@@ -18,7 +18,7 @@ from ppcfetch.archive.sources.serpapi import responses as serpapi
 from ppcfetch.archive.transport import ArchiveResponse
 from ppcfetch.archive.wire import page as google
 from ppcfetch.archive.wire import refusal
-from ppcfetch.archive.wire.answer import json_text
+from ppcfetch.archive.wire.response import json_text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, InvalidDomain, PpcFetchError
 

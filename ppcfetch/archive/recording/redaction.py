@@ -15,8 +15,8 @@ from urllib.parse import quote, quote_plus, urlsplit
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.preview.hosts import PREVIEW_URL_PREFIXES
 from ppcfetch.archive.transport import ArchiveRequest
-from ppcfetch.archive.wire.answer import json_text
 from ppcfetch.archive.wire.names import ADVERTISER_PATH, SUGGESTIONS_PATH
+from ppcfetch.archive.wire.response import json_text
 
 _MASK = b"***"
 _MIN_DISTINCT_LENGTH = 8

@@ -84,7 +84,7 @@ class ProviderClient(ArchiveClient, ABC):
         """
         defaults: dict[str, Any] = {
             "deadline": source.deadline,
-            "control_memory": _CONTROL_QUERY_TTL,
+            "control_ttl": _CONTROL_QUERY_TTL,
         }
         super().__init__(source.address, **(defaults | options))
         self.source = source

@@ -12,9 +12,9 @@ import msgspec
 
 from ppcfetch.archive.transport import ArchiveResponse
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import decode_as, json_text
 from ppcfetch.archive.wire.page import one_line
 from ppcfetch.archive.wire.refusal import retry_after
+from ppcfetch.archive.wire.response import decode_as, json_text
 from ppcfetch.errors import (
     ArchiveChanged,
     ArchiveRejected,

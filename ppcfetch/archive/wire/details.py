@@ -22,10 +22,10 @@ from ppcfetch.archive.details import (
 )
 from ppcfetch.archive.regions import COUNTRIES
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import WireContent, decode, decode_as
 from ppcfetch.archive.wire.page import COUNT_PATTERN, PLATFORM_CODES, raise_for_error_body
 from ppcfetch.archive.wire.preview import read_preview
-from ppcfetch.archive.wire.question import REQUEST_CONTEXT, WireRequest, encode_form
+from ppcfetch.archive.wire.request import REQUEST_CONTEXT, WireRequest, encode_form
+from ppcfetch.archive.wire.response import WireContent, decode, decode_as
 from ppcfetch.archive.wire.rows import MAX_NAME_LENGTH
 
 PATH = "/anji/_/rpc/LookupService/GetCreativeById?authuser=0"

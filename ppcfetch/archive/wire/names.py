@@ -16,9 +16,9 @@ from msgspec import field
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.suggestions import SUGGESTION_LIMIT, SuggestedAdvertiser, Suggestions
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import decode, decode_as
 from ppcfetch.archive.wire.page import raise_for_error_body, read_total
-from ppcfetch.archive.wire.question import WireRequest, encode_form
+from ppcfetch.archive.wire.request import WireRequest, encode_form
+from ppcfetch.archive.wire.response import decode, decode_as
 from ppcfetch.archive.wire.rows import ADVERTISER_ID_PATTERN, MAX_NAME_LENGTH
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, InvalidDomain

@@ -11,8 +11,8 @@ from datetime import datetime
 from ppcfetch.archive.ad import ArchivePage, Query, TotalRange
 from ppcfetch.archive.regions import REGIONS
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import WirePage, decode
-from ppcfetch.archive.wire.question import REQUEST_CONTEXT, encode_form
+from ppcfetch.archive.wire.request import REQUEST_CONTEXT, encode_form
+from ppcfetch.archive.wire.response import WirePage, decode
 from ppcfetch.archive.wire.rows import RowReader
 from ppcfetch.errors import (
     ArchiveChanged,

@@ -13,7 +13,7 @@ from bs4.exceptions import ParserRejectedMarkup
 from ppcfetch.archive.ad import Preview, PreviewKind
 from ppcfetch.archive.preview.hosts import MAX_ADDRESS_LENGTH, PREVIEW_URL_PREFIXES
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import WireContent
+from ppcfetch.archive.wire.response import WireContent
 
 MAX_MARKUP_LENGTH = 65_536
 

@@ -6,8 +6,8 @@ from email.utils import parsedate_to_datetime
 from http import HTTPStatus
 
 from ppcfetch.archive.transport import ArchiveResponse
-from ppcfetch.archive.wire.answer import json_text
 from ppcfetch.archive.wire.page import error_text, one_line
+from ppcfetch.archive.wire.response import json_text
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveRejected,

@@ -11,8 +11,8 @@ from datetime import UTC, datetime, timedelta
 
 from ppcfetch.archive.ad import Ad, AdFormat, Preview
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import Moment, WireRow
 from ppcfetch.archive.wire.preview import read_preview
+from ppcfetch.archive.wire.response import Moment, WireRow
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnreadable, InvalidDomain
 

@@ -19,7 +19,7 @@ from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import AdQuery, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import public_error
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 
 MAX_RELATED_ADS = 60
 """This many of the advertiser's newest ads are searched for duplicates and related ads."""

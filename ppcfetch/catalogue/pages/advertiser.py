@@ -15,9 +15,9 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, newest_ads, stored_ad
 from ppcfetch.catalogue.extent import IS_PARTIAL_SQL, Extent, read_extents
 from ppcfetch.catalogue.figures import Figures
+from ppcfetch.catalogue.figures_by_domain import ACTIVE_AFTER, read_figures_by_domain
 from ppcfetch.catalogue.payers import has_name_of
 from ppcfetch.catalogue.search.names import AdvertiserHit, find_advertisers
-from ppcfetch.catalogue.several import ACTIVE_AFTER, read_figures_by_domain
 from ppcfetch.catalogue.views import AdQuery, AdSort, StoredAd
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName

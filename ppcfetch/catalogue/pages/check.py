@@ -12,10 +12,10 @@ from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
-from ppcfetch.catalogue.progress import SELECT_FETCH
+from ppcfetch.catalogue.progress import SELECT_CHECK
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
-from ppcfetch.checks.lifecycle.postgres.fetches import fetch_of
+from ppcfetch.checks.lifecycle.check import Check, CheckState
+from ppcfetch.checks.lifecycle.postgres.checks import check_from_row
 from ppcfetch.days import archive_day, first_new_day, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -107,7 +107,7 @@ class CheckAds:
 class CheckPage:
     """The data for a check's page."""
 
-    fetch: Fetch
+    fetch: Check
     before: datetime | None
     """End of the last complete check before it; None if there is nothing to compare with."""
     new: CheckAds = CheckAds()
@@ -118,10 +118,10 @@ class CheckPage:
 
 def read_check(connection: Connection, domain: DomainName, check_id: int) -> CheckPage:
     """Load a check with its new and changed ads. Raises: NotFound."""
-    row = connection.execute(SELECT_FETCH, {"id": check_id}).one_or_none()
+    row = connection.execute(SELECT_CHECK, {"id": check_id}).one_or_none()
     if row is None or row.domain != domain.name:
         raise NotFound(f"there is no check {check_id} of {domain}")
-    check = fetch_of(row)
+    check = check_from_row(row)
     previous = connection.execute(
         _SELECT_PREVIOUS_CHECK, {"domain": domain.name, "id": check_id}
     ).one_or_none()
@@ -141,7 +141,7 @@ def read_check(connection: Connection, domain: DomainName, check_id: int) -> Che
     )
 
 
-def read_outcome(connection: Connection, check: Fetch) -> CheckOutcome:
+def read_outcome(connection: Connection, check: Check) -> CheckOutcome:
     """Count the ads that the page of a check lists as new."""
     key = {"domain": check.domain.name, "id": check.id}
     previous = connection.execute(_SELECT_PREVIOUS_CHECK, key).one_or_none()
@@ -157,7 +157,7 @@ def read_outcome(connection: Connection, check: Fetch) -> CheckOutcome:
     return CheckOutcome(previous.checked_at, new_ads, reached_limit and new_ads < added_count)
 
 
-def _new_ads_parameters(check: Fetch, previous: Row[Any]) -> dict[str, object]:
+def _new_ads_parameters(check: Check, previous: Row[Any]) -> dict[str, object]:
     """Return the SQL parameters that select the ads new since the previous complete check.
 
     A complete check includes the ads that stopped or failed checks found in between. Otherwise it
@@ -169,7 +169,7 @@ def _new_ads_parameters(check: Fetch, previous: Row[Any]) -> dict[str, object]:
     )
     return {
         "domain": check.domain.name,
-        "first_id": previous.id + 1 if check.state is FetchState.DONE else check.id,
+        "first_id": previous.id + 1 if check.state is CheckState.DONE else check.id,
         "id": check.id,
         "formats": sorted(FORMATS_BY_CODE),
         "looked_at": MAX_SCANNED_PER_FORMAT,

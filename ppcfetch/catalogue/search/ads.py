@@ -164,7 +164,7 @@ def _find_matches(
     """Return the keys of up to `max_matches` ads that match, in no order."""
     parameters = _query_parameters(search, filters.resolve_filters(connection, search))
     statement = text(_SELECT_CANDIDATES.format(conditions=_content_where(parameters)))
-    parameters |= {"certain": search.expression, "unwanted": search.unwanted_words}
+    parameters |= {"certain": search.expression, "unwanted": search.excluded_tsquery}
     matches: list[Row[Any]] = []
     for limit in (max_matches, MAX_CANDIDATE_ADS):  # the smaller limit is usually enough
         rows = connection.execute(statement, {**parameters, "most": limit}).all()
@@ -244,7 +244,7 @@ def _count_searchable(
 
 
 def _query_parameters(search: SearchWords, resolved: filters.ResolvedFilters) -> dict[str, object]:
-    words = {"words": search.wanted_words} if search.phrases else {}
+    words = {"words": search.possible_tsquery} if search.phrases else {}
     countries = [code for name in _COUNTRY_FILTERS for code in resolved.values.get(name, ())]
     return {**words, **resolved.values, "asked": countries, "looked_at": MAX_CANDIDATE_ADS}
 

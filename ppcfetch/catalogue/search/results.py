@@ -78,7 +78,7 @@ class Completions:
     """One representative ad per distinct text."""
 
 
-def look_up_words(connection: Connection, search: SearchWords, count: int) -> Results:
+def run_search(connection: Connection, search: SearchWords, count: int) -> Results:
     """Run a parsed search, returning matching domains, advertisers and up to `count` ads."""
     name = search.name
     domains, advertisers = _search_names(connection, name, MAX_NAME_HITS, MAX_NAME_HITS)

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from enum import Enum, auto
 
-from ppcfetch.checks.lifecycle.fetch import FetchKind, FetchState, Shrinkage, outcome_of
+from ppcfetch.checks.lifecycle.check import CheckKind, CheckState, Shrinkage, outcome_of
 from ppcfetch.checks.lifecycle.gaps import Gaps, gaps_after_check
 from ppcfetch.checks.lifecycle.reading import Knowledge, is_below_total
 from ppcfetch.queue.job import JobState
@@ -16,11 +16,11 @@ from ppcfetch.queue.job import JobState
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EndedCheck:
-    """The facts about a check whose job has ended. The first fields are those of its `Fetch`."""
+    """The facts about a check whose job has ended. The first fields are those of its `Check`."""
 
     id: int
     domain: str
-    kind: FetchKind
+    kind: CheckKind
     pages: int
     found: int
     new: int = 0
@@ -57,7 +57,7 @@ class EndedCheck:
     @property
     def at_ceiling(self) -> bool:
         """Whether ads remain unread, which includes any short check of a partly read domain."""
-        is_short = self.job_state is JobState.DONE and self.kind is FetchKind.REFRESH
+        is_short = self.job_state is JobState.DONE and self.kind is CheckKind.SHORT
         return self.needs_consent or (is_short and self.partly_read_at is not None)
 
     @property
@@ -71,7 +71,7 @@ class EndedCheck:
         return gaps_after_check(
             self.gaps,
             self.knowledge,
-            is_full=self.kind is FetchKind.FULL and not self.shrinkage.shrunk,
+            is_full=self.kind is CheckKind.FULL and not self.shrinkage.shrunk,
             mark=self.mark,
             checked_at=self.checked_at,
             lacks_ads=is_below_total(self.ads, self.total_lower or 0),
@@ -91,7 +91,7 @@ class EventScope(Enum):
 class Ending:
     """A check's final state and error, and the events that it may write."""
 
-    state: FetchState
+    state: CheckState
     error: str | None = None
     events: EventScope = EventScope.NOTHING
     since: datetime | None = None
@@ -101,7 +101,7 @@ class Ending:
 def decide_ending(check: EndedCheck) -> Ending:
     """Return the final state of a check, its error, and which events it may write."""
     if check.job_state is None:
-        return Ending(FetchState.FAILED, "its job is gone")
+        return Ending(CheckState.FAILED, "its job is gone")
     partly_read_at = None if check.is_read_all else check.partly_read_at
     if check.at_ceiling:
         return _partial_ending(check.error, since=partly_read_at)
@@ -112,9 +112,9 @@ def decide_ending(check: EndedCheck) -> Ending:
     if check.knowledge.broke_off and not (check.broke_off_before or check.gaps.stays_short):
         return _partial_ending(_describe_break(check), since=check.checked_at or partly_read_at)
     if check.shrinkage.shrunk:  # Almost all ads have vanished: report nothing until confirmed.
-        return Ending(FetchState.DONE)
+        return Ending(CheckState.DONE)
     since = check.gaps.gap_after or check.checked_at
-    return Ending(FetchState.DONE, events=EventScope.EVERYTHING, since=since)
+    return Ending(CheckState.DONE, events=EventScope.EVERYTHING, since=since)
 
 
 def _describe_break(check: EndedCheck) -> str:
@@ -126,4 +126,4 @@ def _describe_break(check: EndedCheck) -> str:
 
 def _partial_ending(error: str | None, *, since: datetime | None) -> Ending:
     events = EventScope.ARRIVALS if since else EventScope.NOTHING
-    return Ending(FetchState.PARTIAL, error, events, since)
+    return Ending(CheckState.PARTIAL, error, events, since)

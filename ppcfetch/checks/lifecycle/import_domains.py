@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from itertools import islice
 
-from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.list_import import ListEntry
 from ppcfetch.queue.after_commit import publish_committed
@@ -44,7 +44,7 @@ def import_domains(
     entries: Iterable[ListEntry],
     options: BulkRequest,
     *,
-    imports: PostgresImports,
+    imports: BulkChecks,
     publisher: Publisher,
     told: Callable[[ImportResult], None],
     keep: Callable[[Sequence[DomainName]], object] = lambda _domains: None,
@@ -74,7 +74,7 @@ def request_domains(
     domains: Iterable[DomainName],
     options: BulkRequest,
     *,
-    imports: PostgresImports,
+    imports: BulkChecks,
     publisher: Publisher,
 ) -> ImportResult:
     """Call `import_domains` for parsed domains, putting a list's clients before their rivals."""

@@ -13,7 +13,7 @@ check reads only recent pages, so it expects only the running ads.
 from dataclasses import dataclass
 from datetime import timedelta
 
-from ppcfetch.checks.lifecycle.fetch import Shrinkage
+from ppcfetch.checks.lifecycle.check import Shrinkage
 
 LISTED_FOR = timedelta(days=358)
 """How long an ad is expected after it was last shown. The archive drops it after about a year."""

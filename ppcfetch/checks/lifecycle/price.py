@@ -12,12 +12,12 @@ from math import ceil
 
 from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING
 from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.checks.lifecycle.fetch import (
+from ppcfetch.checks.lifecycle.check import (
     REREAD_TOP_AFTER,
-    Fetch,
-    FetchKind,
-    WalkScope,
-    choose_fetch_kind,
+    Check,
+    CheckDepth,
+    CheckKind,
+    choose_check_kind,
 )
 from ppcfetch.formatting import _, number, plural
 
@@ -71,7 +71,7 @@ class DomainSize:
 class CheckCost:
     """How far a check reads, and its cost in searches."""
 
-    kind: FetchKind
+    kind: CheckKind
     until: datetime | None
     """How far back a short check reads."""
     estimate: int
@@ -95,7 +95,7 @@ class CheckCost:
         return max(min(accepted or 0, self.ceiling), self.ordinary)
 
 
-def price_check(size: DomainSize, depth: WalkScope, started: Fetch | None = None) -> CheckCost:
+def price_check(size: DomainSize, depth: CheckDepth, started: Check | None = None) -> CheckCost:
     """Return the cost of a domain's next check, or the remaining cost of the check `started`."""
     kind, until = _choose_range(size, depth, started)
     total_pages, is_known = _estimate_total_pages(size, kind, started)
@@ -114,31 +114,31 @@ def price_check(size: DomainSize, depth: WalkScope, started: Fetch | None = None
 
 
 def _choose_range(
-    size: DomainSize, depth: WalkScope, started: Fetch | None
-) -> tuple[FetchKind, datetime | None]:
+    size: DomainSize, depth: CheckDepth, started: Check | None
+) -> tuple[CheckKind, datetime | None]:
     """Return the kind of the check, and how far back it reads if it is short."""
     # A check keeps its kind, except that continuing a partly read domain always reads everything.
     if started and not (started.needs_consent and size.partly_read_ads):
         return started.kind, started.until
     # An unconfirmed loss of ads calls for a full check. If that is ruled out, repeat the short one.
     if size.doubted_from and depth == depth.without_full_checks:
-        return FetchKind.REFRESH, size.doubted_from
-    kind = choose_fetch_kind(
+        return CheckKind.SHORT, size.doubted_from
+    kind = choose_check_kind(
         size.mark, size.walked_at, now=size.now, full_every=depth.full_every, full=depth.full
     )
-    until = size.mark - depth.overlap if size.mark and kind is FetchKind.REFRESH else None
+    until = size.mark - depth.overlap if size.mark and kind is CheckKind.SHORT else None
     return kind, until
 
 
 def _estimate_total_pages(
-    size: DomainSize, kind: FetchKind, started: Fetch | None
+    size: DomainSize, kind: CheckKind, started: Check | None
 ) -> tuple[int, bool]:
     """Return the pages of the whole check, including those read, and `CheckCost.is_known`."""
     pages_read = started.pages if started else 0
     # `short_requests` grows with the ads found, so a stopped check always seems nearly done. Trust
     # that estimate only if it exceeds the pages read by a margin.
     margin = _CONFIRM_SEARCHES if started and started.needs_consent and pages_read else 0
-    if kind is FetchKind.REFRESH and pages_read + margin <= size.short_requests:
+    if kind is CheckKind.SHORT and pages_read + margin <= size.short_requests:
         return size.short_requests, True
 
     # This is a full check, or a short check that has proved longer than expected. The archive's
@@ -151,12 +151,12 @@ def _estimate_total_pages(
     return pages, started is None or size.ads > found_ads
 
 
-def _may_have_expired_cursor(check: Fetch | None, now: datetime) -> bool:
+def _may_have_expired_cursor(check: Check | None, now: datetime) -> bool:
     stopped_at = check.finished_at if check else None
     return stopped_at is not None and now - stopped_at > REREAD_TOP_AFTER
 
 
-def price_short_check(size: DomainSize, depth: WalkScope) -> CheckCost:
+def price_short_check(size: DomainSize, depth: CheckDepth) -> CheckCost:
     """Return the cost of the short check that the schedule starts in place of a full check.
 
     For a partly read domain, that check reads the newest ads within the default ceiling.
@@ -164,10 +164,10 @@ def price_short_check(size: DomainSize, depth: WalkScope) -> CheckCost:
     if size.checked_at or size.partly_read_mark is None:
         return price_check(size, depth.without_full_checks)
     until, limit = size.partly_read_mark - depth.overlap, size.ordinary
-    return CheckCost(FetchKind.REFRESH, until, 1, ceiling=limit, ordinary=limit, unattended=limit)
+    return CheckCost(CheckKind.SHORT, until, 1, ceiling=limit, ordinary=limit, unattended=limit)
 
 
-def estimate_regular_check(size: DomainSize, depth: WalkScope) -> int:
+def estimate_regular_check(size: DomainSize, depth: CheckDepth) -> int:
     """Return the searches of a domain's usual short check, once a full check has completed.
 
     For a partly read domain without an exact count this is an upper bound: all its ads may run.
@@ -177,15 +177,15 @@ def estimate_regular_check(size: DomainSize, depth: WalkScope) -> int:
     return price_check(size, depth.without_full_checks).estimate
 
 
-def estimate_remaining(size: DomainSize, stopped: Fetch) -> int:
+def estimate_remaining(size: DomainSize, stopped: Check) -> int:
     """Return the schedule's estimate of the searches needed to finish a stopped check.
 
     A short check's length is unknown, so users are shown the cost of the whole domain. The schedule
     instead expects the usual pages, plus pages for the ads added since. The archive reports its
     total as a range. After a failed try the upper bound is used, as a check that stops is wasted.
     """
-    remaining = price_check(size, WalkScope(), stopped).estimate
-    if stopped.is_refresh and size.checked_at:
+    remaining = price_check(size, CheckDepth(), stopped).estimate
+    if stopped.is_short and size.checked_at:
         total_pages = size.short_requests
         if total := stopped.total:
             listed_ads = total.upper if size.tried_pages else (total.lower + total.upper) / 2

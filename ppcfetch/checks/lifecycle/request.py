@@ -1,4 +1,4 @@
-"""Request a check (a `Fetch`): one update of a domain's ads. Used by the site, API and commands.
+"""Request a check (a `Check`): one update of a domain's ads. Used by the site, API and commands.
 
 The request is committed to PostgreSQL first, and only then is its job published to Redis.
 """
@@ -9,7 +9,7 @@ from typing import Protocol
 
 import structlog
 
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckReason
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.pool import Pool
@@ -26,11 +26,11 @@ class TooManyActive(NotAllowedNow):
 
 
 @dataclass(frozen=True, slots=True)
-class RefreshRequest:
+class CheckRequest:
     """A request to refresh a domain."""
 
     domain: DomainName
-    reason: FetchReason
+    reason: CheckReason
     asked_by: int | None = None
     """The ID of the requesting user."""
     force: bool = False
@@ -41,7 +41,7 @@ class RefreshRequest:
     """The user's limit of concurrent checks; None for no limit."""
     pages_per_day: int | None = None
     """The user's daily allowance of archive pages; None for no limit."""
-    reach: WalkScope = field(default_factory=WalkScope)
+    reach: CheckDepth = field(default_factory=CheckDepth)
     gives_consent: bool | None = None
     """Whether to continue a check stopped at its spending limit; None: only if that is free."""
     accepts: int | None = None
@@ -58,26 +58,26 @@ class RefreshRequest:
 
 
 @dataclass(frozen=True, slots=True)
-class RefreshResult:
+class RequestedCheck:
     """The requested check, and the (ID, pool) of all jobs to publish, including unrelated ones."""
 
-    fetch: Fetch
+    fetch: Check
     jobs: tuple[tuple[int, Pool], ...]
     joined: bool
     """Whether the check already existed."""
 
 
-class Fetches(Protocol):
+class Checks(Protocol):
     """Durable storage for checks: a request that has been acknowledged is never lost."""
 
-    def request(self, request: RefreshRequest) -> RefreshResult:
+    def request(self, request: CheckRequest) -> RequestedCheck:
         """Store a request with its job in one transaction, or add it to the active fetch.
 
         Raises: AlreadyFresh unless force is on; TooManyActive when the limit is reached.
         """
         ...
 
-    def get(self, fetch_id: int) -> Fetch:
+    def get(self, fetch_id: int) -> Check:
         """Return a fetch. Raises: NotFound."""
         ...
 
@@ -86,9 +86,9 @@ class Fetches(Protocol):
         ...
 
 
-def request_refresh(
-    request: RefreshRequest, *, fetches: Fetches, publisher: Publisher
-) -> RefreshResult:
+def request_check(
+    request: CheckRequest, *, fetches: Checks, publisher: Publisher
+) -> RequestedCheck:
     """Return the domain's new or active fetch, or a stopped one that needs consent to continue.
 
     Once this returns, the request is in the database and cannot be lost: while Redis is unavailable

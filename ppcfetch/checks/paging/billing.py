@@ -16,9 +16,9 @@ from datetime import datetime
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.order import listed_back_to
-from ppcfetch.checks.lifecycle.fetch import WalkTask
+from ppcfetch.checks.lifecycle.check import CheckTask
 from ppcfetch.checks.paging.checkpoint import Checkpoint
-from ppcfetch.checks.paging.doubts import is_retrying
+from ppcfetch.checks.paging.suspicious_pages import is_retrying
 from ppcfetch.queue.job import Job
 
 
@@ -69,5 +69,5 @@ class Provider:
 
     name: str
     """Only compared, to notice a cursor that another source has issued."""
-    read_history: Callable[[WalkTask], CheckHistory]
+    read_history: Callable[[CheckTask], CheckHistory]
     """Raises: DatabaseUnavailable."""

@@ -11,7 +11,7 @@ from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.ports import Archive
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.checks.lifecycle.fetch import WALK, WalkTask
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckTask
 from ppcfetch.checks.paging.billing import CheckHistory, Provider
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.run_job import Progress, run_job
@@ -33,7 +33,7 @@ def dry_run(
     """
     job = Job(
         id=0,
-        kind=WALK,
+        kind=CHECK_JOB,
         pool=Pool.INTERACTIVE,
         subject=domain.name,
         state=JobState.RUNNING,
@@ -41,7 +41,7 @@ def dry_run(
         starts=1,
         attempts=0,
         pages=0,
-        task=WalkTask(0, domain).to_json(),
+        task=CheckTask(0, domain).to_json(),
         checkpoint={},
     )
     run = _RunInMemory(Lease(job, job.fence, LeaseHolder("", ""), request=""))

@@ -11,18 +11,18 @@ ads to store, and otherwise in its `wait_reason`.
 from dataclasses import dataclass, replace
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.checks.lifecycle.fetch import REREAD_TOP_AFTER
+from ppcfetch.checks.lifecycle.check import REREAD_TOP_AFTER
 from ppcfetch.checks.lifecycle.reading import MAX_READING_TIME
 from ppcfetch.checks.paging.billing import CheckHistory
 from ppcfetch.checks.paging.checkpoint import Checkpoint
-from ppcfetch.checks.paging.doubts import (
+from ppcfetch.checks.paging.notes import RequestTimes
+from ppcfetch.checks.paging.passes import checkpoint_after, keeps_order, newest_on
+from ppcfetch.checks.paging.suspicious_pages import (
     EMPTY_PAGE_ERROR,
     is_retrying,
     is_suspicious_end,
     lacks_cursor,
 )
-from ppcfetch.checks.paging.notes import RequestTimes
-from ppcfetch.checks.paging.passes import checkpoint_after, keeps_order, newest_on
 from ppcfetch.errors import (
     ArchiveChanged,
     ArchiveRejected,
@@ -40,7 +40,7 @@ Response = ArchivePage | Failure
 
 
 @dataclass(frozen=True, slots=True)
-class WalkState:
+class PagingState:
     """The state of a check's paging at the time of a request."""
 
     job: Job
@@ -114,7 +114,7 @@ class Fail:
 _Step = Store | AskAgain | StartFromTop | Fail
 
 
-def decide_next_step(state: WalkState, response: Response) -> _Step:
+def decide_next_step(state: PagingState, response: Response) -> _Step:
     """Return the check's next step, given the page or error that it has received."""
     if not isinstance(response, ArchivePage):
         return _after_failure(state, response)
@@ -137,7 +137,7 @@ def is_empty(response: Response) -> bool:
     return isinstance(response, ArchivePage) and not response.ads and response.next_cursor is None
 
 
-def _accept_page(state: WalkState, page: ArchivePage) -> Store:
+def _accept_page(state: PagingState, page: ArchivePage) -> Store:
     """Store a page and advance the checkpoint. A page that is out of order gets a warning."""
     before = state.checkpoint
     if state.history:
@@ -152,7 +152,7 @@ def _accept_page(state: WalkState, page: ArchivePage) -> Store:
     return Store(page, replace(after, provider=state.provider) if after.cursor else after)
 
 
-def _store_and_repeat(state: WalkState, page: ArchivePage) -> Store:
+def _store_and_repeat(state: PagingState, page: ArchivePage) -> Store:
     """Store a page's ads, but request the page again. Its warnings are left to the repeat."""
     # The newest time on the first stored page decides how far back the next check must read.
     newest = state.checkpoint.newest if state.checkpoint.lap_pages else newest_on(page)
@@ -163,7 +163,7 @@ def _store_and_repeat(state: WalkState, page: ArchivePage) -> Store:
     return Store(replace(page, warnings=()), checkpoint)
 
 
-def _after_empty_page(state: WalkState, page: ArchivePage) -> _Step:
+def _after_empty_page(state: PagingState, page: ArchivePage) -> _Step:
     """Handle an empty page, which may mean the listing's end, a glitch or an expired cursor."""
     job, before = state.job, state.checkpoint
     # Retry once first.
@@ -186,7 +186,7 @@ def _after_empty_page(state: WalkState, page: ArchivePage) -> _Step:
     return _accept_page(state, page)
 
 
-def _should_retry_empty_top(state: WalkState) -> bool:
+def _should_retry_empty_top(state: PagingState) -> bool:
     """Return whether an empty first page contradicts the known ads for the first time."""
     if state.provider or state.checkpoint.identifies:
         return False  # A provider's client has already retried the first page.
@@ -195,7 +195,7 @@ def _should_retry_empty_top(state: WalkState) -> bool:
     return (state.had_ads or state.job.pages > 0) and not is_retrying(state.job)
 
 
-def _after_failure(state: WalkState, error: Failure) -> _Step:
+def _after_failure(state: PagingState, error: Failure) -> _Step:
     # While the circuit breaker is open, a failure arrives as the cause of ArchiveThrottled.
     cause = error.__cause__ if isinstance(error, ArchiveThrottled) else error
     if state.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
@@ -208,7 +208,7 @@ def _after_failure(state: WalkState, error: Failure) -> _Step:
     return Fail(error) if isinstance(error, Permanent) else AskAgain(error)
 
 
-def _after_old_cursor_failed(state: WalkState, error: Failure) -> _Step:
+def _after_old_cursor_failed(state: PagingState, error: Failure) -> _Step:
     """Distinguish an expired cursor from an outage, which must not discard the check's progress.
 
     1. The cursor fails, and is tried again.

@@ -13,7 +13,7 @@ from typing import Protocol
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.ports import Archive, RateLimiter
-from ppcfetch.checks.lifecycle.fetch import WalkTask
+from ppcfetch.checks.lifecycle.check import CheckTask
 from ppcfetch.checks.paging.billing import CheckHistory, Provider
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.fetch_page import (
@@ -26,10 +26,10 @@ from ppcfetch.checks.paging.fetch_page import (
 from ppcfetch.checks.paging.next_step import (
     AskAgain,
     Fail,
+    PagingState,
     Response,
     StartFromTop,
     Store,
-    WalkState,
     decide_next_step,
 )
 from ppcfetch.checks.paging.notes import RequestTimes
@@ -96,11 +96,11 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
     rate_limiter: RateLimiter,
     clock: Clock,
     patience: timedelta,
-    ask_above: int | None = None,
+    first_check_limit: int | None = None,
     gate: GatePort | None = None,
     provider: Provider | None = None,
     meter: MeterPort | None = None,
-    read_history: Callable[[WalkTask], CheckHistory] = lambda _task: CheckHistory(),
+    read_history: Callable[[CheckTask], CheckHistory] = lambda _task: CheckHistory(),
 ) -> Iterator[Progress | None]:
     """Read and store a domain's ads, from the job's checkpoint to the end.
 
@@ -108,7 +108,8 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
     stopped. A listing that never ends counts as broken off.
 
     - `patience` is the longest wait in this thread; for longer waits the job is postponed.
-    - `ask_above` is the number of pages after which a domain's first check stops for consent.
+    - `first_check_limit` is the number of pages after which a domain's first check stops for
+      consent.
     - `meter` limits billed requests. It replaces all page limits except `is_newest_page`.
     - `provider` is the paid service that reads the archive for us, if any.
     - `read_history` gives the database's time, the ads found so far, and earlier checks' results.
@@ -117,7 +118,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
     """
     access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
     task, before = _parse_job(run.lease.job)
-    max_pages = _page_limit(task, ask_above, is_billed=meter is not None)
+    max_pages = _page_limit(task, first_check_limit, is_billed=meter is not None)
     _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.
     provider_name = provider.name if provider else None
     history_of = provider.read_history if provider else read_history
@@ -132,7 +133,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
     before = _adapt_checkpoint(before, provider, history)
     while True:
         job, sent_at = run.lease.job, history.now
-        state = WalkState(
+        state = PagingState(
             job,
             before,
             provider=provider_name,
@@ -169,7 +170,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
                 yield progress
 
 
-def _page_limit(task: WalkTask, first_check_limit: int | None, *, is_billed: bool) -> int | None:
+def _page_limit(task: CheckTask, first_check_limit: int | None, *, is_billed: bool) -> int | None:
     """Return after how many pages a check stops for consent; None for no limit."""
     if task.is_newest_page:
         return 1
@@ -189,7 +190,7 @@ def _adapt_checkpoint(
 
 
 def _send_request(
-    run: JobRun, query: Query, state: WalkState, access: ArchiveAccess
+    run: JobRun, query: Query, state: PagingState, access: ArchiveAccess
 ) -> Generator[None, None, Response | None]:
     """Send the check's next request with a permit; return the page, or how the request failed.
 
@@ -217,10 +218,10 @@ def _send_request(
         return failure
 
 
-def _parse_job(job: Job) -> tuple[WalkTask, Checkpoint]:
+def _parse_job(job: Job) -> tuple[CheckTask, Checkpoint]:
     """Return a job's task and checkpoint. Raises: NotYet if a newer release has written them."""
     try:
-        return WalkTask.from_json(job.task), Checkpoint.from_json(job.checkpoint)
+        return CheckTask.from_json(job.task), Checkpoint.from_json(job.checkpoint)
     except (InvalidDomain, KeyError, TypeError, ValueError) as error:
         message = "written by a newer release: update the workers"
         raise NotYet(message, retry_after=timedelta(minutes=1)) from error

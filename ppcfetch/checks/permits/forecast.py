@@ -17,7 +17,7 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.pace import Lane, PaceLimits, read_pace, read_pace_limits
-from ppcfetch.checks.permits.line import PermitQueue, permit_requests, read_permit_queue
+from ppcfetch.checks.permits.permit_queue import PermitQueue, permit_requests, read_permit_queue
 from ppcfetch.checks.permits.rule import (
     BACKGROUND_EVERY,
     OPERATOR,

@@ -2,7 +2,7 @@
 
 A worker calls `Gate.acquire` for a permit just before each search, so a late start never causes a
 burst. If it is not the job's turn, the job frees its thread and joins the permit queue, from which
-`Gate.call_next` wakes it. That wait counts neither as an attempt nor as running time.
+`Gate.wake_next` wakes it. That wait counts neither as an attempt nor as running time.
 
 Jobs keep their positions while the archive blocks us. A priority class whose daily request budget
 is used up is skipped. Without Redis no job can be woken, so jobs wait in their threads.
@@ -23,7 +23,7 @@ from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.pace import PaceLimits
 from ppcfetch.archive.rate_limit.polite import DATABASE_DOWN_DELAY
 from ppcfetch.archive.rate_limit.shared import FreePermits, RedisRateLimiter
-from ppcfetch.checks.permits.line import (
+from ppcfetch.checks.permits.permit_queue import (
     PermitQueue,
     has_waiting_jobs,
     read_permit_queue,
@@ -96,7 +96,7 @@ class Gate:
             _first_request, bucket = next(queue.order())
             return max(free[bucket].wait, POLL_DELAY_AFTER_WAKE)
 
-    def call_next(self, publisher: Publisher) -> timedelta | None:
+    def wake_next(self, publisher: Publisher) -> timedelta | None:
         """Wake the jobs for which permits are free, and return the delay until the next poll.
 
         Return None if the queue is empty. Raises: DatabaseUnavailable, StreamUnavailable.
@@ -108,11 +108,11 @@ class Gate:
             if free is None:
                 return MAX_POLL_DELAY
             if not free[Pool.INTERACTIVE].permits:
-                self.buckets.note_waiting(Pool)  # All pools.
+                self.buckets.record_waiting(Pool)  # All pools.
                 return min(free[Pool.INTERACTIVE].wait, MAX_POLL_DELAY)
             queue = self._read_queue()
         waiting_pools = {Pool(queue.jobs[request.job].pool) for request in queue.requests}
-        self.buckets.note_waiting(waiting_pools)
+        self.buckets.record_waiting(waiting_pools)
         due_jobs = [request.job for request, _ in _grantable_now(queue, free)]
         if not due_jobs:
             return min(free[Pool.BULK].wait, MAX_POLL_DELAY) if queue.requests else MAX_POLL_DELAY

@@ -19,9 +19,9 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.archive.postgres.quota import count_searches, read_quota
-from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS, read_allowance
-from ppcfetch.checks.permits.line import is_automatic
+from ppcfetch.checks.permits.permit_queue import is_automatic
 from ppcfetch.checks.permits.rule import user_of
 from ppcfetch.errors import (
     AllowanceUsed,
@@ -118,7 +118,7 @@ class Meter:
             ceiling = row.searches  # Allow nothing more.
         if row.searches + searches > ceiling:
             message = f"it has used the {ceiling:,} searches that it may"
-            if job.kind == WALK:
+            if job.kind == CHECK_JOB:
                 raise NeedsConsent(f"{message}: the rest is read when somebody agrees to its price")
             raise CeilingReached(f"{message}: an operator's retry allows as many again")
         connection.execute(_LOCK_QUOTA)
@@ -161,5 +161,5 @@ def _paying_user_id(job: Row[Any]) -> int | None:
 def _is_payer_gone(connection: Connection, job: Row[Any], user_id: int | None) -> bool:
     """Return whether a job's payer is disabled or deleted, which ends their agreement."""
     if user_id is None:
-        return job.reason == FetchReason.PERSON and job.payer is None
+        return job.reason == CheckReason.PERSON and job.payer is None
     return not connection.scalar(_SELECT_USER_ENABLED, {"user": user_id})

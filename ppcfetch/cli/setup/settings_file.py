@@ -21,15 +21,15 @@ class SettingsFile:
     def __init__(self, path: Path) -> None:
         """Read the file. Raises: ConfigurationError if it cannot be read or replaced."""
         self._path = path.resolve()
-        is_of_server = path == server_file()
+        is_server_file = path == server_file()
         try:
-            entries = entries_of(path, is_of_server=is_of_server) if path.exists() else []
+            entries = entries_of(path, is_server_file=is_server_file) if path.exists() else []
         except OSError as error:
             raise ConfigurationError(f"{path} cannot be read: {error.strerror}") from None
         if not os.access(self._path.parent, os.W_OK):
             raise ConfigurationError(f"{self._path.parent} is not a folder that you may write to")
         self._entries = [entry._replace(name=entry.name.upper()) for entry in entries]
-        lines = read_lines(path, is_of_server=is_of_server)
+        lines = read_lines(path, is_server_file=is_server_file)
         last_values = {line.name: line.value for line in lines if line.is_read}
         self.values = {name: value for name, value in last_values.items() if value}
 

@@ -20,6 +20,7 @@ from sqlalchemy import URL, Connection, Engine, NullPool, create_engine, event, 
 from sqlalchemy.pool import ConnectionPoolEntry
 
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable, DatabaseUnfit
+from ppcfetch.infrastructure.database.cached_plans import ReadingConnection
 from ppcfetch.infrastructure.database.connection import (
     SHORT_TIMEOUT_SECONDS,
     GuardedConnection,
@@ -27,15 +28,14 @@ from ppcfetch.infrastructure.database.connection import (
 )
 from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS, ElasticPool
 from ppcfetch.infrastructure.database.read_only_spells import replace_read_only_sessions
-from ppcfetch.infrastructure.database.reading import ReadingConnection
 
 __all__ = [
     "Engine",
-    "forgotten_settings",
     "is_read_only",
     "maintenance_engine",
     "make_engine",
     "parse_database_url",
+    "settings_not_in_force",
     "translate_db_errors",
 ]
 
@@ -195,7 +195,7 @@ def is_read_only(engine: Engine) -> bool:
     return _READER_SETTINGS.items() <= settings.items()
 
 
-def forgotten_settings(connection: Connection) -> tuple[str, ...]:
+def settings_not_in_force(connection: Connection) -> tuple[str, ...]:
     """Return the names of settings of `make_engine` that are not in force."""
     expected: dict[str, str] = connection.get_execution_options().get(_SETTINGS_KEY, {})
     rows = connection.execute(_SELECT_SETTINGS, {"names": list(expected)})

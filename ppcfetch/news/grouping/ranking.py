@@ -18,7 +18,13 @@ from typing import TypeVar
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.act_rows import (
+from ppcfetch.news.grouping.copy_rows import (
+    fold_earlier_phrases,
+    fold_price_feeds,
+    fold_wordings,
+)
+from ppcfetch.news.grouping.impact import has_little_impact, impact_of
+from ppcfetch.news.grouping.volume_rows import (
     fold_corrections,
     fold_returns,
     fold_stops,
@@ -26,12 +32,6 @@ from ppcfetch.news.grouping.act_rows import (
     nest_copy_changes,
     without_launching_accounts,
 )
-from ppcfetch.news.grouping.move_rows import (
-    fold_earlier_phrases,
-    fold_price_feeds,
-    fold_wordings,
-)
-from ppcfetch.news.grouping.reach import has_little_reach, reach_of
 from ppcfetch.news_kinds import Kind, MoveKind, Weight
 from ppcfetch.verdicts import Verdict
 
@@ -71,7 +71,7 @@ def is_minor(event: Event) -> bool:
         return True
     if event.move is None:
         return _is_account_reshuffle(event)
-    return event.move.is_minor or not event.is_owners or has_little_reach(event)
+    return event.move.is_minor or not event.is_owners or has_little_impact(event)
 
 
 def is_pause_or_return(event: Event) -> bool:
@@ -138,30 +138,31 @@ def rank(events: Iterable[Event]) -> list[Event]:
         is_ranked_by_day = is_newcomer and weight is Weight.SOMEBODY_ELSE
         is_unconfirmed = event.is_doubted and event.move is not None
         urgency = not event.concerns_client, *_tier(event, weight), is_unconfirmed
-        priority = newest_first if is_ranked_by_day else -reach_of(event)
+        priority = newest_first if is_ranked_by_day else -impact_of(event)
         return *urgency, priority, weight, -event.ads, newest_first, event.domain.name, event.id
 
     return sorted(events, key=sort_key)
 
 
-def merge(events: Iterable[Event], *, folds_moves: bool = True) -> list[Event]:
+def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[Event]:
     """Fold related events into rows, and return the rows ranked.
 
     - New ads join their advertiser's arrival, or get a row per advertiser that is somebody else.
       All other new ads become one row per domain.
     - The end of a takedown absorbs the advertisers that returned with it.
-    - With `folds_moves`, all events of one change become one row; see `move_rows` and `act_rows`.
-    - Backfilled minor copy changes are summarised even without `folds_moves`.
-    - Events that a stop or a return implies are dropped; see `act_rows`.
+    - With `folds_changes`, all events of one change become one row; see `copy_rows` and
+      `volume_rows`.
+    - Backfilled minor copy changes are summarised even without `folds_changes`.
+    - Events that a stop or a return implies are dropped; see `volume_rows`.
 
     Call this only once, and before `selection.with_details`, as `read_ranked_news` does.
     """
     events = fold_returns(fold_corrections(list(events)))
-    if folds_moves:
+    if folds_changes:
         events = without_launching_accounts(events)
     new_ad_rows, rows = _fold_new_ads(_fold_takedown_ends(events))
     rows = list(fold_earlier_phrases(rows))
-    if not folds_moves:
+    if not folds_changes:
         rows = [row for row in rows if row.move or not _is_explained(row)]
         return rank(rows + new_ad_rows)
     rows = list(fold_wordings(fold_stops(rows)))
@@ -203,7 +204,7 @@ def split_biggest(
     return top, overflow
 
 
-def biggest_move(events: Iterable[Event]) -> Event | None:
+def biggest_change(events: Iterable[Event]) -> Event | None:
     """Return the top copy or volume change that is not minor, for a page's opening sentence."""
     return next(iter(rank(filter(_is_major, events))), None)
 

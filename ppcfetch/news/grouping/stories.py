@@ -9,7 +9,7 @@ from collections.abc import Hashable, Iterable, Iterator
 from dataclasses import replace
 from itertools import pairwise
 
-from ppcfetch.ad_copy.moves import REPLACING_KINDS, Move
+from ppcfetch.ad_copy.copy_changes import REPLACING_KINDS, CopyChange
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.news.event import Event
 from ppcfetch.news_kinds import MoveKind
@@ -54,7 +54,7 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
     for step in steps:
         if step.move and step.id in change_ids:
             wordings[change_ids[step.id]].add(step.move.wording)
-    for chain in chain_moves(steps):
+    for chain in chain_copy_changes(steps):
         # Start a new story where two successive changes affect different sets of wordings.
         stories = [chain[:1]]
         for pair in pairwise(chain):
@@ -65,7 +65,7 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
         yield from (_build_story(story) if len(story) > 1 else story[0] for story in stories)
 
 
-def chain_moves(events: Iterable[Event]) -> list[list[Event]]:
+def chain_copy_changes(events: Iterable[Event]) -> list[list[Event]]:
     """Group copy changes into chains, in which each starts from the last one's amount and wording.
 
     "Tents $80" to "Tents $60" is continued by "Tents $60" to "Tents $80", but not by "Maps $60".
@@ -89,7 +89,7 @@ def chain_moves(events: Iterable[Event]) -> list[list[Event]]:
     return chains
 
 
-def _may_be_step(event: Event, change: Move) -> bool:
+def _may_be_step(event: Event, change: CopyChange) -> bool:
     """Return False for minor copy changes, possible misreadings, and offers that only spread."""
     is_unclear = event.is_doubted and change.kind is MoveKind.OFFER_CHANGED
     return not (change.is_minor or is_unclear or change.kind is MoveKind.OFFER_SPREAD)

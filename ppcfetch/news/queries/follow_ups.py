@@ -13,16 +13,16 @@ from dataclasses import replace
 
 from sqlalchemy import Connection
 
-from ppcfetch.ad_copy.moves import MIN_REACH
-from ppcfetch.ad_volume.acts import established_on
+from ppcfetch.ad_copy.copy_changes import MIN_IMPACT
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS
+from ppcfetch.ad_volume.volume_changes import established_on
 from ppcfetch.days import RECENT_PERIOD, archive_day
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.act_rows import act_window
+from ppcfetch.news.grouping.impact import impact_of
 from ppcfetch.news.grouping.ranking import group_events, is_update
-from ppcfetch.news.grouping.reach import reach_of
 from ppcfetch.news.grouping.stories import assign_change_ids
+from ppcfetch.news.grouping.volume_rows import nesting_window
 from ppcfetch.news.queries.selection import read_events_by_id
 from ppcfetch.news_kinds import Kind
 
@@ -83,9 +83,9 @@ def with_follow_ups(
     }
     added = []
     for old, follow_ups in _group_by_change(earlier, events):
-        if sum(map(reach_of, old)) >= MIN_REACH:
+        if sum(map(impact_of, old)) >= MIN_IMPACT:
             known_ids.update(event.id for event in follow_ups)
-        elif sum(map(reach_of, old + follow_ups)) >= MIN_REACH:
+        elif sum(map(impact_of, old + follow_ups)) >= MIN_IMPACT:
             added += old
     return [
         replace(event, is_known=True) if event.id in known_ids else event
@@ -123,7 +123,7 @@ def _is_late(event: Event) -> bool:
 
 def _was_announced(launch: Event, updates: Sequence[Event]) -> bool:
     """Return whether an earlier update was about most of the ads of a launch."""
-    window = act_window(launch)
+    window = nesting_window(launch)
 
     def has_same_ads(update: Event) -> bool:
         if update.move:

@@ -12,7 +12,7 @@ from datetime import date, timedelta
 from babel.dates import format_interval
 from sqlalchemy import Connection, text
 
-from ppcfetch.ad_volume.acts import FALL_KINDS
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.days import ACTIVE_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, day, number

@@ -7,7 +7,7 @@ from sqlalchemy import Connection
 from ppcfetch.ad_copy.messages import quote_message
 from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
 from ppcfetch.news_kinds import MoveKind
 

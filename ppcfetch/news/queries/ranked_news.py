@@ -13,19 +13,19 @@ from itertools import chain, islice
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.ranking import biggest_move, merge
-from ppcfetch.news.queries.act_reading import without_third_parties
-from ppcfetch.news.queries.biggest_moves import read_biggest_moves
+from ppcfetch.news.grouping.ranking import biggest_change, merge
+from ppcfetch.news.queries.biggest_changes import read_biggest_changes
 from ppcfetch.news.queries.follow_ups import with_follow_ups
 from ppcfetch.news.queries.selection import (
     REPORTED_KINDS,
     EventFilter,
-    read_acts,
     read_events,
+    read_volume_changes,
     with_details,
 )
+from ppcfetch.news.queries.volume_details import without_third_parties
 from ppcfetch.news_kinds import Kind
 
 
@@ -92,7 +92,7 @@ class RankedNews:
 
     def opening(self, among: Iterable[Event]) -> Event | None:
         """Return the rows' biggest copy or volume change, with details, to open a page with."""
-        biggest = biggest_move(among)
+        biggest = biggest_change(among)
         return biggest and with_details(self._connection, [biggest])[0]
 
 
@@ -152,19 +152,19 @@ def _select_biggest(
     """Select copy changes last, because those listed beneath a volume change need no rows."""
     row_limits, first, last = wanted.max_copy_rows, wanted.first_day, wanted.last_day
     span = EventFilter(first_day=first, last_day=last, with_move=False)
-    kinds = set(wanted.kinds) - ACT_KINDS
+    kinds = set(wanted.kinds) - VOLUME_CHANGE_KINDS
     stored = read_events(
         connection, row_limits, span, viewer, kinds=kinds, summed=True, routine=False
     )
     if wanted.with_acts:
-        changes = read_acts(connection, row_limits, first, last, viewer=viewer)
+        changes = read_volume_changes(connection, row_limits, first, last, viewer=viewer)
         stored += changes if wanted.with_payers else without_third_parties(changes)
     events = [*stored, *extra_events]
     unloaded, changed = Counter[tuple[str, str]](), frozenset[str]()
     # Domains with the same limit are loaded together. Each call returns the events passed as
     # `beside` plus the copy changes that it loaded, so `events` grows with every pass.
     for row_limit in set(row_limits.values()):
-        biggest = read_biggest_moves(
+        biggest = read_biggest_changes(
             connection,
             {domain: first for domain in row_limits if row_limits[domain] == row_limit},
             last,

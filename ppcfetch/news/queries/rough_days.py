@@ -13,7 +13,7 @@ from datetime import date
 from sqlalchemy import Connection
 
 from ppcfetch.days import ARCHIVE_LAG, archive_day_sql, start_of_sql
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
 
 AdKey = tuple[str, str, str]

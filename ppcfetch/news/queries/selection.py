@@ -17,28 +17,28 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, TextClause, text
 
-from ppcfetch.ad_copy.moves import Move
+from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
-from ppcfetch.ad_volume.acts import Act, effective_date, established_on, lead_day
+from ppcfetch.ad_volume.volume_changes import VolumeChange, effective_date, established_on, lead_day
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ads
 from ppcfetch.catalogue.titles import read_advertiser_names, read_brand_names
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.events.kinds import ACT_KINDS, MAX_AD_IDS, MAX_EXPANDED
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.events.kinds import MAX_AD_IDS, MAX_EXPANDED, VOLUME_CHANGE_KINDS
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
-from ppcfetch.news.queries.act_reading import (
+from ppcfetch.news.queries.message_quotes import read_message_quotes
+from ppcfetch.news.queries.owner_advertisers import OwnerAdvertiser, read_change_advertisers
+from ppcfetch.news.queries.rough_days import AdKey, with_rough_days
+from ppcfetch.news.queries.volume_details import (
     attribute_volume_changes,
     with_explained_endings,
     with_explained_messages,
     with_running_ads,
     with_volume_change_details,
 )
-from ppcfetch.news.queries.message_quotes import read_message_quotes
-from ppcfetch.news.queries.rough_days import AdKey, with_rough_days
-from ppcfetch.news.queries.shown_payers import OwnerAdvertiser, read_move_advertisers
 from ppcfetch.news_kinds import Kind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
@@ -47,8 +47,8 @@ from ppcfetch.verdicts.store import MARKED_OTHER, AdvertiserKey, viewer_verdicts
 REPORTED_KINDS = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 """The stored kinds that are worth reporting."""
 _KINDS_BY_VALUE = {kind.value: kind for kind in Kind}
-_COPY_CHANGE_DECODER = msgspec.json.Decoder(Move)
-_VOLUME_CHANGE_DECODER = msgspec.json.Decoder(Act)
+_COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
+_VOLUME_CHANGE_DECODER = msgspec.json.Decoder(VolumeChange)
 _MAX_VARIANTS = 5
 """The maximum number of phrases that a news row names besides its first."""
 
@@ -69,7 +69,7 @@ _SELECT_EVENTS = f"""
 # Volume changes are few and have an index of their own, so one query plan suits every domain.
 _SELECT_VOLUME_CHANGES = f"""
 {_SELECT_SQL} WHERE {_OF_DOMAINS} AND {{limits}}
-    AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(ACT_KINDS))})
+    AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(VOLUME_CHANGE_KINDS))})
 """
 _SELECT_BY_ID = planned_once(f"{_SELECT_SQL} WHERE id = ANY(CAST(:ids AS bigint[]))")
 # Like `_SELECT_EVENTS`, but sums each advertiser's new ads. Ads from before, with and after the
@@ -178,7 +178,7 @@ class EventFilter:
     warned_from: date | None = None
     """Like `first_day`, but also selects the older ads of somebody else that were found since."""
     with_move: bool | None = None
-    """False excludes copy changes, for callers that load them through `biggest_moves`."""
+    """False excludes copy changes, for callers that load them through `biggest_changes`."""
 
 
 def read_events(
@@ -203,7 +203,7 @@ def read_events(
     if summed:
         template = _SELECT_SUMMED
     else:
-        template = _SELECT_VOLUME_CHANGES if kinds == ACT_KINDS else _SELECT_EVENTS
+        template = _SELECT_VOLUME_CHANGES if kinds == VOLUME_CHANGE_KINDS else _SELECT_EVENTS
     statement = _build_query(template, *limits, routine=routine, skips_old=bool(span.counted_from))
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     return _build_events(connection, rows, viewer, summed=summed)
@@ -236,9 +236,9 @@ def _build_events(
     change_days = {
         ((row[_DOMAIN], row[_ADVERTISER]), row[_AWAY_SINCE] or row[_DAY])
         for row in rows
-        if row[_PAYLOAD] and row[_KIND] not in ACT_KINDS
+        if row[_PAYLOAD] and row[_KIND] not in VOLUME_CHANGE_KINDS
     }
-    owners = read_move_advertisers(connection, change_days, verdicts, viewer)
+    owners = read_change_advertisers(connection, change_days, verdicts, viewer)
     domain_names = {domain: DomainName(domain) for domain, _account in keys}
     events = [_build_event(row, domain_names, verdicts, owners) for row in rows]
     events = attribute_volume_changes(connection, events, viewer)
@@ -248,7 +248,7 @@ def _build_events(
     return with_rough_days(connection, events)
 
 
-def read_acts(
+def read_volume_changes(
     connection: Connection,
     domains: Iterable[DomainName | str],
     first: date,
@@ -268,7 +268,7 @@ def read_acts(
         return dated <= last and (dated >= first or first <= established <= last)
 
     candidates = read_events(
-        connection, domains, EventFilter(last_day=last), viewer, kinds=ACT_KINDS
+        connection, domains, EventFilter(last_day=last), viewer, kinds=VOLUME_CHANGE_KINDS
     )
     changes = [event for event in candidates if is_within(event)]
     began = read_tracking_began(connection, {event.domain for event in changes}) if changes else {}
@@ -418,7 +418,7 @@ def _build_event(
     if row[_PAYLOAD] is None:
         return Event(_KINDS_BY_VALUE[kind], names[domain], *fields)
     extra_fields: dict[str, Any]
-    if kind in ACT_KINDS:
+    if kind in VOLUME_CHANGE_KINDS:
         extra_fields = {"act": _VOLUME_CHANGE_DECODER.decode(row[_PAYLOAD])}
     elif key in owners and owners[key].is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
         extra_fields = {

@@ -10,7 +10,7 @@ from datetime import date
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
 from ppcfetch.news_kinds import Kind
 

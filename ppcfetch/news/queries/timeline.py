@@ -11,7 +11,7 @@ from math import ceil
 
 from sqlalchemy import Connection
 
-from ppcfetch.ad_volume.acts import effective_date
+from ppcfetch.ad_volume.volume_changes import effective_date
 from ppcfetch.catalogue.domain_page import as_of_page
 from ppcfetch.catalogue.figures import read_as_of, read_figures
 from ppcfetch.catalogue.period import Period
@@ -19,7 +19,6 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.act_rows import act_window, nest_copy_changes
 from ppcfetch.news.grouping.ranking import (
     is_minor,
     is_pause_or_return,
@@ -28,6 +27,7 @@ from ppcfetch.news.grouping.ranking import (
     merge,
     with_clients,
 )
+from ppcfetch.news.grouping.volume_rows import nest_copy_changes, nesting_window
 from ppcfetch.news.queries.history import (
     HistoryRow,
     is_unfinished,
@@ -181,7 +181,7 @@ def _history_rows(events: Sequence[Event]) -> list[Event]:
     """Give each change its own row, except that the offers that a stop has ended go beneath it."""
     endings, others = list[Event](), list[Event]()
     # The stop may be unconfirmed, or lie before the period. Its endings then keep their rows.
-    stops = [act_window(event) for event in events if event.kind is Kind.ADS_STOPPED]
+    stops = [nesting_window(event) for event in events if event.kind is Kind.ADS_STOPPED]
     for event in events:
         if event.is_explained and any(stop and stop.includes(event) for stop in stops):
             endings.append(event)
@@ -189,7 +189,7 @@ def _history_rows(events: Sequence[Event]) -> list[Event]:
             others.append(event)
     rows = [
         nest_copy_changes([row, *endings])[0] if row.kind is Kind.ADS_STOPPED else row
-        for row in merge(others, folds_moves=False)
+        for row in merge(others, folds_changes=False)
     ]
     return sort_for_history(rows)
 

@@ -21,7 +21,7 @@ class Clause:
 
     parts: Sequence["str | Clause"] = ()
     grounds: Sequence[str] = ()
-    """Dependency keys, such as `event:12`. `reports.grounds` has all kinds."""
+    """Dependency keys, such as `event:12`. `reports.dependencies` has all kinds."""
     is_shared: bool = False
     """If true, the clause instead stays valid until all of its events are withdrawn."""
     role: Literal["", "subject", "quotation", "series", "joint"] = ""

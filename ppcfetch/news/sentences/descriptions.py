@@ -1,7 +1,7 @@
 """Turn a news event into text and a link, for pages, feeds, notifications, exports and the API.
 
-`describe` is the entry point. It delegates volume changes to `act_words`, and copy changes to
-`move_words`. The other kinds are described here, as a prefix, a linked subject and a suffix: "New
+`describe` is the entry point. It delegates volume changes to `volume_changes`, and copy changes to
+`copy_changes`. The other kinds are described here, as a prefix, a linked subject and a suffix: "New
 advertiser:", "Summit", ", 14 ads since Thursday". In an `EventText` (a `line`), these three are
 `event`, `subject` and `rest`. `event.row` supplies each kind's default template and label.
 """
@@ -19,9 +19,9 @@ from ppcfetch.days import RECENT_PERIOD, archive_day, archive_today
 from ppcfetch.formatting import LOCALE, _, day, number, plural, sanitise_text
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import is_price_feed, is_summary, is_warning
-from ppcfetch.news.sentences.act_words import describe_act
+from ppcfetch.news.sentences.copy_changes import describe_copy_change, with_folded
 from ppcfetch.news.sentences.line import EventText, fill_template
-from ppcfetch.news.sentences.move_words import describe_move, with_folded
+from ppcfetch.news.sentences.volume_changes import describe_volume_change
 from ppcfetch.news_kinds import Kind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICT_LABELS
@@ -37,7 +37,7 @@ def describe(event: Event, now: datetime | None = None) -> EventText:
     """
     today = archive_day(now) if now else None
     if event.act:
-        line = describe_act(event, event.act, today or archive_today(), path_of(event))
+        line = describe_volume_change(event, event.act, today or archive_today(), path_of(event))
         return with_folded(line, event)
     build_line = _copy_change_line if event.move else _LINE_BUILDERS.get(event.kind, _ad_count_line)
     line = build_line(event, today)
@@ -176,7 +176,7 @@ def _path_of_ad(event: Event) -> str:
 
 
 def _copy_change_line(event: Event, today: date | None) -> EventText:
-    line = describe_move(event, today or archive_today())
+    line = describe_copy_change(event, today or archive_today())
     # If only some ads were read, a seemingly new phrase may have run unnoticed in the others.
     if event.read_ads is not None and not event.old_phrase:
         line = replace(line, rest=f"{line.rest} ({_coverage_caveat(event)})")

@@ -34,7 +34,7 @@ from ppcfetch.operations.alarms.queue import (
     crash_loop,
     differing_ledger,
     dying_jobs,
-    failing_chores,
+    failing_maintenance,
     pending_deliveries,
     stuck_pool,
 )
@@ -79,7 +79,7 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
     causes["ledger_differs"] = partial(
         differing_ledger, engine, Ledger(partial(read_ledger_snapshot, engine, redis)), lease
     )
-    causes["sweep_fails"] = partial(failing_chores, engine)
+    causes["sweep_fails"] = partial(failing_maintenance, engine)
     causes["crash_loop"] = partial(crash_loop, engine, lease)
     causes["jobs_die"] = partial(dying_jobs, engine)
     causes["mail_fails"] = partial(failing_mail, engine)

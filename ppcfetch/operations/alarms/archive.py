@@ -12,7 +12,7 @@ from sqlalchemy import Engine, text
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.pace import Lane, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
-from ppcfetch.archive.postgres.quota import Quota, QuotaHold, read_quota
+from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.plan import diagnose_plan
@@ -76,7 +76,7 @@ def provider_problem(
         return None
     diagnosis = diagnose_plan(replace(quota, refused_until=None))
     # `hold()` returns the reason why the quota currently blocks searches, if any.
-    lasted = grace_period if quota.hold() is QuotaHold.KEY else timedelta(0)
+    lasted = grace_period if quota.hold() is QuotaPause.KEY else timedelta(0)
     return AlarmProblem(f"{diagnosis.found}; {diagnosis.advice}", lasted)
 
 
@@ -87,7 +87,7 @@ def is_quota_low(quota: Quota) -> bool:
 
 def is_account_unusable(quota: Quota) -> bool:
     """Return whether the provider refuses the key, or its account cannot be read."""
-    return quota.hold() in {QuotaHold.KEY, QuotaHold.UNREAD}
+    return quota.hold() in {QuotaPause.KEY, QuotaPause.UNREAD}
 
 
 def changed_archive(engine: Engine) -> AlarmProblem | None:

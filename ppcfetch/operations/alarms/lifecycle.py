@@ -22,7 +22,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.read_only_spells import was_read_only
 from ppcfetch.operations import database_alarm
 from ppcfetch.operations.alarms.problem import AlarmProblem, Cause
-from ppcfetch.operations.monitoring.alarm_news import (
+from ppcfetch.operations.monitoring.alarm_senders import (
     MAIL_DEADLINE,
     POST_DEADLINE,
     AlarmSender,

@@ -21,10 +21,10 @@ from ppcfetch.operations.alarms.archive import wrong_source
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.crashes import describe_crash_loop
 from ppcfetch.operations.ledger import DifferenceKind, Ledger
-from ppcfetch.operations.planned_waiting import is_pool_throttled
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.suspects import count_stranded
 from ppcfetch.operations.sweeper import read_failed_tasks, read_sweeper_lock
+from ppcfetch.operations.throttling import is_pool_throttled
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.redis.stream import live_messages
@@ -189,7 +189,7 @@ def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> AlarmP
     )
 
 
-def failing_chores(engine: Engine) -> AlarmProblem | None:
+def failing_maintenance(engine: Engine) -> AlarmProblem | None:
     """Report the maintenance tasks that failed in the last sweep."""
     failed = read_failed_tasks(engine)
     return AlarmProblem("; ".join(map(str, failed))) if failed else None

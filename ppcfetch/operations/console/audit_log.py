@@ -43,7 +43,7 @@ ORDER BY entry.id DESC
 
 
 @dataclass(frozen=True, slots=True)
-class LogLine:
+class AuditLogEntry:
     """An audit entry, formatted for display."""
 
     id: int
@@ -61,7 +61,7 @@ def read_audit_log(
     action: str = "",
     after: int | None = None,
     without: Sequence[str] = (),
-) -> list[LogLine]:
+) -> list[AuditLogEntry]:
     """Return up to `count` entries, newest first; `after` is the previous page's last ID.
 
     `action` restricts the result to one action, and `without` lists actions to exclude.
@@ -71,9 +71,9 @@ def read_audit_log(
     return [_format_entry(row) for row in connection.execute(_SELECT_ENTRIES, parameters)]
 
 
-def _format_entry(row: Row[Any]) -> LogLine:
+def _format_entry(row: Row[Any]) -> AuditLogEntry:
     """Convert a row, rewriting a verdict change with the advertiser's name and a readable label."""
-    line = LogLine(row.id, row.at, row.who, row.action, row.target, row.reason)
+    line = AuditLogEntry(row.id, row.at, row.who, row.action, row.target, row.reason)
     kind, _space, domain = line.target.partition(" ")
     match = _VERDICT_REASON_PATTERN.fullmatch(line.reason or "")
     if kind != "verdicts" or match is None:

@@ -10,17 +10,17 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.archive.egress import EgressFacts
+from ppcfetch.archive.egress import EgressStatus
 from ppcfetch.archive.pace import Lane, PaceLimits
 from ppcfetch.archive.postgres.blocks import BlockStatus, read_block_statuses
 
 
 @dataclass(frozen=True, slots=True)
-class EgressPace:
+class EgressRateStatus:
     """The rate-limit status of one lane on one egress."""
 
     lane: Lane
-    facts: EgressFacts
+    facts: EgressStatus
     full_rate: float | None
     """The configured requests per second; None if unlimited."""
 
@@ -29,8 +29,8 @@ def read_egresses(
     connection: Connection,
     now: datetime,
     limits: PaceLimits,
-    backoffs: Mapping[Lane, Sequence[EgressFacts]],
-) -> Iterator[EgressPace]:
+    backoffs: Mapping[Lane, Sequence[EgressStatus]],
+) -> Iterator[EgressRateStatus]:
     """Yield the status of each lane of each egress in `limits`. `backoffs` comes from Redis."""
     search_blocks: Mapping[str, BlockStatus] = {}
     preview_blocks: Mapping[str, BlockStatus] = {}
@@ -41,16 +41,16 @@ def read_egresses(
         (egress.name, lane): egress for lane, egresses in backoffs.items() for egress in egresses
     }
     for name in limits.egresses:
-        healthy = EgressFacts(name, timedelta(0), trying=False, rate=1, why="")
+        healthy = EgressStatus(name, timedelta(0), trying=False, rate=1, why="")
         for lane in Lane:
             blocks = preview_blocks if lane.is_preview else search_blocks
             block = blocks.get(name, BlockStatus())
             backoff = backoff_by_route.get((name, lane), healthy)
-            facts = EgressFacts(
+            facts = EgressStatus(
                 name,
                 rest=max(block.rest, backoff.rest),
                 trying=block.needs_trial or backoff.trying,
                 rate=min(block.factor, backoff.rate),
                 why=backoff.why or block.reason,
             )
-            yield EgressPace(lane, facts, limits.rates.get(lane))
+            yield EgressRateStatus(lane, facts, limits.rates.get(lane))

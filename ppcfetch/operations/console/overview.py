@@ -20,7 +20,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import RestoreNotice
 from ppcfetch.operations.alarms import Alarm, Alarms
 from ppcfetch.operations.console.activity import PoolThroughput, ThroughputReader
-from ppcfetch.operations.console.egresses import EgressPace, read_egresses
+from ppcfetch.operations.console.egresses import EgressRateStatus, read_egresses
 from ppcfetch.operations.doctor import PoolCondition, condition_of
 from ppcfetch.operations.status import MAX_COUNTED_JOBS, PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
@@ -65,7 +65,7 @@ class ConsoleOverview:
     """The ads whose text and pictures have yet to be read."""
     plan: PaceLimits | None
     """The workers' configured rate limits; None before any worker has started."""
-    egresses: Sequence[EgressPace]
+    egresses: Sequence[EgressRateStatus]
     """The status of each route to the archive, such as a proxy."""
     requests_today: int
     verification: Verification | None

@@ -12,7 +12,7 @@ from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.sweeper import read_sweeper_lock
 from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.postgres.sweep import acquire_named_lock
-from ppcfetch.queue.sweep import try_chore
+from ppcfetch.queue.sweep import try_task
 
 THREAD_JOIN_TIMEOUT = timedelta(seconds=5)
 """How long shutdown waits for a background thread to finish."""
@@ -25,7 +25,7 @@ def repeat_in_background(name: str, task: Callable[[], None], every: timedelta) 
 
     def repeat() -> None:
         while not stop.wait(every.total_seconds()):
-            try_chore(name, task)
+            try_task(name, task)
 
     thread = Thread(target=repeat, name=name, daemon=True)
     thread.start()
@@ -36,10 +36,10 @@ def repeat_in_background(name: str, task: Callable[[], None], every: timedelta) 
         thread.join(THREAD_JOIN_TIMEOUT.total_seconds())
 
 
-def watch_without_workers(
+def evaluate_alarms_without_workers(
     engine: Engine,
     alarms: Alarms,
-    note_database: Callable[[str | None], None],
+    report_database: Callable[[str | None], None],
     *,
     holder: LeaseHolder,
     turn: timedelta,
@@ -47,7 +47,7 @@ def watch_without_workers(
     """Evaluate the alarms from the site, if no worker is doing so in its maintenance sweep.
 
     A lock, which `holder` takes for the duration `turn`, limits this to one process at a time.
-    `note_database` receives the database's error message, or None if the database works.
+    `report_database` receives the database's error message, or None if the database works.
     """
     try:
         sweeper = read_sweeper_lock(engine)
@@ -55,6 +55,6 @@ def watch_without_workers(
         if has_no_sweeper and acquire_named_lock(engine, "alarms", holder, turn):
             alarms.watch()
     except DatabaseUnavailable as error:
-        note_database(str(error))
+        report_database(str(error))
     else:
-        note_database(None)
+        report_database(None)

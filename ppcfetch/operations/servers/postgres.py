@@ -13,7 +13,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.errors import DatabaseUnavailable, DatabaseUnfit
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.database.engine import forgotten_settings, translate_db_errors
+from ppcfetch.infrastructure.database.engine import settings_not_in_force, translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.operations.servers.finding import Diagnosis, bad, diagnose_clock, good, warn
 
@@ -185,7 +185,7 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
     lost_settings: list[str] = []
     for probed_engine in (engine, *others):
         with translate_db_errors(), probed_engine.connect() as connection:
-            lost_settings.extend(forgotten_settings(connection))
+            lost_settings.extend(settings_not_in_force(connection))
     with translate_db_errors(), engine.connect() as connection:
         local_now = datetime.now(UTC)
         row = connection.execute(_SELECT_SERVER_FACTS).one()

@@ -157,7 +157,7 @@ class LeaseResults:
 
 def take_leases(
     raw: RawConnection,
-    takings: Sequence[LeaseRequest],
+    lease_requests: Sequence[LeaseRequest],
     worker: LeasingWorker,
     *,
     marks_dead: bool = False,
@@ -167,7 +167,7 @@ def take_leases(
     A job without starts left is always refused, but becomes dead only if `marks_dead` is true. The
     caller then needs a transaction, in which to run the `ended` hook of the job's kind.
     """
-    lease_ids = {request.job_id: request.request for request in takings}
+    lease_ids = {request.job_id: request.request for request in lease_requests}
     parameters = {
         "ids": array(lease_ids),
         "requests": array(lease_ids.values()),
@@ -275,20 +275,22 @@ class PostgresJobs:
 
     def take_lease(
         self,
-        takings: Sequence[LeaseRequest],
+        lease_requests: Sequence[LeaseRequest],
         *,
         holder: LeaseHolder,
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
         """Return a lease or refusal for each job ID; jobs with no starts left become dead."""
-        if not takings:
+        if not lease_requests:
             return {}
         worker = LeasingWorker(holder, pool, self._limits, self._runnable_kinds, suspects)
         with translate_db_errors(), borrow_raw(self._engine) as raw:
-            results = take_leases(raw, takings, worker).by_job
+            results = take_leases(raw, lease_requests, worker).by_job
         # Marking a job dead needs a transaction for its hook, so such jobs get a second call.
-        exhausted = [request for request in takings if _is_exhausted(results[request.job_id])]
+        exhausted = [
+            request for request in lease_requests if _is_exhausted(results[request.job_id])
+        ]
         if exhausted:
             with translate_db_errors(), self._engine.begin() as connection:
                 with driver(connection) as raw:

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.words import public_error
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState
+from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.formatting import _, sanitise_text
 from ppcfetch.watches.budget.consent import FirstCheck, read_first_checks
 from ppcfetch.watches.budget.share import DueDomain
@@ -89,7 +89,7 @@ class AgreedAttempt:
     check: FirstCheck
     searches_left: int
     """The unspent part of the agreed maximum. An API client's is set when the check starts."""
-    state: FetchState | None = None
+    state: CheckState | None = None
     """None while the check waits to be started or continued."""
     error: str | None = None
     is_replaced: bool = False
@@ -100,7 +100,7 @@ class AgreedAttempt:
     @property
     def failure(self) -> str:
         """Why the agreement has ended, as a sentence for the watcher; empty while it is valid."""
-        if self.state is FetchState.CANCELLED or self.is_read_all_stopped:
+        if self.state is CheckState.CANCELLED or self.is_read_all_stopped:
             return _("Somebody stopped the check that you agreed to.")
         if self.state is None and self.searches_left < self.check.minimum:
             if self.is_replaced:
@@ -109,12 +109,12 @@ class AgreedAttempt:
                     " That would exceed its maximum."
                 )
             return _("The maximum that you agreed to was not enough.")
-        if self.state in {FetchState.PARTIAL, FetchState.FAILED}:
+        if self.state in {CheckState.PARTIAL, CheckState.FAILED}:
             error = sanitise_text(public_error(self.error or ""), 200).rstrip(".")
             return _("The check that you agreed to failed: {}.").format(error)
         return ""
 
-    def may_continue(self, stopped: Fetch) -> bool:
+    def may_continue(self, stopped: Check) -> bool:
         """Return whether the agreement is valid, and the check has not run since it was counted."""
         return not self.failure and self.state in {None, stopped.state}
 
@@ -131,7 +131,7 @@ def read_attempts(connection: Connection) -> Sequence[AgreedAttempt]:
             row.user_id,
             checks[row.domain],
             checks[row.domain].maximum if row.searches_left is None else row.searches_left,
-            FetchState(row.state) if row.state else None,
+            CheckState(row.state) if row.state else None,
             row.error,
             row.is_replaced,
             row.is_read_all_stopped,

@@ -17,14 +17,14 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchState, WalkScope
-from ppcfetch.checks.lifecycle.postgres.fetches import FETCH_COLUMNS, fetch_of
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckState
+from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.checks.lifecycle.price import DomainSize, price_check, with_margin
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import _, number, plural
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.watches.budget.first_checks import (
     RemainingSearches,
     estimate_first_check,
@@ -112,7 +112,7 @@ SET goes_first = true, searches_left = least(agreed.searches_left, excluded.sear
 # in the middle of reading all ads (`until IS NULL`), or else simply the latest.
 _SELECT_LAST_CHECKS = text(f"""
 SELECT last.* FROM domains, LATERAL (
-    SELECT {FETCH_COLUMNS} FROM fetches WHERE domain = domains.domain
+    SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = domains.domain
     ORDER BY needs_consent OR state = 'active' AND until IS NULL AND pages > 0 DESC, id DESC LIMIT 1
 ) last
 WHERE domains.domain = ANY(CAST(:domains AS text[])) AND partly_read_at IS NOT NULL
@@ -150,14 +150,14 @@ def read_first_checks(
     """Return the cost of completing each of the domains that is partly read, sorted by name."""
     rows = connection.execute(_SELECT_LAST_CHECKS, {"domains": list(map(str, domains))}).all()
     sizes = read_sizes(connection, [row.domain for row in rows]) if rows else {}
-    return [_estimate_completion(sizes[row.domain], fetch_of(row)) for row in rows]
+    return [_estimate_completion(sizes[row.domain], check_from_row(row)) for row in rows]
 
 
-def _estimate_completion(size: DomainSize, last_check: Fetch) -> FirstCheck:
-    is_active = last_check.state is FetchState.ACTIVE
+def _estimate_completion(size: DomainSize, last_check: Check) -> FirstCheck:
+    is_active = last_check.state is CheckState.ACTIVE
     if not (is_active or last_check.needs_consent):  # A failed check leaves no cursor.
         last_check = replace(last_check, pages=0, needs_consent=True)
-    price = price_check(size, WalkScope(), last_check)
+    price = price_check(size, CheckDepth(), last_check)
     remaining = estimate_first_check(size, last_check)
     stored_ads = size.partly_read_ads
     # The archive gives its total as a range. Without one, allow for twice the ads stored so far.

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.fetch import Fetch, WalkScope
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth
 from ppcfetch.checks.lifecycle.postgres.continuing import RECENTLY_STOPPED_SQL
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.checks.lifecycle.price import CheckCost, describe_price, price_check
@@ -49,7 +49,7 @@ def read_cost(
     connection: Connection,
     domains: Collection[DomainName],
     window: timedelta | None = None,
-    depth: WalkScope | None = None,
+    depth: CheckDepth | None = None,
 ) -> Cost:
     """Return the expected cost of the domains' next checks.
 
@@ -60,7 +60,7 @@ def read_cost(
     if window is not None:
         names = list(connection.scalars(_SELECT_OUTDATED, {"domains": names, "window": window}))
     sizes = read_sizes(connection, names).values()
-    prices = [price_check(size, depth or WalkScope()) for size in sizes]
+    prices = [price_check(size, depth or CheckDepth()) for size in sizes]
     return Cost(
         searches=sum(price.estimate for price in prices),
         unknown=sum(size.is_unknown for size in sizes),
@@ -70,7 +70,7 @@ def read_cost(
     )
 
 
-def describe_rest_price(check: Fetch, price: CheckCost) -> str:
+def describe_remaining_price(check: Check, price: CheckCost) -> str:
     """Return what the remainder of a check costs, as a sentence."""
     if not price.is_known or (check.total is None and not price.needs_agreement):
         template = _("The number of ads is unknown. The next {} searches read 100 ads each.")

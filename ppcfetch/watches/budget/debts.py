@@ -17,7 +17,7 @@ from math import inf
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.fetch import IN_THE_FUTURE
+from ppcfetch.checks.lifecycle.check import IN_THE_FUTURE
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.watches.budget.share import (
     DAY,

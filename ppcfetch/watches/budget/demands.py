@@ -13,7 +13,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.checks.lifecycle.fetch import IS_OUT_OF_ORDER
+from ppcfetch.checks.lifecycle.check import IS_OUT_OF_ORDER
 from ppcfetch.followed import OWN_DOMAINS_SQL, WANTED_DOMAINS_SQL
 from ppcfetch.watches.budget.domain_shares import Demand
 from ppcfetch.watches.budget.share import MEAN_JITTER_FACTOR

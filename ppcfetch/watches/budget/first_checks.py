@@ -11,7 +11,7 @@ from enum import Enum, auto
 from math import ceil, inf
 
 from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.checks.lifecycle.fetch import REREAD_TOP_AFTER, Fetch, FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.check import REREAD_TOP_AFTER, Check, CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.price import (
     RETRY_SEARCHES,
     DomainSize,
@@ -48,13 +48,13 @@ class Start(Enum):
     ABOVE_ALLOWANCE = auto()
 
 
-def estimate_first_check(size: DomainSize, stopped: Fetch) -> RemainingSearches:
+def estimate_first_check(size: DomainSize, stopped: Check) -> RemainingSearches:
     """Return the searches that a stopped first check still needs, if its cursor is still valid.
 
     After a delay, `estimate_remaining` allows for rereading every page. This estimate can be lower,
     because only running ads move to the top of the archive's listing.
     """
-    regular = estimate_regular_check(size, WalkScope())
+    regular = estimate_regular_check(size, CheckDepth())
     if regular > 1:
         regular += 1  # A check of several pages ends by reading the top again.
     unread = estimate_remaining(size, replace(stopped, finished_at=None))
@@ -65,7 +65,7 @@ def estimate_first_check(size: DomainSize, stopped: Fetch) -> RemainingSearches:
     catching_up = regular if has_paused else 0
     cost_now = min(estimate_remaining(size, stopped), unread + catching_up)
     # `size.ordinary` is the most searches that a check may use without an agreement.
-    has_begun = stopped.reason is FetchReason.SCHEDULE and stopped.pages > size.ordinary
+    has_begun = stopped.reason is CheckReason.SCHEDULE and stopped.pages > size.ordinary
     return RemainingSearches(cost_now, unread + stopped.pages, regular, has_begun)
 
 

@@ -18,7 +18,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from math import inf
 
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchKind, WalkScope
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckKind
 from ppcfetch.checks.lifecycle.price import (
     RETRY_STOPPED_AFTER,
     CheckCost,
@@ -65,7 +65,7 @@ class CheckBudget:
 
 
 def fit_check(
-    due: DueDomain, size: DomainSize, depth: WalkScope, budget: CheckBudget
+    due: DueDomain, size: DomainSize, depth: CheckDepth, budget: CheckBudget
 ) -> DueDomain | None:
     """Return the check to start or to continue; None if the domain has to wait for its turn.
 
@@ -89,7 +89,7 @@ def fit_check(
 def _fit_new_check(
     due: DueDomain,
     size: DomainSize,
-    depth: WalkScope,
+    depth: CheckDepth,
     budget: CheckBudget,
     *,
     may_be_full: bool = True,
@@ -126,11 +126,11 @@ def _fit_new_check(
     return replace(due, requests=requests, postpones_full=postpones, ceiling=ceiling)
 
 
-def _estimate_needed(size: DomainSize, short: CheckCost, replaced: Fetch | None) -> int:
+def _estimate_needed(size: DomainSize, short: CheckCost, replaced: Check | None) -> int:
     """Return the searches of the shortest complete check, given what stopped checks have shown."""
     # `tried_pages` is how far a recent check got before it stopped. Only short checks have `until`.
     needed = max(short.estimate, with_margin(size.tried_pages) if size.tried_pages else 0)
-    if replaced and (replaced.until or short.kind is FetchKind.FULL):
+    if replaced and (replaced.until or short.kind is CheckKind.FULL):
         return max(needed, estimate_remaining(size, replaced))
     return needed
 
@@ -143,11 +143,11 @@ def _is_retry_due(size: DomainSize) -> bool:
 
 
 def _fit_continuation(
-    due: DueDomain, stopped: Fetch, size: DomainSize, depth: WalkScope, *, budget: CheckBudget
+    due: DueDomain, stopped: Check, size: DomainSize, depth: CheckDepth, *, budget: CheckBudget
 ) -> DueDomain | None:
     """Plan the continuation of a stopped check; None if its remainder exceeds the budget."""
     remaining = estimate_remaining(size, stopped)
-    allows_short = price_check(size, depth.without_full_checks).kind is FetchKind.REFRESH
+    allows_short = price_check(size, depth.without_full_checks).kind is CheckKind.SHORT
     is_replaceable_full = allows_short and not stopped.until and stopped.needs_consent
     if budget.available is None or is_replaceable_full:
         limit = budget.for_full_check
@@ -160,15 +160,15 @@ def _fit_continuation(
 
 
 def continue_within(
-    due: DueDomain, stopped: Fetch, size: DomainSize, remaining: int, *, limit: float
+    due: DueDomain, stopped: Check, size: DomainSize, remaining: int, *, limit: float
 ) -> DueDomain:
     """Return the continuation of a stopped check that needs `remaining` searches, within `limit`.
 
     The ceiling allows for the whole domain, since nobody knows how far a short check has to go.
     An agreed first check comes with a ceiling, which is what is left of its maximum.
     """
-    estimate = price_check(size, WalkScope(), stopped).estimate
-    total = max(price_check(size, WalkScope(full=True)).estimate, estimate + stopped.pages)
+    estimate = price_check(size, CheckDepth(), stopped).estimate
+    total = max(price_check(size, CheckDepth(full=True)).estimate, estimate + stopped.pages)
     ceiling = due.ceiling or with_margin(total)
     return replace(due, requests=remaining, ceiling=int(min(ceiling, limit)))
 

@@ -20,7 +20,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING, Pace, read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota
-from ppcfetch.checks.lifecycle.fetch import FetchState, WalkScope
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckState
 from ppcfetch.checks.lifecycle.postgres.budget import checks_left
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES, read_sizes
 from ppcfetch.checks.lifecycle.price import DomainSize
@@ -41,7 +41,7 @@ from ppcfetch.watches.budget.share import (
     total_daily_share,
     watch_key,
 )
-from ppcfetch.watches.budget.turns import ChecksInProgress, SweepBudget
+from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
 
 _EPSILON = 1e-6
 
@@ -143,7 +143,7 @@ class Shares:
         self,
         connection: Connection,
         read_due: Callable[..., list[DueDomain]],
-        depth: WalkScope,
+        depth: CheckDepth,
         days_left: float,
         *,
         stopped: Sequence[DueDomain] = (),
@@ -330,7 +330,7 @@ def _reserve_first_checks(
     # Running first checks come first.
     for attempt in attempts:
         running = shares.in_progress.get(attempt.user_id, ChecksInProgress())
-        if attempt.state is FetchState.ACTIVE and running.has_first_check:
+        if attempt.state is CheckState.ACTIVE and running.has_first_check:
             free = sum(shares.left.values()) - sum(reserved.values())
             reserved[attempt.user_id] += min(attempt.check.remaining.now, running.searches, free)
             payers[attempt.check.domain.name] = attempt.user_id

@@ -16,7 +16,7 @@ from typing import TypeVar
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import Pace
-from ppcfetch.checks.lifecycle.fetch import Fetch
+from ppcfetch.checks.lifecycle.check import Check
 from ppcfetch.domains.domain_name import DomainName
 
 DAY = timedelta(days=1)
@@ -59,13 +59,13 @@ class DueDomain:
     """Whether only recent ads are checked although a full check is due."""
     ceiling: int | None = None
     """The most requests that the check may send; None for the default of automatic checks."""
-    stopped: Fetch | None = None
+    stopped: Check | None = None
     """The check to continue, in place of a new one."""
     may_continue: bool = True
     """False if a check was already continued in this interval, or the user's consent is missing."""
     may_replace: bool = True
     """False if a new check would repeat what the stopped one has read within this interval."""
-    replaces: Fetch | None = None
+    replaces: Check | None = None
     """The stopped check that the new one takes the place of."""
     is_newest_page: bool = False
     """Whether the check stops after its first page."""

@@ -15,7 +15,7 @@ from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.checks.lifecycle.fetch import WalkScope
+from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.checks.lifecycle.price import DomainSize, estimate_regular_check, price_check
 from ppcfetch.domains.domain_name import DomainName
@@ -28,7 +28,7 @@ from ppcfetch.watches.budget.share import DAY, MEAN_JITTER_FACTOR, divide_fairly
 _MONTH = timedelta(days=30)
 _MAX_NAMES = 10
 _LIMIT_TEMPLATE = _("The limit is your share of the plan, now {} a month.")
-_FULL_CHECK = WalkScope(full=True)
+_FULL_CHECK = CheckDepth(full=True)
 
 # Stores each new watch's running ads as a baseline, once a complete check has read them all, and
 # deletes the baselines of ended watches. Ads that only a stopped check has found are excluded: they
@@ -78,7 +78,7 @@ def describe_watch_cost(
     domains: Collection[DomainName],
     *,
     every: timedelta,
-    reach: WalkScope,
+    reach: CheckDepth,
 ) -> str:
     """Describe the monthly cost of watching domains; empty unless one of them is large."""
     sizes_by_name = read_sizes(connection, list(map(str, domains)))
@@ -124,7 +124,7 @@ def _read_share(
     return divide_fairly(needs | {user_id: inf}, quota.automatic_per_month)[user_id]
 
 
-def _searches_a_month(size: DomainSize, every: timedelta, depth: WalkScope) -> float:
+def _searches_a_month(size: DomainSize, every: timedelta, depth: CheckDepth) -> float:
     """Estimate a month of short checks (recent ads only), plus the occasional full check."""
     checks = _MONTH / every / MEAN_JITTER_FACTOR
     full_checks = min(_MONTH / depth.full_every, checks)
@@ -133,7 +133,7 @@ def _searches_a_month(size: DomainSize, every: timedelta, depth: WalkScope) -> f
     return short_cost * checks + extra_cost_of_full * full_checks
 
 
-def _demand_of(size: DomainSize, every: timedelta, depth: WalkScope) -> Demand:
+def _demand_of(size: DomainSize, every: timedelta, depth: CheckDepth) -> Demand:
     cost = estimate_regular_check(size, depth)
     return Demand(DAY / every / MEAN_JITTER_FACTOR, cost, every / DAY)
 

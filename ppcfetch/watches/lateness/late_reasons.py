@@ -15,12 +15,12 @@ from typing import Any, NamedTuple
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.pace import read_pace
-from ppcfetch.archive.postgres.quota import QuotaHold, read_quota
+from ppcfetch.archive.postgres.quota import QuotaPause, read_quota
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import public_error
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
+from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.checks.lifecycle.postgres.budget import checks_left
-from ppcfetch.checks.lifecycle.postgres.hold import read_any_pause
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS, read_allowance
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
@@ -267,7 +267,7 @@ def _why_nothing_runs(connection: Connection, site: Row[Any]) -> _Reason | None:
     if not site.has_worker:
         return _Reason(_("No worker is running."))
     if pace.continues_at:
-        is_share = pace.hold is QuotaHold.SHARE_USED
+        is_share = pace.hold is QuotaPause.SHARE_USED
         return _Reason(pace.sentence, needs_fix=not is_share, is_limit=is_share)
     return _Reason(_("Checks are held up by a fault of this site.")) if site.has_fault else None
 
@@ -307,10 +307,10 @@ def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
             " it fits the watcher’s share and allowance, or with “Read all” on its page."
         )
         return _Reason(sentence, needs_fix=False)
-    if check.state == FetchState.ACTIVE and check.wait_reason in PAYER_LIMITS:
+    if check.state == CheckState.ACTIVE and check.wait_reason in PAYER_LIMITS:
         limit = PAYER_LIMITS[WaitReason(check.wait_reason)]
         return _Reason(f"{_('Its check waits.')} {limit}", needs_fix=False, is_limit=True)
-    if check.state not in {FetchState.DONE, FetchState.CANCELLED} and check.error:
+    if check.state not in {CheckState.DONE, CheckState.CANCELLED} and check.error:
         error = sanitise_text(public_error(check.error), 200).rstrip(".")
         sentence = _("The last attempt failed: {}.").format(error)
         # `broke_off` means that the archive's listing ended early, which no operator can fix.
@@ -319,8 +319,8 @@ def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
 
 
 def _fallback_reason(check: Row[Any], payer_reason: _Reason | None) -> _Reason:
-    if check.state == FetchState.ACTIVE:
+    if check.state == CheckState.ACTIVE:
         return _Reason(_("A check has been requested, and has not ended yet."))
-    if check.state == FetchState.CANCELLED:
+    if check.state == CheckState.CANCELLED:
         return payer_reason or _Reason(_("Somebody has stopped the last check."))
     return payer_reason or _Reason(_("The reason is unknown."))

@@ -18,7 +18,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import EXPECTED_CHECKS_SQL
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.watches.budget.share import stretch_factor_sql
 
 # One row per user and watched domain, with its worst status. `chosen` is the unstretched interval.

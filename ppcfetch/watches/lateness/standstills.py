@@ -10,7 +10,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.postgres.hold import read_any_pause
+from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.formatting import _
 from ppcfetch.pool import Pool
 from ppcfetch.watches.lateness.stoppages import why_checks_stopped

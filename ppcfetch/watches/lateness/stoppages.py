@@ -5,13 +5,13 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import read_pace
-from ppcfetch.archive.postgres.quota import QuotaHold
+from ppcfetch.archive.postgres.quota import QuotaPause
 from ppcfetch.formatting import _, format_moment
-from ppcfetch.infrastructure.database.reading import planned_once
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import read_pause
 
-_LASTING_HOLDS = frozenset({QuotaHold.KEY, QuotaHold.USED_UP, QuotaHold.SHARE_USED})
+_LASTING_HOLDS = frozenset({QuotaPause.KEY, QuotaPause.USED_UP, QuotaPause.SHARE_USED})
 """The lasting reasons why a provider's plan allows no searches. Others pass within the hour."""
 _NEAR_RENEWAL_DAYS = 4
 """Using up the share this close to the renewal is expected. Late watches are still reported."""
@@ -39,7 +39,7 @@ def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> 
     pace = read_pace(connection, is_automatic=is_automatic)
     # `pace.block` is a refusal by the archive; `pace.hold` is why a paid plan allows no search.
     is_near_renewal = pace.quota is not None and pace.quota.days_left <= _NEAR_RENEWAL_DAYS
-    is_planned = pace.hold is QuotaHold.SHARE_USED and is_near_renewal
+    is_planned = pace.hold is QuotaPause.SHARE_USED and is_near_renewal
     return pace.sentence if pace.block or (pace.hold in _LASTING_HOLDS and not is_planned) else ""
 
 
@@ -60,7 +60,7 @@ def read_stoppages(
     if with_mail and faults.mail_failing_since:
         template = _("Your e-mail notifications have not been sent since {}: mail is not working.")
         sentences.append(template.format(format_moment(faults.mail_failing_since)))
-    elif reason and read_pace(connection, is_automatic=follows).hold is QuotaHold.SHARE_USED:
+    elif reason and read_pace(connection, is_automatic=follows).hold is QuotaPause.SHARE_USED:
         return [*sentences, _("Fewer watches or a larger plan would help.")]
     return [*sentences, who_can_fix(connection, user_id)] if sentences else []
 

@@ -161,7 +161,7 @@ class Agency:
             queue_messages=ports.queue_messages,
             update_alerts=ports.update_alerts,
             judge_wordings=ports.judge_wordings,
-            idle_chores=ports.idle_chores,
+            idle_tasks=ports.idle_tasks,
         )
 
     def _run_jobs(self):
@@ -171,7 +171,7 @@ class Agency:
     def _run_due_jobs(self):
         ports, has_run = self.ports, False
         self.site.run(_SKIP_BACKOFF)
-        ports.call_next()
+        ports.wake_next()
         ports.due.admit()
         for job, pool in self.site.run(_DUE_JOBS):
             request = LeaseRequest(job, uuid4().hex)

@@ -12,10 +12,10 @@ from typing import NamedTuple
 
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
-from ppcfetch.ad_copy.findings import MoveLog
+from ppcfetch.ad_copy.copy_changes import MANY, copy_change_impact
+from ppcfetch.ad_copy.detector import CopyChangeDetector, quote_offers
+from ppcfetch.ad_copy.event_log import CopyEventLog
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory
-from ppcfetch.ad_copy.judging import MoveDetector, quote_offers
-from ppcfetch.ad_copy.moves import MANY, weigh_move
 from ppcfetch.ad_copy.phrasebook import Phrasebook
 from ppcfetch.ad_copy.splitting import split_ad
 from ppcfetch.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
@@ -68,7 +68,7 @@ class _Rules:
 
     def __init__(self, domain, tracked_from):
         self._domain, self._first_day = domain, tracked_from - BACKFILL_PERIOD
-        self._phrases, self._versions, self._findings = {}, [], MoveLog(())
+        self._phrases, self._versions, self._findings = {}, [], CopyEventLog(())
         self._book = Phrasebook(())
 
     def judge(self, today, previews, last_days, *, is_first):
@@ -91,7 +91,7 @@ class _Rules:
         for version in versions[:judged]:
             history.add(version)
         quote_offers(self._phrases, versions[judged:], book)
-        judge = MoveDetector(history, self._findings, self._first_day)
+        judge = CopyChangeDetector(history, self._findings, self._first_day)
         new = judge.judge(versions[judged:], is_inferred=is_first)
         new += [*judge.offers.find_returns(), *judge.find_endings(PHRASE_END_AGE)]
         judge.revise()
@@ -103,7 +103,7 @@ class _Rules:
         feed = [one for one in major if one.move.old_topic and 0 < one.move.size <= _FEED_STEP]
         if len(feed) >= MANY:
             major = [one for one in major if one not in feed]
-        ranked = sorted(major, key=lambda one: -weigh_move(one.move))
+        ranked = sorted(major, key=lambda one: -copy_change_impact(one.move))
         families = group_events(ranked, lambda one: one.move.family or id(one)).values()
         return [
             replace(self.row(first), also=tuple(self.row(one).now for one in others))

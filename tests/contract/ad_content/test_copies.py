@@ -16,7 +16,7 @@ from ppcfetch.catalogue.export import ExportSelection, FileFormat
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
-from ppcfetch.catalogue.search.results import look_up_words
+from ppcfetch.catalogue.search.results import run_search
 from ppcfetch.catalogue.views import DomainQuery
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, PreviewGone
@@ -94,7 +94,7 @@ def test_all_agree_without_a_second_request(content, first, second, is_read_betw
         assert not content.backlog(target)
     assert [row.ads for row in page_of(content, ADVERTISER).named.rows] == [1]
     assert catalogue_of(content).read(read_gaps, ADVERTISER).unread == 0
-    found = catalogue_of(content).read(look_up_words, SearchWords.parse("quokka"), 10).ads
+    found = catalogue_of(content).read(run_search, SearchWords.parse("quokka"), 10).ads
     assert [one.domain.name for one in found.ads] == [DOMAIN]
     content.read_all()
     assert content.archive.asked == [asked(1), asked(2)]

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.ad_content.line import PREVIEW_SLOTS
+from ppcfetch.ad_content.preview_queue import PREVIEW_SLOTS
 from ppcfetch.ad_content.previews import SAVE_BATCH_SIZE
 from ppcfetch.ad_content.request import fill_preview_slots
 from ppcfetch.ad_content.window import SCREEN_ADS

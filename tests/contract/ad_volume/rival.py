@@ -8,7 +8,7 @@ from ppcfetch.ad_volume.comparison import compare
 from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.events.activity import count_queued
-from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.news.grouping.ranking import merge
 from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
 from ppcfetch.news.sentences.descriptions import describe
@@ -84,7 +84,7 @@ class Rival(Shop):
             events = read_events(connection, [SHOES], EventFilter(), kinds=kinds)
             return with_details(connection, merge(events))
 
-    def lines(self, kinds=ACT_KINDS):
+    def lines(self, kinds=VOLUME_CHANGE_KINDS):
         """Return those rows in words, the earliest first."""
         return [describe(one) for one in sorted(self.rows(kinds), key=lambda one: one.day)]
 

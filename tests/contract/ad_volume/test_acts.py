@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.events.kinds import ACT_KINDS
+from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.news_kinds import Kind
 from tests.contract.ad_volume.rival import days
 from tests.contract.events.events_rig import SHOES
@@ -144,7 +144,7 @@ def test_a_return_ranks_before_its_stop_and_stands_for_the_own_account(rival):
     rival.runs(6, days(-500, -60) + days(-3))
     rival.checked(-7, 0)
 
-    rows = rival.rows({*ACT_KINDS, Kind.ADVERTISER_ACTIVE})
+    rows = rival.rows({*VOLUME_CHANGE_KINDS, Kind.ADVERTISER_ACTIVE})
 
     assert [one.kind for one in rows] == ["ads_resumed", "ads_stopped"]
     assert rival.news("advertiser_active")
@@ -229,7 +229,9 @@ def test_a_stop_hides_only_the_endings_that_it_explains(rival):
         rival.checked(day)
         rival.sweep()
 
-    rows = " ".join(map(str, rival.lines({*ACT_KINDS, Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED})))
+    rows = " ".join(
+        map(str, rival.lines({*VOLUME_CHANGE_KINDS, Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED}))
+    )
 
     assert all(words in rows for words in ("no ad since", "Socks", "Bargain Barn"))
     assert not any(words in rows for words in ("Boots", "Shoes Ltd"))

@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from ppcfetch.events.activity import count_queued
-from ppcfetch.operations.idleness import idle_chores
+from ppcfetch.operations.idleness import idle_tasks
 from tests.contract.ad_volume.rival import days
 from tests.contract.pages_rig import rows
 
@@ -31,7 +31,7 @@ def test_each_count_of_an_earlier_release_is_corrected_once(rival):
 
     for _rollback in range(2):
         rival.run(AS_AN_EARLIER_RELEASE)
-        assert "wordings" not in idle_chores(rival.engine)
+        assert "wordings" not in idle_tasks(rival.engine)
 
         assert count_queued(rival.engine, timedelta(0)) == 1
         assert rows(rival.engine, STORED) == right
@@ -71,7 +71,7 @@ def test_more_domains_than_one_batch_are_done_also_if_they_cannot_be_counted(riv
     """)
 
     assert [count_queued(rival.engine, LONG) for _sweep in range(2)] == [12, 0]
-    assert "wordings" in idle_chores(rival.engine)
+    assert "wordings" in idle_tasks(rival.engine)
 
 
 def test_the_count_of_a_later_release_is_left_alone(rival):

@@ -2,8 +2,8 @@
 
 import pytest
 
-from ppcfetch.ad_volume.change_words import describe_before, remark_on
 from ppcfetch.ad_volume.comparison import compare
+from ppcfetch.ad_volume.comparison_sentences import describe_before, remark_on
 from ppcfetch.archive.ad import AdFormat
 from tests.contract.ad_volume.rival import days
 from tests.contract.pages_rig import rows

@@ -5,7 +5,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.ad_content.summary import finish_queued, finish_walk
+from ppcfetch.ad_content.summary import finish_check, finish_queued
 from ppcfetch.ad_volume.counting import count_by_day
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.events.activity import count_if_awaited
@@ -201,7 +201,7 @@ def test_a_short_check_of_a_large_domain_leaves_its_summary_and_previews_to_the_
     rival.run("UPDATE fetches SET kind = 'refresh'")
     rival.run("UPDATE domains SET ads = 10001")
     with rival.engine.begin() as connection:
-        finish_walk(connection, SHOES, previews=10, with_countries=False)
+        finish_check(connection, SHOES, previews=10, with_countries=False)
     assert rows(rival.engine, done) == []
 
     assert finish_queued(rival.engine, timedelta(0), previews=10) == 1

@@ -111,7 +111,7 @@ class PacedWorker(StageClock):
         fill_preview_slots(self.engine, 2)
         while self._run_next() or self._wait_for_permit():
             pass
-        free = self.gate.call_next(self) and self.gate.buckets.free()
+        free = self.gate.wake_next(self) and self.gate.buckets.free()
         waits = [self.postgres.run(DUE_IN)[0][0], free and free[Pool.BULK].wait]
         return min((wait for wait in waits if wait is not None), default=None)
 
@@ -121,7 +121,7 @@ class PacedWorker(StageClock):
     def _wait_for_permit(self):
         """Call the next job in line, unless that takes long; return whether there is one."""
         for _ in range(LOOKS):
-            wait = self.gate.call_next(self)
+            wait = self.gate.wake_next(self)
             if wait is None or self.postgres.run(NEXT):
                 return wait is not None
             self.sleep(wait.total_seconds())

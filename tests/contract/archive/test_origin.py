@@ -10,7 +10,7 @@ from ppcfetch.archive.postgres.country import choose_country
 from ppcfetch.archive.postgres.origin import AdKind, read_origin
 from ppcfetch.archive.sources import EMULATOR, GOOGLE, SERPAPI
 from ppcfetch.archive.verify import ProbeResult
-from ppcfetch.checks.lifecycle.postgres.hold import GuardedPauses
+from ppcfetch.checks.lifecycle.postgres.auto_pause import GuardedPauses
 from ppcfetch.infrastructure.database.backup import restore
 from ppcfetch.operations.verification import last_verification, store_verification
 from ppcfetch.pool import Pool

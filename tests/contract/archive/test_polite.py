@@ -10,7 +10,7 @@ from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.calls import KINDS, PICTURES, QUESTIONS, SCRIPTS, SEARCHES
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.pace import Lane, Pace
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ArchiveUnavailable, ProxyFailed
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
@@ -69,7 +69,7 @@ def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, p
         behaviour = Behaviour(fault=fault, after_calls=2 * (kind == SEARCHES))
         calls.directors[kind].put(behaviour)
     for ads in (30, 250, 40, 0):
-        postgres.ask(f"ads-{ads}.example", FetchReason.IMPORT)
+        postgres.ask(f"ads-{ads}.example", CheckReason.IMPORT)
     end = worker.now + DAY.total_seconds()
 
     while worker.now < end:

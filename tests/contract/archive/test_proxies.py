@@ -20,7 +20,7 @@ from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Permit, egress_names, parse_proxies
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
 from ppcfetch.archive.transport import Transport
-from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.checks.paging.fetch_page import ArchiveAccess, fetch_page
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ProxyFailed
@@ -49,7 +49,7 @@ from tests.support.servers.proxies import (
 
 CERTIFICATE = Path(__file__).parents[2] / "support" / "servers" / "localhost.pem"
 LONG = timedelta(minutes=10)
-RULES = RateRules(throttled_rest=LONG, failed_rest=LONG, longest_rest=LONG)
+RULES = RateRules(throttled_cooldown=LONG, failed_cooldown=LONG, max_cooldown=LONG)
 """Rests that outlast any slow test."""
 BUSY = Query(DomainName("ads-2350.example"))
 
@@ -244,7 +244,7 @@ def test_workers_and_commands_use_the_proxies_in_the_settings(
         monkeypatch.setenv("PPCFETCH_DATABASE_URL", commands.database_url)
         monkeypatch.setenv("PPCFETCH_REDIS_URL", commands.redis_url)
         with open_worker(load_settings(), pool=Pool.BULK, threads=1) as ports:
-            walk = unwrap(ports.handlers[WALK])
+            walk = unwrap(ports.handlers[CHECK_JOB])
             assert isinstance(walk, partial)
             permit = walk.keywords["rate_limiter"].acquire(Pool.BULK)
             page = walk.keywords["archive"].page(BUSY, None, via=permit.egress)

@@ -13,7 +13,7 @@ from ppcfetch.catalogue.ads import PageToken
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.search.query import SearchWords
-from ppcfetch.catalogue.search.results import look_up_words, suggest
+from ppcfetch.catalogue.search.results import run_search, suggest
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainQuery
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.engine import make_engine
@@ -151,7 +151,7 @@ def pages(catalogue: Catalogue) -> None:
     catalogue.summary(HUGE)
     assert catalogue.ad("AR1", "CR7").sightings
     assert catalogue.advertiser("AR1").domain_count == 2
-    catalogue.read(look_up_words, SearchWords.parse("hug"), 8)
+    catalogue.read(run_search, SearchWords.parse("hug"), 8)
     catalogue.read(suggest, "name")
     assert catalogue.counts().ads == ADS + 10
 

@@ -13,7 +13,7 @@ from ppcfetch.archive.ad import Ad, AdFormat, TotalRange
 from ppcfetch.catalogue.figures import AsOf, Figures, Shown
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.catalogue.views import DomainQuery, DomainSummary, Facet
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.days import PACIFIC, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -86,7 +86,7 @@ def test_a_page_lists_the_newest_fetches_and_the_last_complete_one(
     assert found.complete is not None
     assert found.complete.id == complete
     assert found.latest is not None
-    assert found.latest.state is FetchState.FAILED
+    assert found.latest.state is CheckState.FAILED
 
 
 DAYS_AGO = (0, 1, 6, 7, 8, 29, 30, 31, 36, 37, 38, 400)

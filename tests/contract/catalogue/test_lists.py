@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 from sqlalchemy import Engine, event, text
 
-from ppcfetch.ad_content.summary import finish_walk
+from ppcfetch.ad_content.summary import finish_check
 from ppcfetch.catalogue.overview import read_domain_overviews
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.checks.paging.postgres.page_write import PostgresPages
@@ -27,7 +27,7 @@ AGES: dict[str, dict[str, tuple[int, ...]]] = {
 @pytest.fixture
 def _stored(engine: Engine) -> None:
     """Check domains to their end, and put them into list 5 with one that nobody has checked."""
-    pages = PostgresPages(engine, partial(finish_walk, previews=0, with_countries=False))
+    pages = PostgresPages(engine, partial(finish_check, previews=0, with_countries=False))
     for domain, advertisers in AGES.items():
         now = rows(engine, "SELECT clock_timestamp() AS now")[0]["now"]
         ads = [

@@ -8,11 +8,11 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.catalogue.search.names import find_advertisers, find_domains, similar_domains
 from ppcfetch.catalogue.search.query import SearchWords
-from ppcfetch.catalogue.search.results import look_up_words
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.catalogue.search.results import run_search
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
+from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 
 STORED = """
@@ -108,16 +108,16 @@ def test_a_misspelled_domain_is_recognized(
 def test_misspelled_words_of_ads_and_names_are_corrected(
     stored: Connection, typed: str, meant: str | None
 ) -> None:
-    assert look_up_words(stored, SearchWords.parse(typed), 8).rephrased == meant
+    assert run_search(stored, SearchWords.parse(typed), 8).rephrased == meant
 
 
 def test_a_requested_domain_is_stored_with_the_name_that_people_write(engine: Engine) -> None:
     domains = [DomainName("xn--bcherstube-9db.example"), DomainName("shop.example")]
 
     for domain in domains:
-        PostgresFetches(engine, 10).request(RefreshRequest(domain, FetchReason.COMMAND))
+        PostgresChecks(engine, 10).request(CheckRequest(domain, CheckReason.COMMAND))
     more = [DomainName("xn--mnchen-3ya.example")]
-    PostgresImports(engine, 10).ask(more, BulkRequest(FetchReason.IMPORT, timedelta(0), "list"))
+    BulkChecks(engine, 10).ask(more, BulkRequest(CheckReason.IMPORT, timedelta(0), "list"))
 
     with engine.connect() as connection:
         titles = connection.execute(text("SELECT title FROM domains ORDER BY domain")).scalars()

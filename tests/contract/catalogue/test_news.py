@@ -17,7 +17,7 @@ from ppcfetch.news.grouping.ranking import group_events, merge
 from ppcfetch.news.queries.selection import EventFilter, read_events
 from ppcfetch.queue.job import JobState
 from ppcfetch.text.folding import wording_key
-from ppcfetch.watches.news import DomainStatus
+from ppcfetch.watches.domain_status import DomainStatus
 from tests.contract.pages_rig import ad, fetched, lease_of, page, walk
 from tests.support.told import Told, read_told
 from tests.support.wordings import judge_now

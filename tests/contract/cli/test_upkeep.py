@@ -12,7 +12,7 @@ import pytest
 
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.operations.alarms import Alarms, build_alarm_causes
-from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.operations.idleness import skippable_alarms
 from ppcfetch.wiring.terminal_alarms import TerminalAlarms
 from tests.support.source import ROOT
 from tests.support.stoppages import stop_checks
@@ -78,7 +78,7 @@ def test_after_a_first_backup_a_failed_or_overdue_one_is_an_alarm(commands, tmp_
             "UPDATE facts SET value = now() - interval '49 hours' WHERE name = 'last backup'"
         )
 
-    assert "backup_fails" not in quiet_alarms(commands.database.engine)
+    assert "backup_fails" not in skippable_alarms(commands.database.engine)
     for command in ("status", "doctor"):
         result = commands.run(command)
         assert (result.exit_code, trouble in result.stdout) == (1, True)

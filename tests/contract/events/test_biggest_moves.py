@@ -12,14 +12,14 @@ import pytest
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_EXPANDED
+from ppcfetch.news.grouping.impact import impact_of
 from ppcfetch.news.grouping.ranking import group_events, is_minor, is_price_feed, merge
-from ppcfetch.news.grouping.reach import reach_of
-from ppcfetch.news.queries.biggest_moves import read_biggest_moves
+from ppcfetch.news.queries.biggest_changes import read_biggest_changes
 from ppcfetch.news.queries.selection import (
     EventFilter,
-    read_acts,
     read_events,
     read_events_by_id,
+    read_volume_changes,
 )
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
@@ -83,10 +83,10 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
     first, last = shop.at(-29).date(), shop.at(0).date()
 
     with shop.engine.connect() as connection:
-        acts = read_acts(connection, [SHOES], first, last, viewer=None)
+        acts = read_volume_changes(connection, [SHOES], first, last, viewer=None)
         moves = read_events(connection, [SHOES], EventFilter(first_day=first, with_move=True))
         every = merge([*acts, *moves])
-        read = partial(read_biggest_moves, connection, {DomainName(SHOES): first}, last, None)
+        read = partial(read_biggest_changes, connection, {DomainName(SHOES): first}, last, None)
         major = [one for one in every if not is_minor(one)]
         cuts = {most: read(of_each=most, beside=acts) for most in range(1, len(major) + 1)}
 
@@ -105,7 +105,7 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
         assert list(map(outline, first)) == list(map(outline, wanted))
         assert len(first) + cut.further.total() == len(major)
         [counted] = filter(is_price_feed, merged)
-        assert (counted.count, reach_of(counted)) == (feed.count, pytest.approx(reach_of(feed)))
+        assert (counted.count, impact_of(counted)) == (feed.count, pytest.approx(impact_of(feed)))
 
 
 @pytest.mark.proof
@@ -125,7 +125,7 @@ def test_the_runs_of_offers_give_a_move_the_same_reach_as_the_news(shop, read_ad
     for wordings in same_change:
         row = replace(wordings[0], parts=wordings)
         in_runs = stored[row.id]["points"], stored[row.id]["is_minor"]
-        assert in_runs == (pytest.approx(reach_of(row)), is_minor(row))
+        assert in_runs == (pytest.approx(impact_of(row)), is_minor(row))
 
 
 def test_endings_that_a_stop_explains_take_no_place_and_are_not_counted(shop):
@@ -136,6 +136,8 @@ def test_endings_that_a_stop_explains_take_no_place_and_are_not_counted(shop):
 
     with shop.engine.connect() as connection:
         asked = connection, {DomainName(SHOES): shop.at(-29).date()}, shop.at(0).date(), None
-        cuts = [read_biggest_moves(*asked, of_each=2, with_explained=one) for one in (False, True)]
+        cuts = [
+            read_biggest_changes(*asked, of_each=2, with_explained=one) for one in (False, True)
+        ]
 
     assert [(len(one.events), one.further.total()) for one in cuts] == [(0, 0), (8, 0)]

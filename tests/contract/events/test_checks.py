@@ -10,7 +10,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.events.past import backfill_events
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
-from ppcfetch.watches.news import read_domain_statuses
+from ppcfetch.watches.domain_status import read_domain_statuses
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import fetched, row, rows
 

@@ -112,7 +112,7 @@ def test_a_row_about_several_offers_of_one_headline_quotes_each_once(shop, headl
     shop.check(0, shop.ad(1, -90, 0), shop.ad(2, -1, 0))
     shop.says(headline, 2)
 
-    [row] = read(shop, NEWS, folds_moves=True)
+    [row] = read(shop, NEWS, folds_changes=True)
 
     assert row.count == len(headline.split(" | "))
     assert describe(row).sentence == f"Shoes now advertises: “{headline.replace('|', '-')}”"

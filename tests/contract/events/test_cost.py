@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.ad_copy.postgres.move_store import read_topic_moves
+from ppcfetch.ad_copy.postgres.event_store import read_topic_events
 from ppcfetch.news_kinds import MoveKind
 
 pytestmark = pytest.mark.proof
@@ -58,7 +58,7 @@ def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
     add_moves(stale, MoveKind.PRICE_CUT, SHARED, EACH)
     before = stale.scalar(_BLOCKS)
 
-    found = read_topic_moves(stale, SHOP, EACH, with_unsettled=True)
+    found = read_topic_events(stale, SHOP, EACH, with_unsettled=True)
 
     assert sorted(one.move.topic for one in found) == list(EACH)
     assert stale.scalar(_BLOCKS) - before < 20 * PRICES

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 from sqlalchemy import create_engine
 
-from ppcfetch.ad_copy.postgres.moves import write_moves
+from ppcfetch.ad_copy.postgres.detection import write_copy_changes
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.events.day_queue import process_day_queue
 from ppcfetch.infrastructure.database import migrate
@@ -35,7 +35,7 @@ def edit(shop, number, headline):
 
 def told(shop, span=NEWS):
     """Return each move after a sweep with its label and its words, the most important first."""
-    events, rows = read(shop, span, folds_moves=False), []
+    events, rows = read(shop, span, folds_changes=False), []
     for event, line in ((one, describe(one)) for one in events):
         was = f" (was: {event.old_phrase})" * bool(event.old_phrase)
         rows.append(f"{line.label}: {event.phrase or line.subject}{was}")
@@ -43,14 +43,14 @@ def told(shop, span=NEWS):
 
 
 def sentences(shop, span=NEWS):
-    return [str(describe(one)) for one in read(shop, span, folds_moves=True)]
+    return [str(describe(one)) for one in read(shop, span, folds_changes=True)]
 
 
-def read(shop, span, *, folds_moves):
+def read(shop, span, *, folds_changes):
     shop.sweep()
     with shop.engine.connect() as connection:
         events = [one for one in read_events(connection, [SHOES], span) if "word" in one.kind]
-        return with_details(connection, merge(events, folds_moves=folds_moves))
+        return with_details(connection, merge(events, folds_changes=folds_changes))
 
 
 def test_an_edit_is_news_on_the_day_of_its_check_and_leaves_earlier_events_their_words(shop):
@@ -259,7 +259,7 @@ def test_a_domain_with_more_versions_than_one_step_takes_is_judged_in_several(sh
     queue_outdated(shop.engine)
 
     steps = process_day_queue(
-        shop.engine, "endings", timedelta(days=1), partial(write_moves, most=2)
+        shop.engine, "endings", timedelta(days=1), partial(write_copy_changes, most=2)
     )
 
     assert steps > 4

@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from ppcfetch.ad_copy.postgres.moves import write_moves
+from ppcfetch.ad_copy.postgres.detection import write_copy_changes
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.day_queue import take_step
 from ppcfetch.reports.offer_selection import OfferSelection
@@ -115,7 +115,7 @@ def test_filling_in_small_steps_and_new_rules_give_the_same_offers(shop):
     shop.run(queue)
 
     with shop.engine.begin() as connection:
-        key, step = {"task": "endings", "domain": SHOES}, partial(write_moves, most=1)
+        key, step = {"task": "endings", "domain": SHOES}, partial(write_copy_changes, most=1)
         assert [take_step(connection, key, step) for _ in range(4)] == [True, True, True, False]
     assert rows(shop.engine, _RUNS) == stored
 

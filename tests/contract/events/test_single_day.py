@@ -4,7 +4,7 @@ import pytest
 
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news.grouping.ranking import biggest_move, is_update
+from ppcfetch.news.grouping.ranking import biggest_change, is_update
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.reports.period import ReportPeriod
@@ -34,7 +34,7 @@ def show(shop, words, *days, today=0):
 
 
 def month(shop):
-    return read(shop, EventFilter(first_day=shop.at(-29).date()), folds_moves=True)
+    return read(shop, EventFilter(first_day=shop.at(-29).date()), folds_changes=True)
 
 
 def counted(shop):
@@ -59,7 +59,7 @@ def counted(shop):
 def test_one_ad_on_one_day_leads_nothing(shop, words, days, leads):
     show(shop, words, *days)
 
-    assert bool(biggest_move(month(shop))) is leads
+    assert bool(biggest_change(month(shop))) is leads
     if words == SALE:
         assert counted(shop) == ({"new": 1} if leads else None)
 
@@ -69,7 +69,7 @@ def test_the_offer_leaves_the_table_without_an_update_and_keeps_its_moves(shop):
     found = []
     for today in (-9, -6, -3):
         check(shop, today, (-10, -10))
-        news = read(shop, EventFilter(after=0), folds_moves=False)
+        news = read(shop, EventFilter(after=0), folds_changes=False)
         [(*_, is_current)] = offers(shop, last=today)
         found.append(({one.move.kind: is_update(one) for one in news}, is_current))
 
@@ -83,7 +83,7 @@ def test_the_offer_leaves_the_table_without_an_update_and_keeps_its_moves(shop):
 def test_a_proven_cut_leads_even_after_a_single_day(shop):
     show(shop, "Tents Now $60, Was $80", (-5, -5))
 
-    assert biggest_move(month(shop)).move.kind == "price_cut"
+    assert biggest_change(month(shop)).move.kind == "price_cut"
 
 
 def test_an_upgrade_corrects_moves_and_runs_and_notifies_nobody(shop):
@@ -100,7 +100,7 @@ def test_an_upgrade_corrects_moves_and_runs_and_notifies_nobody(shop):
     shop.run("UPDATE phrase_rules SET rules = 0")
     queue_outdated(shop.engine)
 
-    news = read(shop, EventFilter(after=0), folds_moves=False)
+    news = read(shop, EventFilter(after=0), folds_changes=False)
     assert [one.is_single_day for one in news] == [True, True]
     assert counted(shop) is None
     assert rows(shop.engine, told) == before

@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 from sqlalchemy.exc import DBAPIError
 
-from ppcfetch.ad_copy.postgres.moves import write_moves
+from ppcfetch.ad_copy.postgres.detection import write_copy_changes
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.ad_copy.postgres.wording_queue import BATCH, process_wording_queue
 from ppcfetch.events.day_queue import process_day_queue
@@ -84,6 +84,6 @@ def test_a_domain_that_takes_many_steps_takes_turns_with_others(shop):
     read_again(shop)
 
     for _ in range(2):
-        process_day_queue(shop.engine, "endings", ONE_STEP, partial(write_moves, most=3))
+        process_day_queue(shop.engine, "endings", ONE_STEP, partial(write_copy_changes, most=3))
 
     assert upgrading(shop) == {SHOES}

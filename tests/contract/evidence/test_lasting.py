@@ -12,7 +12,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, PreviewGone, PreviewUnreadable
 from ppcfetch.evidence.kept import MAX_KEPT_PICTURES
 from ppcfetch.operations.alarms import Alarms, build_alarm_causes
-from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.operations.idleness import skippable_alarms
 from ppcfetch.verdicts import Verdict
 from tests.contract.ad_content.content_rig import DOMAIN, image, picture, script, text_ad
 from tests.contract.database_rig import KEEPING, LEASE
@@ -142,7 +142,7 @@ def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, comm
 
     assert problem(1) is None
     mark(site)
-    assert "evidence_large" not in quiet_alarms(postgres.engine)
+    assert "evidence_large" not in skippable_alarms(postgres.engine)
     assert problem(2) is None
     assert f"{ADVERTISER}, marked as somebody else for {DOMAIN}" in problem(1).message
 

@@ -5,19 +5,19 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound, PpcFetchError
-from ppcfetch.lists.cancelling import requester_of
-from ppcfetch.lists.lists import MAX_DOMAINS, PostgresLists
+from ppcfetch.lists.cancelling import list_requester
+from ppcfetch.lists.lists import MAX_DOMAINS, Lists
 from ppcfetch.queue.outcome import Done
 from tests.contract.database_rig import RealRig
 
 DAY = timedelta(days=1)
 SHOP, CAFE, ZOO = (DomainName(f"{name}.example") for name in ("shop", "cafe", "zoo"))
 
-ACTIONS: dict[str, Callable[[PostgresLists, int, int], object]] = {
+ACTIONS: dict[str, Callable[[Lists, int, int], object]] = {
     "get": lambda lists, one, user: lists.get(one, user),
     "watch": lambda lists, one, user: lists.watch(one, user),
     "change": lambda lists, one, user: lists.change(
@@ -32,7 +32,7 @@ ACTIONS: dict[str, Callable[[PostgresLists, int, int], object]] = {
 READING = {"get", "watch"}
 
 
-def answer(action: str, lists: PostgresLists, one: int, user: int) -> type[PpcFetchError] | None:
+def answer(action: str, lists: Lists, one: int, user: int) -> type[PpcFetchError] | None:
     """Return the error that an action raises."""
     try:
         ACTIONS[action](lists, one, user)
@@ -108,7 +108,7 @@ def test_cancelling_a_list_ends_only_what_nobody_else_wants(postgres: RealRig) -
     domains = [DomainName(f"shop-{number}.example") for number in range(600)]
     one = lists.create(ann, "Shops", domains)
     for user, wanted in ((ann, domains[:500]), (ann, domains[500:]), (ben, domains[1:2])):
-        wish = BulkRequest(FetchReason.IMPORT, DAY, requester_of(user))
+        wish = BulkRequest(CheckReason.IMPORT, DAY, list_requester(user))
         postgres.imports.ask(wanted, wish)
         postgres.imports.ask(wanted, wish)
     postgres.ask(domains[0].name, who=ben)

@@ -10,7 +10,7 @@ from ppcfetch.errors import LeaseLost, PpcFetchError
 from ppcfetch.events.activity import count_queued
 from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.infrastructure.mail import MailServer
-from ppcfetch.notifications.delivery import NotificationSender, send_message
+from ppcfetch.notifications.delivery import NotificationSender, send_notification
 from ppcfetch.notifications.due import MESSAGE, queue_due
 from ppcfetch.notifications.subscriptions import (
     Subscription,
@@ -108,7 +108,7 @@ class Reader:
 
     def _sending(self, run: LoneRun, steps: JobStepStore, outlet: Any) -> Iterator[None]:
         made = NotificationSender(**{"site": SITE, "mail": self.mail, **outlet})
-        return send_message(run, database=self.postgres.engine, steps=steps, outlet=made)
+        return send_notification(run, database=self.postgres.engine, steps=steps, outlet=made)
 
     def _ends(self, run: LoneRun, error: PpcFetchError) -> None:
         if isinstance(error, LeaseLost):  # the worker died: another one may take the job

@@ -14,7 +14,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.queue.redis.stream import RedisPublisher
@@ -202,7 +202,7 @@ def test_at_once_means_after_a_check_whose_ads_have_been_read(
     reader: Reader, box: Mailbox, postgres: RealRig
 ) -> None:
     reader.checked(SHOP, 9, new_ad(1, "Company 1"))
-    reader.subscribed(SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
+    reader.subscribed(SubscriptionOptions(rhythm=Frequency.AT_ONCE))
     assert reader.comes_due() == 0  # no check since then
 
     reader.checked(SHOP, 0, new_ad(1, "Company 1"), new_ad(2, "Company 2"))

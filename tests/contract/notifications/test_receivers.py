@@ -7,7 +7,7 @@ from ipaddress import ip_network
 import pytest
 
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
-from ppcfetch.operations.monitoring.alarm_news import (
+from ppcfetch.operations.monitoring.alarm_senders import (
     AlarmWebhook,
     build_alarm_payload,
     combine_senders,

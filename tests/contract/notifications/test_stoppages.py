@@ -2,10 +2,10 @@
 
 import pytest
 
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.alarms import build_alarm_causes
-from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.operations.idleness import skippable_alarms
 from tests.contract.notifications.messages_rig import DAY, new_ad
 from tests.contract.notifications.test_messages import SHOP, body
 from tests.support.stoppages import CAUSES, stop_checks
@@ -53,7 +53,7 @@ def test_news_comes_with_the_stoppage(reader, box):
 @pytest.mark.proof
 def test_who_is_notified_after_each_check_is_reminded_once_a_day(reader, box):
     reader.checked(SHOP, 20, OLD)
-    reader.subscribed(SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
+    reader.subscribed(SubscriptionOptions(rhythm=Frequency.AT_ONCE))
     stop_checks(reader.postgres.engine, "key")
 
     queued = [one_round(reader)[0] for _ in range(2)]
@@ -80,7 +80,7 @@ def test_a_dead_mail_server_is_an_alarm_and_the_late_notification_says_so(
     )
 
     assert (refusal in str(alarm())) is is_ours
-    assert ("mail_fails" not in quiet_alarms(engine)) is is_ours
+    assert ("mail_fails" not in skippable_alarms(engine)) is is_ours
 
     box.refusal = ""
     reader.works()

@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.operations.monitoring.alarm_news import AlarmWebhook, combine_senders
+from ppcfetch.operations.monitoring.alarm_senders import AlarmWebhook, combine_senders
 from tests.support.servers.raw_server import Connection, serving
 
 

@@ -27,9 +27,9 @@ from ppcfetch.operations.alarms import AlarmProblem, Alarms, Cause, build_alarm_
 from ppcfetch.operations.alarms.lifecycle import POSTING_LOCK_TTL
 from ppcfetch.operations.alarms.queue import MAX_DEAD_PER_HOUR, MAX_DELIVERIES, STANDSTILL_LEASES
 from ppcfetch.operations.database_alarm import NAME, DatabaseAlarm
-from ppcfetch.operations.idleness import quiet_alarms
-from ppcfetch.operations.monitoring.alarm_news import AlarmSender
-from ppcfetch.operations.monitoring.background import watch_without_workers
+from ppcfetch.operations.idleness import skippable_alarms
+from ppcfetch.operations.monitoring.alarm_senders import AlarmSender
+from ppcfetch.operations.monitoring.background import evaluate_alarms_without_workers
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.outcome import Dead, Done, Postpone
@@ -51,7 +51,7 @@ def problems(commands: Commands) -> dict[str, str]:
     """Return what each cause finds wrong, after checking that a sweep would skip none of them."""
     found = {name: look() for name, look in all_causes(commands).items()}
     messages = {name: problem.message for name, problem in found.items() if problem is not None}
-    assert quiet_alarms(commands.database.engine) <= found.keys() - messages.keys()
+    assert skippable_alarms(commands.database.engine) <= found.keys() - messages.keys()
     return messages
 
 
@@ -457,7 +457,7 @@ def test_the_site_looks_for_alarms_only_while_no_worker_does_and_in_one_process(
 
     def look(process: str) -> list[str]:
         watched.problem = PROBLEM
-        watch_without_workers(
+        evaluate_alarms_without_workers(
             rig.engine,
             watched.alarms(),
             heard.append,
@@ -480,7 +480,7 @@ def test_the_site_notes_a_database_that_does_not_answer() -> None:
     engine = make_engine("postgresql://127.0.0.1:1/none", application="test", pool_size=1)
 
     site = LeaseHolder("site", "s1")
-    watch_without_workers(
+    evaluate_alarms_without_workers(
         engine, Alarms(engine, {}, patience=LEASE), heard.append, holder=site, turn=LEASE
     )
 

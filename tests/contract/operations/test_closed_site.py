@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
-from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.operations.idleness import skippable_alarms
 from tests.contract.notifications.messages_rig import Reader, new_ad
 from tests.contract.operations.test_alarms import problems
 from tests.contract.operations.test_restore import mark_restored
@@ -161,7 +161,7 @@ def test_notifications_wait_and_an_alarm_says_so(commands):
         reader.subscribed()
         reader.checked(SHOP, 0, new_ad(1, "Shop", 20), new_ad(2, "Rival"))
         assert reader.comes_due() == 1  # The backup holds this job.
-        reader.subscribed(SubscriptionOptions(rhythm=Rhythm.DAILY))
+        reader.subscribed(SubscriptionOptions(rhythm=Frequency.DAILY))
         mark_restored(database.engine)
 
         assert reader.comes_due() == 0
@@ -169,7 +169,7 @@ def test_notifications_wait_and_an_alarm_says_so(commands):
         assert box.mails == []
         assert database.run("SELECT attempts FROM jobs WHERE kind = 'message'") == [(0,)]
         assert COMMAND in problems(commands)["closed_after_restore"]
-        assert "closed_after_restore" not in quiet_alarms(database.engine)
+        assert "closed_after_restore" not in skippable_alarms(database.engine)
 
         commands.run("db", "dismiss-restore")
         assert (reader.comes_due(), reader.works(), len(box.mails)) == (1, [], 2)

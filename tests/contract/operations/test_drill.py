@@ -5,7 +5,7 @@ import pytest
 from ppcfetch.accounts.account_mail import AccountMail
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.sources import EMULATOR
-from ppcfetch.checks.lifecycle.postgres.hold import GuardedPauses, ReleasePauses
+from ppcfetch.checks.lifecycle.postgres.auto_pause import GuardedPauses, ReleasePauses
 from ppcfetch.pool import Pool
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.connections import make_alarms

@@ -6,7 +6,7 @@ import pytest
 from sqlalchemy import Engine, event
 
 from ppcfetch.operations.clock_change import correct_future_times
-from ppcfetch.operations.idleness import idle_chores, quiet_alarms
+from ppcfetch.operations.idleness import idle_tasks, skippable_alarms
 from ppcfetch.pool import Pool
 from ppcfetch.queue.sweep import sweep
 from ppcfetch.settings import Settings
@@ -43,17 +43,17 @@ def test_a_chore_with_work_is_not_idle(postgres, change):
     postgres.person(1)
     postgres.run("INSERT INTO domains (domain) VALUES ('shop.example')")
     correct_future_times(postgres.engine)
-    assert idle_chores(postgres.engine) == IDLE
+    assert idle_tasks(postgres.engine) == IDLE
 
     postgres.run(change)
 
-    assert idle_chores(postgres.engine) == IDLE - WORK[change]
+    assert idle_tasks(postgres.engine) == IDLE - WORK[change]
 
 
 def test_a_table_that_cannot_be_read_skips_nothing(postgres):
     postgres.run("ALTER TABLE failed_chores RENAME TO away")
     try:
-        assert idle_chores(postgres.engine) == quiet_alarms(postgres.engine) == set()
+        assert idle_tasks(postgres.engine) == skippable_alarms(postgres.engine) == set()
     finally:
         postgres.run("ALTER TABLE away RENAME TO failed_chores")
 
@@ -73,7 +73,7 @@ def ports(commands):
 
 def one_round(ports):
     names = ("due", "publisher", "maintenance", "schedule", "queue_messages", "update_alerts")
-    parts = {name: getattr(ports, name) for name in (*names, "judge_wordings", "idle_chores")}
+    parts = {name: getattr(ports, name) for name in (*names, "judge_wordings", "idle_tasks")}
     report = sweep(ports.holder, turn=timedelta(seconds=30), **parts)
     ports.watch()
     return report
@@ -95,7 +95,7 @@ def test_an_idle_round_takes_few_transactions(ports):
 
 
 def test_a_wrong_source_is_an_alarm_on_an_idle_site(ports, postgres):
-    assert "wrong_source" in quiet_alarms(postgres.engine)
+    assert "wrong_source" in skippable_alarms(postgres.engine)
     postgres.run("UPDATE facts SET value = 'real' WHERE name = 'kind of ads'")
 
     ports.watch()

@@ -13,7 +13,7 @@ from ppcfetch.infrastructure.database.releases import (
     with_release,
 )
 from ppcfetch.operations.alarms import Alarms
-from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.operations.idleness import skippable_alarms
 from ppcfetch.operations.public_status import read_status
 from ppcfetch.operations.running_releases import SITE_CONNECTION
 from ppcfetch.queue.lease import LeaseHolder
@@ -63,7 +63,7 @@ def test_one_release_is_no_problem_whatever_folder_it_is_in(commands):
         assert commands.findings()["releases"]["found"] == f"only {THIS_RELEASE} runs"
         assert "releases" not in commands.run("status").stderr
         assert commands.run("db", "upgrade").stderr == ""
-        assert "mixed_releases" in quiet_alarms(commands.database.engine)
+        assert "mixed_releases" in skippable_alarms(commands.database.engine)
 
 
 def test_a_rollback_of_all_processes_is_not_mixed(commands):

@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from ppcfetch.operations.clock_change import correct_future_times
-from ppcfetch.operations.idleness import idle_chores
+from ppcfetch.operations.idleness import idle_tasks
 from ppcfetch.operations.public_status import read_status
 from ppcfetch.pool import Pool
 from tests.contract.database_rig import LEASE
@@ -37,7 +37,7 @@ def test_even_an_idle_sweep_deletes_only_the_expired_pause_and_records_it(comman
     rig.passes(HOUR)
     correct_future_times(rig.engine)
 
-    assert "scheduled" not in idle_chores(rig.engine)
+    assert "scheduled" not in idle_tasks(rig.engine)
     rig.pauses.end_expired()
 
     assert rig.run("SELECT pool FROM pauses") == [("interactive",)]

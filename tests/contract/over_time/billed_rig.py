@@ -17,10 +17,10 @@ from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.alarms import build_alarm_causes
-from ppcfetch.operations.idleness import quiet_alarms
+from ppcfetch.operations.idleness import skippable_alarms
 from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.watches.due import read_next_check
 from ppcfetch.watches.schedule import schedule
@@ -167,7 +167,7 @@ class BilledSite:
         for domain in domains:
             self.site.services.watches.add(self.ada.id, DomainName(domain))
 
-    def subscribe(self, person=None, rhythm=Rhythm.AT_ONCE, **choice):
+    def subscribe(self, person=None, rhythm=Frequency.AT_ONCE, **choice):
         """Give a person a webhook with their name. From now on a worker counts as alive."""
         person = person or self.ada
         address = self.product.webhook(person.email.partition("@")[0])
@@ -208,7 +208,7 @@ class BilledSite:
             egresses=settings.egresses,
             every=settings.schedule_every,
         )
-        names = set(names) - quiet_alarms(self.worker.engine)
+        names = set(names) - skippable_alarms(self.worker.engine)
         return {name: problem.message for name in names if (problem := found[name]())}
 
     def doctor(self):

@@ -14,8 +14,8 @@ from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.listings import DomainListing, ListedAd, _row
 from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.catalogue.pages.check import read_outcome
-from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.days import ARCHIVE_LAG, archive_day, end_of
 from ppcfetch.domains.domain_name import DomainName
 from tests.contract.over_time.billed_rig import DAY, HOUR, START
@@ -135,9 +135,9 @@ class Checker:
         site, self.searches, self._pause = self.site, 0, pause
         site.emulator.calls.director.put(Behaviour(domain=self.target, **fault))
         site.read_account(force=True)
-        scope = WalkScope(full=full, overlap=site.worker.settings.reach.overlap)
+        scope = CheckDepth(full=full, overlap=site.worker.settings.reach.overlap)
         target = DomainName(self.target)
-        request = RefreshRequest(target, FetchReason.COMMAND, force=True, reach=scope)
+        request = CheckRequest(target, CheckReason.COMMAND, force=True, reach=scope)
         site.postgres.fetches.request(request)
         for waits in range(10 * _MAX_WAITS):
             wait = site.worker.work()

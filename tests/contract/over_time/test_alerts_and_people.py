@@ -7,12 +7,12 @@ from sqlalchemy import text
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.brand_alerts.ads import MAX_BATCH_COMPARISONS, match_queued
-from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.suspects import update_suspects
 from ppcfetch.errors import MessageNotSent
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.clock import SystemClock
-from ppcfetch.notifications.delivery import NotificationSender, send_message
+from ppcfetch.notifications.delivery import NotificationSender, send_notification
 from ppcfetch.notifications.due import queue_due
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.queue.outcome import outcome_for_error
@@ -80,7 +80,9 @@ def test_a_waiting_message_forgets_a_hidden_name_that_only_its_notes_have(produc
     run = LoneRun(lease.job)
     run.lease = lease
     steps = JobStepStore(product.engine, SystemClock(), KINDS)
-    next(send_message(run, database=product.engine, steps=steps, outlet=NotificationSender("")))
+    next(
+        send_notification(run, database=product.engine, steps=steps, outlet=NotificationSender(""))
+    )
     retry = outcome_for_error(MessageNotSent("busy"), run.lease.job, max_attempts=8, jitter=1)
     product.jobs.settle([(run.lease, retry)])
     assert JANE in str([job.checkpoint for job in product.run("SELECT * FROM jobs")])

@@ -8,14 +8,14 @@ from lxml import html
 from sqlalchemy import text
 
 from ppcfetch.archive.ad import Advertiser, TotalRange
-from ppcfetch.brand_alerts.ads import MAX_ADVERTISERS, SCAN_BATCH, match_queued
+from ppcfetch.brand_alerts.ads import MAX_ADVERTISERS, SCAN_BATCH_SIZE, match_queued
 from ppcfetch.brand_alerts.alerts import MAX_ALERTS
-from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.news import read_brand_feed
 from ppcfetch.brand_alerts.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
 from ppcfetch.checks.paging.postgres.profile_write import store_profile
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.hidden_names import hide_name
 from tests.contract import pages_rig
@@ -35,7 +35,7 @@ class Owner(Person):
     def __init__(self, product):
         super().__init__(product.site, "ada", operator=False)
         self.product, self.numbers = product, count(1)
-        self.subscribe(SubscriptionOptions(rhythm=Rhythm.AT_ONCE))
+        self.subscribe(SubscriptionOptions(rhythm=Frequency.AT_ONCE))
 
     def subscribe(self, choice, name="ada"):
         self.site.services.subscriptions.add(self.id, choice, self.product.webhook(name))
@@ -400,7 +400,7 @@ def test_a_lists_subscription_hears_only_of_its_own_brands(product, ada):
     assert len(ada.told()) == 1
     ada.post("/lists", name="Client", domains="shop.example")
     list_id = product.postgres.lists.named(ada.id, "Client")
-    ada.subscribe(SubscriptionOptions(list_id, Rhythm.AT_ONCE), "client")
+    ada.subscribe(SubscriptionOptions(list_id, Frequency.AT_ONCE), "client")
     assert ada.told() == []
     ada.post(f"/lists/{list_id}/add", domains=BRAND)
     assert ada.told() == [("Summit", 1, 0)]
@@ -421,7 +421,7 @@ def test_a_common_word_stays_within_limits_and_says_so(product, ada):
     )
     ada.save("sale")
     update_alerts(product.engine, timedelta(0))
-    assert f"Searched so far: {SCAN_BATCH:,} ads" in ada.get(PAGE).text
+    assert f"Searched so far: {SCAN_BATCH_SIZE:,} ads" in ada.get(PAGE).text
 
     [message] = ada.messages()
     assert "See 950 more updates" in message["text"]

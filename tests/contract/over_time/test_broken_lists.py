@@ -6,10 +6,10 @@ import pytest
 from lxml import html
 
 from fixtures.emulator.behaviour import Behaviour
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.shops import Account
@@ -55,9 +55,7 @@ def test_the_last_count_stays_with_its_date(start, source, fault, full_walk_days
     break_off(site, fault)
 
     site.worker.passes(2 * DAY)
-    request = RefreshRequest(
-        DomainName(SHOP), FetchReason.COMMAND, reach=site.worker.settings.reach
-    )
+    request = CheckRequest(DomainName(SHOP), CheckReason.COMMAND, reach=site.worker.settings.reach)
     site.postgres.fetches.request(request)
     while (wait := site.worker.work()) is not None:
         site.worker.passes(wait)
@@ -93,7 +91,7 @@ def test_a_takedown_whose_total_falls_too_takes_two_checks(start):
 
 def test_a_list_that_stays_short_is_checked_as_usual_and_is_no_takedown(start):
     site = watched(start, Account(4450, 4450), source="emulator", settings={"schedule_hours": 24})
-    site.subscribe(rhythm=Rhythm.WEEKLY)
+    site.subscribe(rhythm=Frequency.WEEKLY)
     break_off(site)
 
     told = live(site)

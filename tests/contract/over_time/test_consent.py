@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 from lxml import html
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.inbox.waiting import read_pending_decisions
@@ -71,7 +71,7 @@ def by_api(site, **fields):
 
 
 def after_an_import_command(site):
-    site.postgres.imports.ask([DomainName(SHOP)], BulkRequest(FetchReason.IMPORT, DAY, "file"))
+    site.postgres.imports.ask([DomainName(SHOP)], BulkRequest(CheckReason.IMPORT, DAY, "file"))
     on_its_page(site)
 
 

@@ -10,8 +10,8 @@ from fixtures.emulator.archive import Archive
 from fixtures.emulator.calls import Calls
 from fixtures.emulator.days import day_of
 from ppcfetch.ad_content.chart_samples import ChartSampler
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.wiring.addresses import DEMO_RIVALS, EXAMPLE_DOMAINS
 from tests.bench.market.agency import CHECK_HOUR, date_of, open_agency
@@ -50,8 +50,8 @@ def check(agency, day):
     services = agency.site.services
     agency.set_clock(day, CHECK_HOUR)
     for rival in DEMO_RIVALS:
-        request = RefreshRequest(DomainName(rival), FetchReason.COMMAND)
-        request_refresh(request, fetches=services.fetches, publisher=services.publisher)
+        request = CheckRequest(DomainName(rival), CheckReason.COMMAND)
+        request_check(request, fetches=services.fetches, publisher=services.publisher)
     agency.work()
 
 

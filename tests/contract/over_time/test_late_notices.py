@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.shops import Account
 from tests.contract.over_time.test_watches import (
@@ -72,7 +72,7 @@ def test_a_slowed_watch_that_has_been_checked_meanwhile_is_not_called_unchecked(
     live(site, 6)
     assert len(site.checks(SHOP)) >= 2
     site.postgres.run("DELETE FROM subscriptions")
-    site.subscribe(rhythm=Rhythm.DAILY)
+    site.subscribe(rhythm=Frequency.DAILY)
 
     told = live(site)
 
@@ -176,7 +176,7 @@ def test_the_notice_that_no_bulk_worker_runs_is_left_to_the_others(start):
 
 def test_a_stoppage_between_two_weekly_notifications_is_told_once_with_its_reason(start):
     site = watched(start, Account(5, 5))
-    site.subscribe(rhythm=Rhythm.WEEKLY)
+    site.subscribe(rhythm=Frequency.WEEKLY)
     live(site)
     pause(site)
     assert live(site, 2).count("Automatic checks are paused.") == 1
@@ -194,7 +194,7 @@ def test_catching_up_is_not_blamed_on_a_share_that_is_a_little_short(start):
     assert site.next_check().is_stretched
     site.worker.passes(55 * HOUR)
 
-    site.postgres.watches.note_standstill()
+    site.postgres.watches.record_current_standstill()
 
     assert site.late().endswith(f"{SHOP}. ppcfetch was not running, and is catching up.")
 
@@ -204,7 +204,7 @@ def test_a_short_stop_while_catching_up_does_not_hide_the_weekend(start):
 
     for wait in (63 * HOUR, HOUR / 6, 2 * HOUR):
         site.worker.passes(wait)
-        site.postgres.watches.note_standstill()
+        site.postgres.watches.record_current_standstill()
 
     assert site.late().endswith(f"{SHOP}. ppcfetch was not running, and is catching up.")
 
@@ -225,7 +225,7 @@ def test_a_backlog_at_the_archive_s_pace_is_not_blamed_on_the_share(start):
 def test_a_later_notification_gives_the_same_day_as_the_notice_of_a_late_watch(start):
     site = watched(start, Account(5, 5))
     site.postgres.run("DELETE FROM subscriptions")
-    site.subscribe(rhythm=Rhythm.DAILY, even_if_nothing=True)
+    site.subscribe(rhythm=Frequency.DAILY, even_if_nothing=True)
     site.worker.passes(9 * DAY)
     assert f"Not checked since 1 Nov 2026: {SHOP}" in site.notifications()[0][1]
 

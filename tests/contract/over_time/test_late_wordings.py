@@ -6,14 +6,14 @@ import pytest
 from lxml import html
 
 from ppcfetch.ad_content.ocr.engine import Transcript
-from ppcfetch.ad_content.store import PreviewResult, store_readings
+from ppcfetch.ad_content.store import PreviewResult, store_preview_results
 from ppcfetch.ad_content.transcribe import Rereading, transcribe_next
 from ppcfetch.ad_content.window import DueAd
-from ppcfetch.ad_copy.postgres.wording_queue import judge_domain, take_next
+from ppcfetch.ad_copy.postgres.wording_queue import process_queued_ads, take_next
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Words
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from tests.contract import pages_rig
 from tests.contract.over_time.year.doors import mark_as_read
@@ -33,7 +33,7 @@ NOTHING = ([], [], [])
 class Follower(Person):
     """Somebody who watches a domain through the inbox, a feed reader and a webhook."""
 
-    def __init__(self, product, rhythm=Rhythm.AT_ONCE):
+    def __init__(self, product, rhythm=Frequency.AT_ONCE):
         super().__init__(product.site, "ada", operator=False)
         self.product, self.entries = product, set()
         self.check(OLD)
@@ -56,7 +56,9 @@ class Follower(Person):
         due = DueAd(*key, AdFormat.TEXT, pages_rig.PICTURE, pages_rig.PICTURE.url)
         content = AdContent(None, Picture(b"x", 1, 1, ad.number.to_bytes(32), ad.number))
         with self.product.engine.begin() as connection:
-            store_readings(connection, SHOP, [PreviewResult(due, ContentState.READ, content)])
+            store_preview_results(
+                connection, SHOP, [PreviewResult(due, ContentState.READ, content)]
+            )
         assert transcribe_next(self.product.engine, lambda _body: transcript, models)
 
     def reread(self, transcript, models):
@@ -87,7 +89,7 @@ def ada(product):
     return Follower(product)
 
 
-@pytest.mark.parametrize("rhythm", first_only([Rhythm.AT_ONCE, Rhythm.DAILY]))
+@pytest.mark.parametrize("rhythm", first_only([Frequency.AT_ONCE, Frequency.DAILY]))
 @pytest.mark.parametrize("order", [(OLD, NEW), (NEW, OLD)], ids=["the new ad", "an older ad"])
 def test_a_wording_is_told_once_when_an_ad_is_read_a_day_late(product, rhythm, order):
     product.begin(DEFAULTS)
@@ -124,7 +126,7 @@ def test_a_wording_that_is_being_committed_comes_in_the_next_notification(produc
     with product.engine.begin() as connection:
         taken = take_next(connection)
     with product.engine.begin() as slow:
-        judge_domain(slow, *taken)
+        process_queued_ads(slow, *taken)
         product.deliver()
     product.wait(1)
     [(_, message)] = product.deliver()

@@ -10,10 +10,10 @@ from hypothesis import strategies as st
 from ppcfetch.catalogue.figures import read_as_of
 from ppcfetch.catalogue.payers import read_domain_advertisers
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.lists.strangers import read_third_parties
 from ppcfetch.lists.summary import summarise
+from ppcfetch.lists.third_parties import read_third_parties
 from ppcfetch.verdicts import Verdict
-from ppcfetch.watches.news import read_now
+from ppcfetch.watches.domain_status import read_now
 from tests.contract.pages_rig import ad, fetched
 from tests.support.told import read_told
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.activity import count_queued
 from tests.contract.over_time.billed_rig import DAY, HOUR
@@ -30,7 +30,7 @@ def allow(site, searches):
     """Give the plan some searches, spend them on the shop's check, and return how many it took."""
     set_plan(site.emulator, per_month=250, left=searches, renews=False)
     site.read_account(force=True)
-    site.postgres.fetches.request(RefreshRequest(DomainName(SHOP), FetchReason.IMPORT))
+    site.postgres.fetches.request(CheckRequest(DomainName(SHOP), CheckReason.IMPORT))
     site.passes(HOUR / 4)
     return site.billed
 
@@ -62,7 +62,7 @@ def test_a_first_check_that_has_read_the_running_ads_rereads_nothing(site, lengt
 @pytest.mark.parametrize("length", [2 * HOUR, 17 * DAY])
 def test_a_short_check_that_waits_among_the_running_ads_rereads_one_page(site, length):
     allow(site, 250)
-    site.postgres.fetches.request(RefreshRequest(DomainName(SHOP), FetchReason.IMPORT, force=True))
+    site.postgres.fetches.request(CheckRequest(DomainName(SHOP), CheckReason.IMPORT, force=True))
     allow(site, 1)
     wait(site, length)
 
@@ -133,8 +133,8 @@ def test_the_30_hours_for_agreeing_begin_when_the_check_stops(interrupted):
 def test_a_second_pass_over_ads_of_one_second_that_waits_for_weeks_reports_no_stop(site):
     site.shops[SHOP] = [Account(450, 150, spacing_us=1000)]
     allow(site, 250)
-    full = RefreshRequest(
-        DomainName(SHOP), FetchReason.IMPORT, force=True, reach=WalkScope(full=True)
+    full = CheckRequest(
+        DomainName(SHOP), CheckReason.IMPORT, force=True, reach=CheckDepth(full=True)
     )
     site.postgres.fetches.request(full)
     allow(site, 6)

@@ -19,7 +19,7 @@ from lxml import html
 
 from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.faults import Reply
-from ppcfetch.ad_volume.change_words import LATE_ADS_NOTE
+from ppcfetch.ad_volume.comparison_sentences import LATE_ADS_NOTE
 from ppcfetch.catalogue.extent import EXTENT_FIELDS
 from ppcfetch.cli.results import export, show
 from ppcfetch.days import archive_day

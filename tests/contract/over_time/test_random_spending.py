@@ -18,8 +18,8 @@ from random import Random
 import pytest
 
 from fixtures.emulator.answers import rounded
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable
 from tests.contract.over_time.billed_rig import DAY, HOUR
@@ -110,7 +110,7 @@ class Months:
         site = self.site
         site.shops[BUSY], self.largest[BUSY] = QUIET_DAY, 1500
         for _ in range(2):
-            read_all = RefreshRequest(DomainName(BUSY), FetchReason.COMMAND, gives_consent=True)
+            read_all = CheckRequest(DomainName(BUSY), CheckReason.COMMAND, gives_consent=True)
             site.postgres.fetches.request(read_all)
             site.worker.work()
         self.watchers |= {name: Person(site.site, name, operator=False) for name in ("cleo", "dan")}

@@ -14,7 +14,7 @@ from ppcfetch.queue.redis.consumers import ensure_group
 from ppcfetch.queue.redis.signs_of_life import RedisSignsOfLife
 from ppcfetch.queue.redis.stream import RedisDeliveries, RedisPublisher
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.first_look import take_first_look
+from ppcfetch.wiring.startup_scan import run_startup_scan
 from tests.contract.database_rig import ANNA, LEASE
 from tests.contract.queue.postgres.test_presence import Process, absences, expire
 
@@ -49,7 +49,7 @@ def job(postgres, redis, holder):
 @pytest.fixture
 def look(postgres, redis_url):
     urls = {"database_url": postgres.url, "redis_url": redis_url}
-    return lambda pool=POOL, **changes: take_first_look(Settings(**urls | changes), pool)
+    return lambda pool=POOL, **changes: run_startup_scan(Settings(**urls | changes), pool)
 
 
 def test_it_finds_the_lease_of_a_dead_worker_and_leaves_it_running(postgres, holder, job, look):
@@ -87,7 +87,7 @@ def test_a_missing_server_is_no_evidence_and_no_error(holder, look, tmp_path):
 
 @pytest.mark.proof
 def test_it_needs_none_of_the_handlers_code():
-    program = "import sys, ppcfetch.cli.worker, ppcfetch.wiring.first_look; print(*sys.modules)"
+    program = "import sys, ppcfetch.cli.worker, ppcfetch.wiring.startup_scan; print(*sys.modules)"
 
     loaded = subprocess.check_output([sys.executable, "-c", program], text=True).split()
 

@@ -20,18 +20,18 @@ import msgspec
 import pytest
 from msgspec import inspect
 
-from ppcfetch.ad_copy.moves import Move
+from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.postgres.offer_runs import _RankedMove
-from ppcfetch.ad_volume.acts import Act
 from ppcfetch.ad_volume.running import RunningAds
 from ppcfetch.ad_volume.store import _StoredSeries
+from ppcfetch.ad_volume.volume_changes import VolumeChange
 from ppcfetch.archive.content import Words
 from ppcfetch.archive.details import AdDetails, DetailsSummary
 from ppcfetch.archive.pace import PaceLimits
 from ppcfetch.archive.postgres.origin import RecordedSource
 from ppcfetch.archive.recording.file import Recording
 from ppcfetch.archive.suggestions import SuggestedAdvertiser
-from ppcfetch.checks.lifecycle.fetch import WalkTask
+from ppcfetch.checks.lifecycle.check import CheckTask
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.permits.rule import PermitTurns
 from ppcfetch.infrastructure.database.releases import Release
@@ -56,8 +56,8 @@ RECORDS = {
     "ad_details.summary": DetailsSummary,
     "domain_activity.running": RunningAds,
     "domain_activity.series": _StoredSeries,
-    "events.act": Act,
-    "events.move": Move,
+    "events.act": VolumeChange,
+    "events.move": CopyChange,
     "facts: oldest release": Release,
     "facts: pace": PaceLimits,
     "facts: permits": PermitTurns,
@@ -66,7 +66,7 @@ RECORDS = {
     "facts: verification": Verification,
     "jobs.checkpoint of message, notice": Notice,
     "jobs.checkpoint of walk": Checkpoint,
-    "jobs.task of walk": WalkTask,
+    "jobs.task of walk": CheckTask,
     "offer_runs.ending": _RankedMove,
     "offer_runs.moves": _RankedMove,
     "phrases.terms": Terms,
@@ -159,7 +159,7 @@ def nested_keys(shape, values):
 
 def missing_keys(record, values):
     """Return the keys that a record or its nested records can write, and that no value has."""
-    if record is WalkTask:  # It writes its keys by hand, and omits defaults.
+    if record is CheckTask:  # It writes its keys by hand, and omits defaults.
         tasks = [decode(record, value) for value in values]
         return {
             (record, field.name)

@@ -173,7 +173,7 @@ def test_a_profile_is_counted_as_it_is_billed(client, server, extras):
 def test_billed_nonsense_for_every_domain_is_left_alone_longer_each_time(provider, server, fault):
     (behave if fault == "empty_object" else behave_as_provider)(server, fault=fault)
     rests = []
-    with client_of(provider, server.url, rest_after_change=timedelta(seconds=30)) as client:
+    with client_of(provider, server.url, format_change_delay=timedelta(seconds=30)) as client:
         for _ in range(10):
             with pytest.raises(ArchiveUnavailable) as raised:
                 client.page(SHOP, None)
@@ -186,7 +186,7 @@ def test_nonsense_for_one_domain_is_that_domains_fault(provider, server):
     behave_as_provider(server, fault="renamed_ads", domain=SHOP.domain.name)
 
     with (
-        client_of(provider, server.url, rest_after_change=timedelta(seconds=30)) as client,
+        client_of(provider, server.url, format_change_delay=timedelta(seconds=30)) as client,
         pytest.raises(ArchiveUnreadable, match="has no ad_creatives"),
     ):
         client.page(SHOP, None)

@@ -5,8 +5,8 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
-from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
-from ppcfetch.checks.lifecycle.postgres.ends import cancel_fetch
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
+from ppcfetch.checks.lifecycle.postgres.ends import cancel_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import Dead, Done
@@ -45,7 +45,7 @@ def sweep(postgres, every=DAY, *, is_paced=True):
         imports=postgres.imports,
         publisher=FakeRedis(lambda: 0.0),
         pauses=postgres.pauses,
-        reach=WalkScope(),
+        reach=CheckDepth(),
         is_paced=is_paced,
     )
 
@@ -195,16 +195,16 @@ def nearly_due(postgres):
     """Two people watch a domain whose weekly check is two days away, or up to a quarter more."""
     for who in (7, 8):
         postgres.watches.add(postgres.person(who), SHOP)
-    postgres.ask(SHOP.name, FetchReason.IMPORT)
+    postgres.ask(SHOP.name, CheckReason.IMPORT)
     finish(postgres)
     postgres.passes(5 * DAY)
 
 
 def stop(postgres, who):
-    fetch = postgres.ask(SHOP.name, FetchReason.IMPORT).fetch
+    fetch = postgres.ask(SHOP.name, CheckReason.IMPORT).fetch
     postgres.run("UPDATE fetches SET asked_by = :who WHERE id = :id", who=who, id=fetch.id)
     with postgres.engine.begin() as connection:
-        assert cancel_fetch(connection, fetch.id)
+        assert cancel_check(connection, fetch.id)
 
 
 @pytest.mark.usefixtures("nearly_due")
@@ -218,7 +218,7 @@ def test_a_stop_holds_back_only_the_check_of_who_stopped(postgres):
 
 
 @pytest.mark.usefixtures("nearly_due")
-@pytest.mark.parametrize("reason", [FetchReason.IMPORT, FetchReason.SCHEDULE])
+@pytest.mark.parametrize("reason", [CheckReason.IMPORT, CheckReason.SCHEDULE])
 def test_a_check_that_fails_earlier_postpones_nothing(postgres, reason):
     before = next_check(postgres, 7, 7 * DAY).at
 

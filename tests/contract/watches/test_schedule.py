@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from ppcfetch.checks.lifecycle.fetch import WalkScope
+from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.pool import Pool
@@ -29,7 +29,7 @@ def once(postgres: RealRig, redis: FakeRedis) -> int:
         imports=postgres.imports,
         publisher=redis,
         pauses=postgres.pauses,
-        reach=WalkScope(),
+        reach=CheckDepth(),
     )
 
 

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.queue.outcome import Done
@@ -97,6 +97,6 @@ def test_a_domain_that_is_being_read_is_not_due(postgres: RealRig) -> None:
     postgres.watches.add(postgres.person(7), SHOP)
     postgres.passes(DAY)
 
-    postgres.imports.ask([SHOP], BulkRequest(FetchReason.SCHEDULE, DAY, "schedule:7", asked_by=7))
+    postgres.imports.ask([SHOP], BulkRequest(CheckReason.SCHEDULE, DAY, "schedule:7", asked_by=7))
 
     assert list(postgres.watches.due(DAY, 10)) == []

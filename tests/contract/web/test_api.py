@@ -6,7 +6,7 @@ import pytest
 from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.domains.domain_name import DomainName
 from tests.contract.database_rig import stop_at_ceiling
 from tests.support.routes import AD, store_examples
@@ -213,7 +213,7 @@ def test_unchanged_answers_are_not_sent_again(site: Site) -> None:
     first = script.get(ADDRESS)
 
     again = script.get(ADDRESS, **{"If-None-Match": first.headers["ETag"]})
-    site.store(a_fetch(), a_fetch(FetchState.FAILED, id=40), count=5)
+    site.store(a_fetch(), a_fetch(CheckState.FAILED, id=40), count=5)
     changed = script.get(ADDRESS, **{"If-None-Match": first.headers["ETag"]})
 
     assert [one.status_code for one in (first, again, changed)] == [200, 304, 200]

@@ -10,7 +10,7 @@ import pytest
 
 import web
 from ppcfetch.archive.ad import AdFormat, TotalRange
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from tests.support.routes import PAGES, store_examples
 from tests.support.site import ADA, ADDRESS, DOMAIN, NOW, Site, a_fetch, an_ad, token_in
 from tests.support.tiers import first_only
@@ -64,7 +64,7 @@ WORDS = [
 
 def store_a_full_page(site: Site) -> None:
     """Store a domain whose page is as large as it gets."""
-    running = a_fetch(FetchState.ACTIVE, id=60, asked_at=NOW)
+    running = a_fetch(CheckState.ACTIVE, id=60, asked_at=NOW)
     ads = [
         an_ad(
             number % 29,

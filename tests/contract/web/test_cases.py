@@ -6,7 +6,7 @@ import pytest
 from lxml import html
 
 from fixtures.emulator.added import NewAd
-from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.checks.lifecycle.postgres.budget import checks_left
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig

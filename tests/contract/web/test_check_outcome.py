@@ -9,7 +9,7 @@ from flask.testing import FlaskClient
 
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.catalogue.pages.check import MAX_SCANNED_PER_FORMAT
-from ppcfetch.checks.lifecycle.fetch import FetchKind, FetchState
+from ppcfetch.checks.lifecycle.check import CheckKind, CheckState
 from tests.contract.web.test_running_ads import select
 from tests.support.site import ADDRESS, NOW, Site, a_fetch, an_ad, send
 
@@ -38,7 +38,7 @@ def bar_of(browser: FlaskClient) -> Tag:
         pytest.param([1, 2, 200], {}, "2 new ads", marks=pytest.mark.quick),
         ([200], {}, "1 older ad added"),
         ([], {}, "no new ads"),
-        ([], {"kind": FetchKind.REFRESH, "until": LAST_WEEK, "total": LARGE}, "no new ads"),
+        ([], {"kind": CheckKind.SHORT, "until": LAST_WEEK, "total": LARGE}, "no new ads"),
     ],
 )
 def test_the_bar_links_to_a_check_that_says_the_same(
@@ -58,9 +58,9 @@ def test_the_bar_links_to_a_check_that_says_the_same(
 @pytest.mark.parametrize(
     "changes",
     [
-        {"state": FetchState.CANCELLED},
-        {"state": FetchState.PARTIAL},
-        {"state": FetchState.PARTIAL, "needs_consent": True},
+        {"state": CheckState.CANCELLED},
+        {"state": CheckState.PARTIAL},
+        {"state": CheckState.PARTIAL, "needs_consent": True},
         {"broke_off": True},
         {"shrunk": True},
         {"has_recent_gap": True},
@@ -83,7 +83,7 @@ def test_an_outdated_page_does_not_say_no_new_ads(site: Site) -> None:
 
 
 def test_the_ads_of_a_stopped_check_are_still_new_when_the_next_one_ends(site: Site) -> None:
-    stopped = a_fetch(FetchState.CANCELLED, new=1)
+    stopped = a_fetch(CheckState.CANCELLED, new=1)
     site.store(stopped, PREVIOUS, ads=[an_ad(9)], new=[an_ad(1)])
     bar = bar_of(site.signed_in())
     assert "was stopped. It had found 1 new ad since" in bar.text

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.checks.lifecycle.postgres.budget import (
     BudgetUsed,
     checks_left,
@@ -16,7 +16,7 @@ from ppcfetch.checks.lifecycle.postgres.budget import (
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import format_moment
 from ppcfetch.name_search.request import request_suggestions
-from ppcfetch.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import Watches
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, Site, a_fetch, an_ad, send
 
@@ -57,17 +57,17 @@ def request_by_api(site: Site, domain: str) -> tuple[int, str]:
 @pytest.mark.parametrize(
     ("reason", "is_billed", "per_day", "pages", "counted"),
     [
-        (FetchReason.PERSON, False, 200, 49, 49),
-        (FetchReason.PERSON, False, 200, 51, 50),
-        (FetchReason.PERSON, False, 203, 51, 50),
-        (FetchReason.PERSON, False, 3, 51, 1),
-        (FetchReason.PERSON, True, 200, 51, 51),
-        (FetchReason.IMPORT, False, 200, 51, 51),
-        (FetchReason.SCHEDULE, False, 200, 51, 51),
+        (CheckReason.PERSON, False, 200, 49, 49),
+        (CheckReason.PERSON, False, 200, 51, 50),
+        (CheckReason.PERSON, False, 203, 51, 50),
+        (CheckReason.PERSON, False, 3, 51, 1),
+        (CheckReason.PERSON, True, 200, 51, 51),
+        (CheckReason.IMPORT, False, 200, 51, 51),
+        (CheckReason.SCHEDULE, False, 200, 51, 51),
     ],
 )
 def test_only_an_unbilled_look_up_counts_with_at_most_a_quarter(
-    site: Site, *, reason: FetchReason, is_billed: bool, per_day: int, pages: int, counted: int
+    site: Site, *, reason: CheckReason, is_billed: bool, per_day: int, pages: int, counted: int
 ) -> None:
     look_up(site, 2, pages, reason=reason)
     if is_billed:
@@ -86,7 +86,7 @@ def test_only_an_unbilled_look_up_counts_with_at_most_a_quarter(
 
 
 def test_a_promoted_check_counts_with_no_more_than_a_look_up(site: Site) -> None:
-    look_up(site, 2, reason=FetchReason.IMPORT)
+    look_up(site, 2, reason=CheckReason.IMPORT)
     site.run("UPDATE fetches SET promoted_by = :user, promoted_at = now()", user=BOB.id)
     read = site.services.catalogue.read
 
@@ -97,8 +97,8 @@ def test_a_promoted_check_counts_with_no_more_than_a_look_up(site: Site) -> None
 def test_three_large_brands_leave_room_for_every_kind_of_check(limited: Site) -> None:
     look_up(limited, 4)
     look_up(limited, 3)
-    look_up(limited, 2, state=FetchState.ACTIVE)
-    ada, watches = limited.signed_in(), PostgresWatches(limited.engine, limited.engine)
+    look_up(limited, 2, state=CheckState.ACTIVE)
+    ada, watches = limited.signed_in(), Watches(limited.engine, limited.engine)
     watches.add(ADA.id, DOMAIN)
 
     assert watches.due_for(timedelta(0), 5, pages=200) == {DOMAIN: ADA.id}
@@ -131,7 +131,7 @@ def test_every_refusal_names_the_time_when_enough_pages_have_expired(limited: Si
 
 @pytest.mark.parametrize(
     "latest",
-    [{}, {"state": FetchState.FAILED}, {"state": FetchState.PARTIAL, "needs_consent": True}],
+    [{}, {"state": CheckState.FAILED}, {"state": CheckState.PARTIAL, "needs_consent": True}],
     ids=["outdated", "failed", "at its ceiling"],
 )
 def test_buttons_give_way_to_that_time_with_the_last_page(
@@ -149,7 +149,7 @@ def test_buttons_give_way_to_that_time_with_the_last_page(
     def has_button(path: str) -> bool:
         return bool(BeautifulSoup(ada.get(path).text, "lxml").select(CHECK_FORMS))
 
-    charged_at = look_up(limited, 2, pages=199, reason=FetchReason.IMPORT)
+    charged_at = look_up(limited, 2, pages=199, reason=CheckReason.IMPORT)
     assert [path for path in paths if not has_button(path)] == []
 
     limited.run("UPDATE fetches SET pages = 200 WHERE id = 2")
@@ -164,7 +164,7 @@ def test_a_watched_domain_is_due_only_with_pages_left(
     limited: Site, *, pages: int, is_due: bool
 ) -> None:
     limited.store(a_fetch(asked_at=LAST_WEEK, finished_at=LAST_WEEK), ads=[an_ad(7)], count=1)
-    look_up(limited, 2, pages, reason=FetchReason.IMPORT)
+    look_up(limited, 2, pages, reason=CheckReason.IMPORT)
     limited.services.watches.add(ADA.id, DOMAIN)
 
     page = limited.signed_in().get(ADDRESS).text

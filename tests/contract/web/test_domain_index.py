@@ -5,7 +5,7 @@ import re
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.operations.hidden_names import hide_name
@@ -60,7 +60,7 @@ def test_a_row_names_the_advertiser_with_the_most_running_ads(site):
 
 
 def test_a_partly_checked_domain_is_listed_by_name_and_an_advertiser_nowhere(site):
-    site.store(a_fetch(FetchState.PARTIAL), ads=[an_ad(1)], count=1)
+    site.store(a_fetch(CheckState.PARTIAL), ads=[an_ad(1)], count=1)
     site.store(a_fetch(id=42, domain=DomainName(ADVERTISER)), ads=[an_ad(1)], count=1)
     browser = site.visitor()
 

@@ -9,7 +9,7 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.catalogue.words import HIDDEN_ERROR
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchKind, FetchState
+from ppcfetch.checks.lifecycle.check import Check, CheckKind, CheckState
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day
@@ -31,8 +31,8 @@ ENDED = an_ad(40)
 TABLE = "?all=payers"
 
 
-def a_running_fetch() -> Fetch:
-    return a_fetch(FetchState.ACTIVE, id=42, asked_at=NOW - timedelta(seconds=3))
+def a_running_fetch() -> Check:
+    return a_fetch(CheckState.ACTIVE, id=42, asked_at=NOW - timedelta(seconds=3))
 
 
 def test_the_page_shows_who_pays_what_ads_say_and_how_they_look(site: Site) -> None:
@@ -115,7 +115,7 @@ def test_a_domain_without_active_ads_says_when_the_last_one_was_shown(site: Site
 
 
 def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: Site) -> None:
-    again = a_fetch(id=44, kind=FetchKind.REFRESH, until=NOW, found=1, new=0, unseen=None)
+    again = a_fetch(id=44, kind=CheckKind.SHORT, until=NOW, found=1, new=0, unseen=None)
     first = a_fetch(id=43, found=2, new=2, finished_at=NOW - timedelta(days=2))
     site.store(again, first, ads=[an_ad(1), an_ad(33)], count=2)
 
@@ -128,7 +128,7 @@ def test_checking_only_recent_ads_again_changes_nothing_about_the_others(site: S
 
 
 def test_half_a_domain_is_never_shown_as_a_whole_one(site: Site) -> None:
-    running = a_fetch(FetchState.ACTIVE, id=42, pages=2, found=3, new=3)
+    running = a_fetch(CheckState.ACTIVE, id=42, pages=2, found=3, new=3)
     ads = [an_ad(0), an_ad(12), an_ad(31, first_shown=NOW - timedelta(days=90))]
     site.store(running, ads=ads, count=3)
 
@@ -362,7 +362,7 @@ def test_a_check_has_a_page_with_its_new_and_changed_ads(site: Site) -> None:
 
 def test_pages_do_not_show_unexpected_errors(site: Site) -> None:
     secret = "unexpected RuntimeError: SELECT key FROM accounts"
-    site.store(a_fetch(FetchState.FAILED, error=secret))
+    site.store(a_fetch(CheckState.FAILED, error=secret))
     send(site.signed_in(), "/domains/other.example/refresh", "/account")
     retry = "UPDATE jobs SET due_at = now() + interval '4 minutes', error = :error"
     site.run(retry, error=secret)

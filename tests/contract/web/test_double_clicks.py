@@ -7,7 +7,7 @@ from datetime import timedelta
 import pytest
 import redis
 
-from ppcfetch.infrastructure.redis.form_answers import FormAnswers
+from ppcfetch.infrastructure.redis.form_responses import FormResponseCache
 from ppcfetch.infrastructure.redis.keys import Keys
 from tests.contract.web.test_second_factor import (
     SECRET,
@@ -128,8 +128,8 @@ def test_redis_holds_no_secret_and_nothing_for_good(site, client):
 
 
 def test_an_answer_is_forgotten_after_its_time(site, client):
-    brief = FormAnswers(client, Keys(), life=timedelta(milliseconds=50))
-    ada = site.variant(replace(site.services, form_answers=brief)).signed_in()
+    brief = FormResponseCache(client, Keys(), life=timedelta(milliseconds=50))
+    ada = site.variant(replace(site.services, form_responses=brief)).signed_in()
     form = turning_on(ada)
     ada.post(SETUP, data=form)
     wait_until(lambda: not client.keys(), describe="the answer has expired")
@@ -138,7 +138,7 @@ def test_an_answer_is_forgotten_after_its_time(site, client):
 
 
 def test_a_changed_answer_is_not_believed(client):
-    answers = FormAnswers(client, Keys())
+    answers = FormResponseCache(client, Keys())
     answers.keep(KEY, b"answer")
     assert answers.claim(KEY) == b"answer"
 
@@ -148,7 +148,7 @@ def test_a_changed_answer_is_not_believed(client):
 
 
 def test_the_wait_for_a_first_copy_that_never_finishes_has_an_end(client):
-    answers = FormAnswers(client, Keys(), life=timedelta(days=1), patience=timedelta(0))
+    answers = FormResponseCache(client, Keys(), life=timedelta(days=1), patience=timedelta(0))
 
     assert [answers.claim(KEY), answers.claim(KEY)] == [None, None]
 

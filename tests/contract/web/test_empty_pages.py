@@ -1,6 +1,6 @@
 """A page with nothing to show has one message, one button and a way on to other domains."""
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from tests.contract.pages_rig import fetched
 from tests.contract.web.test_adding_up import OWNER, SHOP, ads_of, check
 from tests.contract.web.test_landing_page import days_ago
@@ -50,7 +50,7 @@ def test_other_domains_are_offered_only_to_those_who_may_browse(site):
 
 
 def test_a_stopped_check_looks_stopped_while_its_ads_are_still_read(site):
-    site.store(a_fetch(FetchState.CANCELLED), ads=[an_ad(1)], count=200)
+    site.store(a_fetch(CheckState.CANCELLED), ads=[an_ad(1)], count=200)
     site.run(
         "INSERT INTO preview_backlog (domain, ads, pictures, scripts, priority)"
         " SELECT domain, 200, 200, 0, 0 FROM domains"

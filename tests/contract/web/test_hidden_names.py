@@ -11,7 +11,7 @@ import psycopg
 import pytest
 from sqlalchemy import create_engine, text
 
-from ppcfetch.ad_content.store import PreviewResult, store_readings
+from ppcfetch.ad_content.store import PreviewResult, store_preview_results
 from ppcfetch.ad_content.transcribe import transcribe_next
 from ppcfetch.ad_content.window import DueAd, unread_among
 from ppcfetch.archive.ad import Advertiser
@@ -72,7 +72,7 @@ def store_words(connection, number, words=None, *, picture=None):
     ad = an_ad(number)
     due = DueAd(ad.advertiser_id, ad.creative_id, ad.format, ad.preview, ad.preview.url)
     shown = picture and Picture(b"x", 1, 1, picture.to_bytes(32), picture)
-    store_readings(
+    store_preview_results(
         connection, str(DOMAIN), [PreviewResult(due, ContentState.READ, AdContent(words, shown))]
     )
 

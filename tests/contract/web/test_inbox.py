@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.inbox.waiting import read_pending_decisions
 from ppcfetch.lists.summary import SUMMARY_BATCH_SIZE, store_missing_summaries
@@ -226,7 +226,7 @@ def test_an_open_inbox_that_fills_is_no_visit(site):
 
 
 def test_what_is_not_working_comes_with_what_to_do(site):
-    failed = a_fetch(FetchState.FAILED, id=42, error="the archive answered 500")
+    failed = a_fetch(CheckState.FAILED, id=42, error="the archive answered 500")
     site.store(failed, a_fetch(finished_at=NOW - 3 * DAY), ads=[an_ad(60)], count=1)
     ada = site.signed_in()
     send(ada, f"{ADDRESS}/watch", ADDRESS)

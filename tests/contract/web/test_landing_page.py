@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.formatting import day
 from tests.contract.pages_rig import fetched, lease_of, page, walk
@@ -165,7 +165,7 @@ def test_the_history_opens_on_the_year_of_the_chart(site):
 @pytest.mark.proof
 def test_a_used_allowance_leaves_one_time_for_the_next_check(site):
     limited = site.variant(pages_per_day=200)
-    look_up(limited, 2, pages=200, reason=FetchReason.IMPORT)
+    look_up(limited, 2, pages=200, reason=CheckReason.IMPORT)
     ada = limited.signed_in()
     send(ada, f"{PAGE}/watch", PAGE, role="rival")
 

@@ -9,7 +9,7 @@ from bs4 import BeautifulSoup
 from flask.testing import FlaskClient
 from werkzeug.test import TestResponse
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.domains.domain_name import DomainName
 from tests.support.routes import ROUTES, store_list
 from tests.support.site import (
@@ -30,12 +30,12 @@ https://{DOMAIN}/sale, new.example; new.example
 ada@mail.example
 """
 STORED = {
-    "active": (FetchState.DONE, 1),
-    "others": (FetchState.DONE, 1),
-    "quiet": (FetchState.DONE, 60),
-    "none": (FetchState.DONE, None),
-    "failed": (FetchState.FAILED, None),
-    "running": (FetchState.ACTIVE, None),
+    "active": (CheckState.DONE, 1),
+    "others": (CheckState.DONE, 1),
+    "quiet": (CheckState.DONE, 60),
+    "none": (CheckState.DONE, None),
+    "failed": (CheckState.FAILED, None),
+    "running": (CheckState.ACTIVE, None),
 }
 """Domains by name: how the last check ended, and how many days ago their only ad was shown."""
 

@@ -8,8 +8,8 @@ from bs4 import BeautifulSoup
 from sqlalchemy import create_engine, text
 
 from ppcfetch.brand_alerts.alerts import Alerts
-from ppcfetch.brand_alerts.chore import update_alerts
 from ppcfetch.brand_alerts.findings import Review
+from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.mentions import read_mentions
 from ppcfetch.brand_alerts.news import read_alert_events
 from ppcfetch.domains.domain_name import DomainName
@@ -17,8 +17,8 @@ from ppcfetch.inbox.waiting import read_pending_decisions
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.lists.rivalries import MAX_SOUGHT_CLIENTS
 from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.notifications.draft import prepare_notification
 from ppcfetch.notifications.due_facts import read_due_facts
-from ppcfetch.notifications.finding import prepare_and_hold
 from ppcfetch.notifications.subscriptions import read_subscription
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of
@@ -87,12 +87,12 @@ def test_it_makes_a_subscription_due_and_is_sent(site, ada):
         " VALUES (7, 'mail', 'at once', now(), '', 'x', NULL) RETURNING id"
     )
     with site.engine.connect() as connection:
-        assert not read_due_facts(connection, [key])[key].has_untold
+        assert not read_due_facts(connection, [key])[key].has_unreported
         say(site, 1)
-        assert read_due_facts(connection, [key])[key].has_untold
+        assert read_due_facts(connection, [key])[key].has_unreported
         subscription = read_subscription(connection, key)
 
-    [finding] = prepare_and_hold(site.engine, subscription, is_test=False)[0].notice.findings
+    [finding] = prepare_notification(site.engine, subscription, is_test=False)[0].notice.findings
 
     assert (finding["rival"], finding["quote"]) == (RIVAL, SAID)
 

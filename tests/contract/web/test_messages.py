@@ -66,7 +66,7 @@ def test_a_webhook_url_is_not_ignored_when_e_mail_is_selected(site: Site) -> Non
 def test_by_default_a_webhook_needs_https_and_a_public_name() -> None:
     hooks = ["http://chat.example/hook", "https://localhost/hook", HOOK]
 
-    assert [Webhook(hook, "").is_out_of_reach for hook in hooks] == [True, True, False]
+    assert [Webhook(hook, "").is_certainly_refused for hook in hooks] == [True, True, False]
 
 
 def test_a_webhook_shows_its_secret_once_and_its_address_to_nobody_else(site: Site) -> None:

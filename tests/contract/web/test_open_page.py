@@ -5,7 +5,7 @@ from html import unescape
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from tests.support.site import ADDRESS, a_fetch, an_ad, send
 from tests.support.waiting import wait_until
 
@@ -21,7 +21,7 @@ def headlines(page):
 
 def test_an_update_keeps_the_filters_and_the_places_of_cards_on_screen(site):
     ads = [an_ad(age, days_shown=age) for age in (1, 50, 51, 52, 53)]
-    site.store(a_fetch(FetchState.ACTIVE, id=42), a_fetch(), ads=ads, count=5)
+    site.store(a_fetch(CheckState.ACTIVE, id=42), a_fetch(), ads=ads, count=5)
     site.say(ads[0], headline="Active")
     site.say(ads[1], headline="Tents")
     browser = site.visitor()

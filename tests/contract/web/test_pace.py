@@ -7,7 +7,7 @@ import pytest
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
 from ppcfetch.archive.postgres.blocks import record_block
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.formatting import format_moment
 from tests.contract.web.test_lists import words
@@ -41,13 +41,13 @@ def test_after_a_block_the_status_says_why_checks_are_slow(site):
 
 
 def test_a_domain_without_ads_may_have_political_ones(site):
-    site.store(a_fetch(FetchState.DONE), count=0)
+    site.store(a_fetch(CheckState.DONE), count=0)
 
     assert "Political ads are not included" in site.visitor().get(ADDRESS).text
 
 
 def test_an_ad_from_before_the_records_is_not_given_a_first_day(site):
-    site.store(a_fetch(FetchState.DONE), ads=[an_ad(1)], count=1)
+    site.store(a_fetch(CheckState.DONE), ads=[an_ad(1)], count=1)
     site.run("UPDATE domain_advertisers SET first_shown = :floor", floor=RECORDS_BEGIN)
 
     assert "25 Oct 2021 or earlier" in site.visitor().get(f"{ADDRESS}?all=payers").text

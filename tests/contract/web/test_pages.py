@@ -6,7 +6,7 @@ import pytest
 from structlog.testing import capture_logs
 
 from ppcfetch.archive.verify import ProbeResult
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.verification import store_verification
 from ppcfetch.text.comparing.index import build_tsvector
@@ -121,23 +121,23 @@ def test_a_signed_in_person_can_find_out_where_an_ad_was_shown(site: Site) -> No
 @pytest.mark.parametrize(
     ("state", "change", "words"),
     [
-        (FetchState.DONE, "", "Checks are running as usual"),
-        (FetchState.FAILED, "", "Most checks are failing at the moment"),
+        (CheckState.DONE, "", "Checks are running as usual"),
+        (CheckState.FAILED, "", "Most checks are failing at the moment"),
         (
-            FetchState.DONE,
+            CheckState.DONE,
             "INSERT INTO alarms (name, message, began_at) VALUES ('idle', 'secret', now())",
             '"lead">The site has a problem that may delay checks.</p>',
         ),
-        (FetchState.DONE, "UPDATE workers SET expires_at = now()", "Checks are not running"),
+        (CheckState.DONE, "UPDATE workers SET expires_at = now()", "Checks are not running"),
         (
-            FetchState.DONE,
+            CheckState.DONE,
             "INSERT INTO pauses (pool, paused_by, reason) VALUES ('bulk', 'ann', 'new disks')",
             "<p>new disks</p>",
         ),
     ],
 )
 def test_the_status_page_says_whether_checks_work(
-    site: Site, state: FetchState, change: str, words: str
+    site: Site, state: CheckState, change: str, words: str
 ) -> None:
     site.store(a_fetch(state))
     site.run("INSERT INTO workers VALUES ('bulk.1', 'p', 'infinity')")

@@ -5,12 +5,12 @@ from uuid import uuid4
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.budget import pages_read
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.lists.cancelling import cancel_list, requester_of
+from ppcfetch.lists.cancelling import cancel_list, list_requester
 from ppcfetch.operations.imports import cancel_imported_checks, read_imported_checks
 from tests.contract.web.test_lists import words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
@@ -20,8 +20,8 @@ AT_A_PROVIDER = "INSERT INTO quota (source) VALUES ('serpapi')"
 SHOPS = [DomainName(f"shop-{number}.example") for number in range(6)]
 
 
-def queue(site, domains=(DOMAIN,), reason=FetchReason.IMPORT, owner=None):
-    requester = requester_of(owner) if owner else f"import:{uuid4().hex}"
+def queue(site, domains=(DOMAIN,), reason=CheckReason.IMPORT, owner=None):
+    requester = list_requester(owner) if owner else f"import:{uuid4().hex}"
     site.services.imports.ask(domains, BulkRequest(reason, timedelta(0), requester, asked_by=owner))
 
 
@@ -54,10 +54,10 @@ def call_off_imports(site):
 @pytest.mark.parametrize(
     ("user", "reason", "owner"),
     [
-        (ADA, FetchReason.IMPORT, None),
-        (OPERATOR, FetchReason.IMPORT, None),
-        (ADA, FetchReason.IMPORT, ADA.id),
-        (ADA, FetchReason.SCHEDULE, BOB.id),
+        (ADA, CheckReason.IMPORT, None),
+        (OPERATOR, CheckReason.IMPORT, None),
+        (ADA, CheckReason.IMPORT, ADA.id),
+        (ADA, CheckReason.SCHEDULE, BOB.id),
     ],
 )
 def test_opening_the_page_promotes_its_check(site, user, reason, owner):
@@ -107,7 +107,7 @@ def test_a_visit_keeps_payer_task_ceiling_and_backoff(site):
     ids=["begun", "spilled", "spilled again", "fresh", "stopped", "at a limit", "billed"],
 )
 def test_other_checks_stay_in_the_bulk_pool(site, change):
-    queue(site, reason=FetchReason.SCHEDULE, owner=BOB.id)
+    queue(site, reason=CheckReason.SCHEDULE, owner=BOB.id)
     site.run(change)
     assert not submits(site)
 
@@ -192,7 +192,7 @@ def test_calling_off_a_repeated_import_spares_what_others_want(site):
     visit(site, domain=opened)
     site.services.lists.create(BOB.id, "Shops", [listed])
     site.services.watches.add(BOB.id, watched)
-    site.services.fetches.request(RefreshRequest(fetched, FetchReason.COMMAND))
+    site.services.fetches.request(CheckRequest(fetched, CheckReason.COMMAND))
     visit(site, domain=left)
     post(site, domain=left, form="stop")
 

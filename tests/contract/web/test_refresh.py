@@ -6,7 +6,7 @@ import pytest
 import redis
 
 from ppcfetch.accounts.users import User
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from tests.support.site import ADA, ADDRESS, BOB, OPERATOR, Site, a_fetch, an_ad, send
 from web.domain_page.render import WITHDRAWN
 
@@ -83,7 +83,7 @@ def test_the_button_stops_a_fetch_when_nobody_else_requested_it(site: Site) -> N
 
 @pytest.mark.parametrize("reason", ["import", "schedule", "command"])
 def test_a_fetch_that_no_person_requested_can_be_requested_as_well(site: Site, reason: str) -> None:
-    site.store(a_fetch(FetchState.ACTIVE, reason=FetchReason(reason), asked_by=None, pages=0))
+    site.store(a_fetch(CheckState.ACTIVE, reason=CheckReason(reason), asked_by=None, pages=0))
     before = site.signed_in().get(ADDRESS).text
 
     requested, withdrawn = press(site, ADA), press(site, ADA, "stop")
@@ -114,7 +114,7 @@ def test_operators_stop_a_fetch_for_everyone(site: Site) -> None:
 
 
 def test_the_page_shows_a_retried_fetch_although_a_newer_one_has_failed(site: Site) -> None:
-    site.store(a_fetch(FetchState.FAILED, id=42), a_fetch(FetchState.ACTIVE))
+    site.store(a_fetch(CheckState.FAILED, id=42), a_fetch(CheckState.ACTIVE))
 
     assert button(press(site, ADA)) == "Stop and keep results"
 

@@ -7,8 +7,8 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.days import archive_day
 from ppcfetch.events.activity import count_queued
-from ppcfetch.news.queries.shown_payers import (
-    read_move_advertisers,
+from ppcfetch.news.queries.owner_advertisers import (
+    read_change_advertisers,
     read_period_advertisers,
 )
 from ppcfetch.reports.report import MAX_DETAILED_RIVALS
@@ -133,7 +133,7 @@ def test_the_same_moves_are_shown_however_many_accounts_have_moved(site, ada, ac
     moves = [(key, day) for key in keys for day in (before, after)]
 
     with site.engine.connect() as connection:
-        shown = read_move_advertisers(connection, moves, dict.fromkeys(keys), None)
+        shown = read_change_advertisers(connection, moves, dict.fromkeys(keys), None)
 
     assert shown == {keys[0]: (AGENCY, {after}, True)}
 

@@ -5,7 +5,7 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.archive.sources import SOURCES
-from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.maintenance import update_alerts
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
 from tests.support.archives.emulated import advertiser_of

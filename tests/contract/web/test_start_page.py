@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.accounts.users import add_user
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.days import PACIFIC, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day
@@ -115,7 +115,7 @@ def test_the_demo_waits_for_its_rivals_only_while_one_is_being_checked(site):
     demo = site.variant(invented=True)
     assert not words(demo.visitor().get("/"), "#browse[hx-get]")
 
-    site.store(a_fetch(FetchState.ACTIVE, domain=DomainName(DEMO_RIVALS[0])))
+    site.store(a_fetch(CheckState.ACTIVE, domain=DomainName(DEMO_RIVALS[0])))
 
     assert words(demo.visitor().get("/"), "#browse[hx-get]")
 

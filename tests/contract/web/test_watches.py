@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.watches.visits import Visits
@@ -105,7 +105,7 @@ def test_domains_without_news_share_a_line_with_the_reason(site: Site) -> None:
         "same.example": [a_fetch(id=51, new=0), a_fetch(id=50, finished_at=days_ago)],
         "old.example": [a_fetch(id=60, finished_at=days_ago)],
         "failing.example": [
-            a_fetch(FetchState.FAILED, id=71, finished_at=hour_ago),
+            a_fetch(CheckState.FAILED, id=71, finished_at=hour_ago),
             a_fetch(id=70, finished_at=days_ago),
         ],
     }

@@ -7,8 +7,8 @@ from pathlib import Path
 from random import Random
 from time import monotonic
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import Unavailable
 from ppcfetch.settings import load_settings
@@ -85,8 +85,8 @@ class Player:
         domain = f"ads-{ads}.example"
         self.figures.unclear += 1
         with suppress(Unavailable):
-            request_refresh(
-                RefreshRequest(DomainName.parse(domain), FetchReason.COMMAND),
+            request_check(
+                CheckRequest(DomainName.parse(domain), CheckReason.COMMAND),
                 fetches=self.site.fetches,
                 publisher=self.site.publisher,
             )

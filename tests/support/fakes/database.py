@@ -6,7 +6,7 @@ The contract suites run the same tests on this and on the real server.
 from dataclasses import astuple, replace
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.checks.lifecycle.fetch import FetchKind, WalkTask
+from ppcfetch.checks.lifecycle.check import CheckKind, CheckTask
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.page_changes import PageChanges, StoredPageData, compute_changes
 from ppcfetch.checks.paging.run_job import Progress
@@ -46,7 +46,7 @@ class FakeDatabase(FakeDue):
                     raise DatabaseFull("the database has no room")
                 logged = self._write(lease, page, checkpoint)
             job = lease.job.advanced(checkpoint.to_json(), ended=checkpoint.ended)
-            fetch = self.fetch_of(job)
+            fetch = self.check_of(job)
             return Progress(
                 job,
                 new=logged.new,
@@ -83,7 +83,7 @@ class FakeDatabase(FakeDue):
         return logged
 
     def _store(self, page: ArchivePage, lease: Lease) -> PageChanges:
-        task = WalkTask.from_json(lease.job.task)
+        task = CheckTask.from_json(lease.job.task)
         domain = task.domain.name
         known = {key[1:]: stored for key, stored in self.ads.items() if key[0] == domain}
         stored = compute_changes(page.ads, StoredPageData(ads=known), task.fetch_id)
@@ -93,15 +93,15 @@ class FakeDatabase(FakeDue):
         return stored
 
     def _mark(self, lease: Lease, checkpoint: Checkpoint) -> None:
-        fetch = self.fetch_of(lease.job)
+        fetch = self.check_of(lease.job)
         if fetch.pages == 1:
             self.start_marks[fetch.id] = checkpoint.newest
         if checkpoint.whole or checkpoint.dirty:
             in_order = fetch.in_order and not checkpoint.dirty
-            self.fetches[fetch.id] = replace(fetch, kind=FetchKind.FULL, in_order=in_order)
+            self.fetches[fetch.id] = replace(fetch, kind=CheckKind.FULL, in_order=in_order)
 
     def _count(self, lease: Lease, page: ArchivePage, stored: PageChanges) -> None:
-        fetch = self.fetch_of(lease.job)
+        fetch = self.check_of(lease.job)
         self.fetches[fetch.id] = replace(
             fetch,
             total=max(filter(None, (page.total, fetch.total)), key=astuple, default=None),

@@ -1,21 +1,21 @@
-"""Fetch rows in memory, and what a sweeper asks (ports `Fetches` and `SweepStore`)."""
+"""Fetch rows in memory, and what a sweeper asks (ports `Checks` and `SweepStore`)."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from ppcfetch.checks.lifecycle.fetch import (
-    WALK,
-    Fetch,
-    FetchKind,
-    FetchReason,
-    FetchState,
+from ppcfetch.checks.lifecycle.check import (
+    CHECK_JOB,
+    Check,
+    CheckKind,
+    CheckReason,
+    CheckState,
+    CheckTask,
     Freshness,
-    WalkTask,
-    choose_fetch_kind,
+    choose_check_kind,
 )
-from ppcfetch.checks.lifecycle.postgres.fetches import POOLS
-from ppcfetch.checks.lifecycle.request import AlreadyFresh, RefreshRequest, RefreshResult
+from ppcfetch.checks.lifecycle.postgres.checks import POOLS
+from ppcfetch.checks.lifecycle.request import AlreadyFresh, CheckRequest, RequestedCheck
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
@@ -31,9 +31,9 @@ RANKS = {Pool.INTERACTIVE: 0, Pool.BULK: 1}
 
 
 class FakeFetches(FakeJobs):
-    """The ports `Fetches` and `DeadJobs`."""
+    """The ports `Checks` and `DeadJobs`."""
 
-    def request(self, request: RefreshRequest) -> RefreshResult:
+    def request(self, request: CheckRequest) -> RequestedCheck:
         with self.call():
             active = self._active(request.domain)
             if active is not None:
@@ -48,9 +48,9 @@ class FakeFetches(FakeJobs):
                 self._refuse_if_needless(request)
             fetch = active or self._make(request)
             jobs = {*self.let_in(), *self.ready([fetch.job_id or 0])}
-            return RefreshResult(self.get(fetch.id), tuple(sorted(jobs)), active is not None)
+            return RequestedCheck(self.get(fetch.id), tuple(sorted(jobs)), active is not None)
 
-    def get(self, fetch_id: int) -> Fetch:
+    def get(self, fetch_id: int) -> Check:
         with self.call(writes=False):
             fetch = self.fetches.get(fetch_id)
             if fetch is None:
@@ -62,7 +62,7 @@ class FakeFetches(FakeJobs):
     def cancel(self, fetch_id: int) -> bool:
         with self.call():
             fetch = self.fetches.get(fetch_id)
-            if fetch is None or fetch.state is not FetchState.ACTIVE:
+            if fetch is None or fetch.state is not CheckState.ACTIVE:
                 return False
             row = self.job_of(fetch)
             if row is not None and row.job.state in ACTIVE_JOB_STATES:
@@ -77,7 +77,7 @@ class FakeFetches(FakeJobs):
             row = self.jobs.get(job_id)
             if row is None or row.job.state is not JobState.DEAD:
                 raise NotFound(f"there is no dead job {job_id}")
-            fetch = self.fetch_of(row.job)
+            fetch = self.check_of(row.job)
             newer = [f.id for f in self.fetches.values() if _supersedes(f, fetch)]
             if newer:
                 raise NotAllowedNow(f"superseded by fetch {max(newer)}")
@@ -85,9 +85,9 @@ class FakeFetches(FakeJobs):
             row.change(state=JobState.QUEUED, starts=0, attempts=0, checkpoint=checkpoint)
             row.due_at, row.finished_at, row.discarded = self.moment(), None, False
             self.line_up(row)
-            if fetch.state is not FetchState.ACTIVE:
+            if fetch.state is not CheckState.ACTIVE:
                 self.fetches[fetch.id] = replace(
-                    fetch, state=FetchState.ACTIVE, finished_at=None, error=None, unseen=None
+                    fetch, state=CheckState.ACTIVE, finished_at=None, error=None, unseen=None
                 )
             return RetryResult(row.job.pool, tuple(self.let_in()))
 
@@ -99,11 +99,11 @@ class FakeFetches(FakeJobs):
             was_discarded, row.discarded = row.discarded, True
             return not was_discarded
 
-    def _active(self, domain: DomainName) -> Fetch | None:
-        active = (f for f in self.fetches.values() if f.state is FetchState.ACTIVE)
+    def _active(self, domain: DomainName) -> Check | None:
+        active = (f for f in self.fetches.values() if f.state is CheckState.ACTIVE)
         return next((fetch for fetch in active if fetch.domain == domain), None)
 
-    def _promote(self, row: JobRow, request: RefreshRequest) -> None:
+    def _promote(self, row: JobRow, request: CheckRequest) -> None:
         if row.job.state is not JobState.QUEUED:
             return
         row.due_at = min(row.due_at, self.moment())
@@ -112,19 +112,19 @@ class FakeFetches(FakeJobs):
             row.requester = request.requester
             self.line_up(row)
 
-    def _add_command(self, row: JobRow, fetch: Fetch, *, has_promoted: bool) -> None:
+    def _add_command(self, row: JobRow, fetch: Check, *, has_promoted: bool) -> None:
         """Record that a command wants the check, after the list, watch or import that queued it."""
-        if fetch.reason is FetchReason.COMMAND or "wanted_by" in row.job.task:
+        if fetch.reason is CheckReason.COMMAND or "wanted_by" in row.job.task:
             return
         parties = ["command"]
-        if fetch.reason is not FetchReason.PERSON:
-            kind = "lists" if fetch.reason is FetchReason.IMPORT else "schedule"
+        if fetch.reason is not CheckReason.PERSON:
+            kind = "lists" if fetch.reason is CheckReason.IMPORT else "schedule"
             parties.insert(0, f"{kind}:{fetch.asked_by}" if fetch.asked_by else "import")
         if has_promoted and parties[0] == "import":
             parties.insert(1, "unknown")  # The promotion looks like that of an older release.
         row.change(task={**row.job.task, "wanted_by": parties})
 
-    def _refuse_if_needless(self, request: RefreshRequest) -> None:
+    def _refuse_if_needless(self, request: CheckRequest) -> None:
         domain = self.domains.get(request.domain.name)
         if domain is not None and not request.force:
             freshness = Freshness(domain.checked_at, domain.attempted_at)
@@ -132,11 +132,11 @@ class FakeFetches(FakeJobs):
                 raise AlreadyFresh(f"{request.domain} is fresh")
         if request.limit is None or request.asked_by is None:
             return
-        active = (f for f in self.fetches.values() if f.state is FetchState.ACTIVE)
+        active = (f for f in self.fetches.values() if f.state is CheckState.ACTIVE)
         if sum(fetch.asked_by == request.asked_by for fetch in active) >= request.limit:
             raise NotAllowedNow(f"the limit is {request.limit} active fetches")
 
-    def _make(self, request: RefreshRequest) -> Fetch:
+    def _make(self, request: CheckRequest) -> Check:
         self.domains.setdefault(request.domain.name, DomainRow())
         fetch = _new_fetch(self.next("fetches"), self.next("jobs"), request, self)
         self.fetches[fetch.id] = fetch
@@ -144,11 +144,11 @@ class FakeFetches(FakeJobs):
         self.put(
             NewJob(
                 id=fetch.job_id,
-                kind=WALK,
+                kind=CHECK_JOB,
                 pool=POOLS[request.reason],
                 subject=request.domain.name,
                 requester=request.requester,
-                task=WalkTask(fetch.id, request.domain, is_first).to_json(),
+                task=CheckTask(fetch.id, request.domain, is_first).to_json(),
                 checkpoint=Checkpoint(until=fetch.until).to_json(),
             )
         )
@@ -173,17 +173,17 @@ class FakeFetches(FakeJobs):
         self.line_up(self.jobs[job.id])
 
 
-def _new_fetch(fetch_id: int, job_id: int, request: RefreshRequest, tables: FakeJobs) -> Fetch:
+def _new_fetch(fetch_id: int, job_id: int, request: CheckRequest, tables: FakeJobs) -> Check:
     domain, reach, now = tables.domains[request.domain.name], request.reach, tables.moment()
     mark = domain.mark
-    kind = choose_fetch_kind(
+    kind = choose_check_kind(
         mark, domain.walked_at, now=now, full_every=reach.full_every, full=reach.full
     )
-    return Fetch(
+    return Check(
         id=fetch_id,
         job_id=job_id,
         domain=request.domain,
-        state=FetchState.ACTIVE,
+        state=CheckState.ACTIVE,
         reason=request.reason,
         asked_by=request.asked_by,
         asked_at=tables.moment(),
@@ -198,7 +198,7 @@ def _new_fetch(fetch_id: int, job_id: int, request: RefreshRequest, tables: Fake
         warnings=0,
         error=None,
         kind=kind,
-        until=None if kind is FetchKind.FULL or mark is None else mark - reach.overlap,
+        until=None if kind is CheckKind.FULL or mark is None else mark - reach.overlap,
     )
 
 
@@ -251,8 +251,8 @@ class FakeDue(FakeFetches):
         return row.job.state is JobState.RUNNING and not self.is_held(row)
 
 
-def _supersedes(other: Fetch, fetch: Fetch) -> bool:
+def _supersedes(other: Check, fetch: Check) -> bool:
     """Return whether another fetch of the domain is active, or has read it since."""
     if other.domain != fetch.domain or other.id == fetch.id:
         return False
-    return other.state is FetchState.ACTIVE or (other.id > fetch.id and other.pages > 0)
+    return other.state is CheckState.ACTIVE or (other.id > fetch.id and other.pages > 0)

@@ -27,14 +27,14 @@ class FakeJobs(Tables):
 
     def take_lease(
         self,
-        takings: Sequence[LeaseRequest],
+        lease_requests: Sequence[LeaseRequest],
         *,
         holder: LeaseHolder,
         pool: Pool,
         suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
         with self.call():
-            asked = {taking.job_id: taking.request for taking in takings}
+            asked = {taking.job_id: taking.request for taking in lease_requests}
             return {
                 job_id: self._take(job_id, request, holder=holder, pool=pool, suspects=suspects)
                 for job_id, request in sorted(asked.items())

@@ -97,7 +97,9 @@ class FakeRateLimiter:
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         way, now = self._ways[permit.egress], self._now()
-        asked = min(error.retry_after or timedelta(0), self._rules.longest_asked).total_seconds()
+        asked = min(
+            error.retry_after or timedelta(0), self._rules.max_requested_cooldown
+        ).total_seconds()
         breaker, opens = way.breaker, self._opens(way.breaker, error)
         if rest := breaker.remaining(now):
             if asked > rest:
@@ -113,7 +115,7 @@ class FakeRateLimiter:
         if len(self._ways) == 1:
             self.succeeded(permit)
         else:
-            rest = self._rules.suspected_rest
+            rest = self._rules.suspected_cooldown
             self.failed(permit, ProxyFailed(str(error), retry_after=rest))
 
     def _wait(self, way: Way, pool: Pool) -> float:
@@ -136,7 +138,7 @@ class FakeRateLimiter:
 
     def _open(self, way: Way, error: Retryable, asked: float) -> None:
         rules, breaker = self._rules, way.breaker
-        own = min(rules.first_rest(error) * 2**breaker.opens, rules.longest_rest).total_seconds()
+        own = min(rules.first_rest(error) * 2**breaker.opens, rules.max_cooldown).total_seconds()
         breaker.opened, breaker.rest, breaker.trial = self._now(), max(own, asked), None
         breaker.opens += 1
         refused = isinstance(error, ArchiveThrottled | ArchiveBlocked)

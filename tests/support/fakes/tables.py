@@ -13,8 +13,8 @@ from datetime import UTC, datetime, timedelta
 from threading import RLock
 
 from ppcfetch.archive.ad import TotalRange
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, Check, CheckKind, CheckState, CheckTask
 from ppcfetch.checks.lifecycle.ending import EndedCheck, decide_ending
-from ppcfetch.checks.lifecycle.fetch import WALK, Fetch, FetchKind, FetchState, WalkTask
 from ppcfetch.checks.lifecycle.reading import EarlierChecks, assess
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.page_changes import AdRow
@@ -98,7 +98,7 @@ class Tables:
     """Everything that is stored, and the server's faults."""
 
     limits: LeaseLimits = LIMITS
-    runs: frozenset[str] = frozenset({WALK})
+    runs: frozenset[str] = frozenset({CHECK_JOB})
     now: Callable[[], float] = lambda: 0.0
     """Return seconds; `advance` adds to them."""
     down: bool = False
@@ -107,7 +107,7 @@ class Tables:
     """Whether there is no room for pages; everything else still fits."""
     lose_next_reply: bool = False
     jobs: dict[int, JobRow] = field(default_factory=dict)
-    fetches: dict[int, Fetch] = field(default_factory=dict)
+    fetches: dict[int, Check] = field(default_factory=dict)
     barren: Counter[int] = field(default_factory=Counter)
     """By fetch, the pages since the last one with an ad that was new to it."""
     start_marks: dict[int, datetime | None] = field(default_factory=dict)
@@ -164,11 +164,11 @@ class Tables:
                 self.lose_next_reply = False
                 raise DatabaseUnavailable("the database's answer was lost")
 
-    def fetch_of(self, job: Job) -> Fetch:
+    def check_of(self, job: Job) -> Check:
         """Return the fetch that a job belongs to."""
-        return self.fetches[WalkTask.from_json(job.task).fetch_id]
+        return self.fetches[CheckTask.from_json(job.task).fetch_id]
 
-    def job_of(self, fetch: Fetch) -> JobRow | None:
+    def job_of(self, fetch: Check) -> JobRow | None:
         """Return the job of a fetch, None when it was deleted."""
         return self.jobs.get(fetch.job_id or 0)
 
@@ -178,14 +178,14 @@ class Tables:
             fetch
             for fetch in self.fetches.values()
             if fetch.job_id in job_ids
-            and fetch.state is FetchState.ACTIVE
+            and fetch.state is CheckState.ACTIVE
             and not ((row := self.job_of(fetch)) and row.job.state in ACTIVE_JOB_STATES)
         ]
         for fetch in over:
             self._note_end(fetch, saw_all=saw_all)
         return len(over)
 
-    def _note_end(self, fetch: Fetch, *, saw_all: bool) -> None:
+    def _note_end(self, fetch: Check, *, saw_all: bool) -> None:
         """End a fetch. The fake compares it with no earlier check: only PostgreSQL does that."""
         moment, row = self.moment(), self.job_of(fetch)
         reading = Checkpoint.from_json(row.job.checkpoint if row else {}).reading
@@ -204,7 +204,7 @@ class Tables:
         )
         ending = decide_ending(check)
         domain = self.domains[fetch.domain.name]
-        complete = ending.state is FetchState.DONE
+        complete = ending.state is CheckState.DONE
         unseen = max(domain.ads - fetch.found, 0) if saw_all and complete else None
         self.fetches[fetch.id] = replace(
             fetch,
@@ -218,7 +218,7 @@ class Tables:
         )
         if complete and fetch.id >= (domain.complete_fetch_id or 0):
             domain.mark = self.start_marks.get(fetch.id) if fetch.in_order else None
-            if fetch.kind is FetchKind.FULL:
+            if fetch.kind is CheckKind.FULL:
                 domain.walked_at, domain.walked_ads = moment, fetch.found
         domain.attempted_at = moment
         domain.total = fetch.total or domain.total

@@ -13,7 +13,7 @@ from ppcfetch.news.queries.selection import (
 )
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
-from ppcfetch.watches.news import read_now
+from ppcfetch.watches.domain_status import read_now
 
 _BLOCKS = ("h1", "h2", "h3", "h4", "p", "li", "tr", "div", "dt", "summary", "figcaption", "br")
 _UNREAD = (

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.ad_content.layout import OcrLine, Word, fields_of
+from ppcfetch.ad_content.layout import OcrLine, Word, parse_ad_fields
 
 BLACK, GREY, PALE = 40, 85, 120
 
@@ -14,7 +14,7 @@ def line(text, top=0, *, shade=GREY, is_blue=False, **more):
 
 def ad(*below, headline=("Lamps",)):
     blue = [line(text, is_blue=True) for text in headline]
-    return fields_of([line("www.shop.example/", shade=GREY + 9), *blue, *below])
+    return parse_ad_fields([line("www.shop.example/", shade=GREY + 9), *blue, *below])
 
 
 @pytest.mark.parametrize("end", ["Shop.example", "From $49.99", "Free Ship..."])

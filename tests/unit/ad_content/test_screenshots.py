@@ -7,7 +7,7 @@ from io import BytesIO
 import pytest
 from PIL import Image, ImageDraw, ImageFont
 
-from ppcfetch.ad_content.layout import OcrLine, Word, fields_of
+from ppcfetch.ad_content.layout import OcrLine, Word, parse_ad_fields
 from ppcfetch.ad_content.model import RAPID, TESSERACT, installed_engines
 from ppcfetch.ad_content.screenshots import PictureReader
 from ppcfetch.archive.content import Words
@@ -149,4 +149,4 @@ def test_dots_that_stick_to_sitelinks_part_them_and_a_misread_arrow_is_none():
         OcrLine([Word("Men·Women", 0, 90), Word("7", 600, 610)], is_blue=True),
     ]
 
-    assert fields_of(lines).sitelinks == ("Men", "Women")
+    assert parse_ad_fields(lines).sitelinks == ("Men", "Women")

@@ -9,9 +9,9 @@ from datetime import date, timedelta
 
 import pytest
 
-from ppcfetch.ad_copy.findings import MoveLog
+from ppcfetch.ad_copy.detector import CopyChangeDetector
+from ppcfetch.ad_copy.event_log import CopyEventLog
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory
-from ppcfetch.ad_copy.judging import MoveDetector
 from ppcfetch.ad_copy.phrasebook import Phrasebook
 from ppcfetch.ad_copy.splitting import split_ad
 from ppcfetch.days import RECENT_PERIOD
@@ -34,8 +34,8 @@ def judge(*ads, is_exact=True, with_messages=False):
         versions.append(
             AdVersion("AR1", str(number), ids, *days, picture=None if is_exact else picture)
         )
-    history, found = PhraseHistory({one.id: one for one in book.added}, TODAY), MoveLog(())
-    rules = MoveDetector(history, found, TODAY - 60 * DAY)
+    history, found = PhraseHistory({one.id: one for one in book.added}, TODAY), CopyEventLog(())
+    rules = CopyChangeDetector(history, found, TODAY - 60 * DAY)
     rules.judge(versions, is_inferred=True)
     rules.offers.find_returns()
     rules.find_endings(RECENT_PERIOD)

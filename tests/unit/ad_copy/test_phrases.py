@@ -7,10 +7,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.ad_copy.findings import MoveLog
+from ppcfetch.ad_copy.copy_changes import PRICE_CHANGE_KINDS, CopyChange, copy_change_impact
+from ppcfetch.ad_copy.detector import CopyChangeDetector
+from ppcfetch.ad_copy.event_log import CopyEventLog
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory
-from ppcfetch.ad_copy.judging import MoveDetector
-from ppcfetch.ad_copy.moves import PRICE_MOVES, Move, weigh_move
 from ppcfetch.ad_copy.phrasebook import Phrasebook
 from ppcfetch.ad_copy.splitting import split_ad
 from ppcfetch.news_kinds import MoveKind
@@ -23,7 +23,7 @@ def moves_of(*days, is_exact=True):
 
     Words are a headline, or a tuple of headline, description and further titles.
     """
-    phrases, versions, findings, current = {}, [], MoveLog(()), {}
+    phrases, versions, findings, current = {}, [], CopyEventLog(()), {}
     for number, ads in enumerate(days):
         today, judged, book = START + number * DAY, len(versions), Phrasebook(phrases.values())
         named = (
@@ -46,7 +46,7 @@ def moves_of(*days, is_exact=True):
         history = PhraseHistory(phrases, today)
         for version in versions[:judged]:
             history.add(version)
-        judge = MoveDetector(history, findings, START)
+        judge = CopyChangeDetector(history, findings, START)
         new = judge.judge(versions[judged:], is_inferred=not number)
         judge.revise()
     return [one.move for one in new]
@@ -276,7 +276,7 @@ def test_phrases_that_differ_in_one_slot_are_variants():
 
 def test_a_move_weighs_its_size_times_its_share_and_has_a_fixed_size_without_an_amount():
     def weight(kind, size, share):
-        return weigh_move(Move(kind, 1, 1, size=size, share=share))
+        return copy_change_impact(CopyChange(kind, 1, 1, size=size, share=share))
 
     assert weight(MoveKind.PRICE_CUT, 0.25, 0.5) == weight(MoveKind.PRICE_RISE, 0.5, 0.25) == 0.125
     assert weight(MoveKind.NEW_OFFER, 0, 0.5) == 0.1
@@ -287,9 +287,9 @@ def test_a_perk_in_every_ad_weighs_less_than_a_tenth_off_a_price():
     [perk] = moves_of({"a": "Sofas"}, {"a": ("Sofas", "Free delivery.", ())})
     [threshold] = moves_of({"a": "Free Shipping Over $50"}, {"a": "Free Shipping Over $30"})
     least = min(
-        weigh_move(Move(kind, 1, 1, size=0.1, share=1))
+        copy_change_impact(CopyChange(kind, 1, 1, size=0.1, share=1))
         for kind in (
-            *PRICE_MOVES - {MoveKind.PRICE_RESTORED},
+            *PRICE_CHANGE_KINDS - {MoveKind.PRICE_RESTORED},
             MoveKind.BIGGER_DISCOUNT,
             MoveKind.SMALLER_DISCOUNT,
         )
@@ -297,7 +297,7 @@ def test_a_perk_in_every_ad_weighs_less_than_a_tenth_off_a_price():
 
     for move in (perk, threshold):
         assert (move.is_minor, move.share) == (False, 1)
-        assert weigh_move(move) < least
+        assert copy_change_impact(move) < least
 
 
 @given(st.lists(st.lists(st.text("Sale ab$%0138.,-|…{}:I", max_size=14), max_size=3), max_size=3))

@@ -8,10 +8,10 @@ from random import Random
 
 import pytest
 
-from ppcfetch.ad_volume.acts import FALL_KINDS
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series
-from ppcfetch.ad_volume.revision import revise_acts
+from ppcfetch.ad_volume.revision import revise_volume_changes
 from ppcfetch.ad_volume.thresholds import LAG_DAYS, LOOKBACK_DAYS
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.archive.ad import AdFormat
 
 OLD, STILL = -500, 500
@@ -38,7 +38,7 @@ def follow(batches, checks):
     for today in checks:
         known = {key: act._replace(day=act.day - today + TODAY_INDEX) for key, act in acts.items()}
         since = TODAY_INDEX - (today - previous) - LOOKBACK_DAYS
-        kept, withdrawn, new = revise_acts(listed_on(today, batches), known, since)
+        kept, withdrawn, new = revise_volume_changes(listed_on(today, batches), known, since)
         denied += sorted(known[key].kind for key in withdrawn)
         holding = {**kept, **{next(ids): act for act in new}}
         acts = {

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series
-from ppcfetch.ad_volume.rules import find_acts
+from ppcfetch.ad_volume.rules import find_volume_changes
 from ppcfetch.archive.ad import AdFormat
 
 DAYS = range(-TODAY_INDEX, 1)
@@ -23,8 +23,8 @@ def series(batches, gone=()):
 
 def acts(*texts, videos=(), gone=()):
     by_format = {AdFormat.TEXT: series(texts, gone), AdFormat.VIDEO: series(videos)}
-    found = find_acts(by_format)
-    assert find_acts(by_format, found) == [], "nothing is found twice"
+    found = find_volume_changes(by_format)
+    assert find_volume_changes(by_format, found) == [], "nothing is found twice"
     return [(one.kind, one.day - TODAY_INDEX, one.ads) for one in found]
 
 

@@ -35,7 +35,7 @@ ZERO_BYTES = ArchiveResponse(200)
 
 def client(script: Script, *, memory: timedelta = timedelta(hours=1)) -> ArchiveClient:
     return ArchiveClient(
-        URL, connect=script.connect, control=CONTROL, control_memory=memory, now=lambda: NOW
+        URL, connect=script.connect, control=CONTROL, control_ttl=memory, now=lambda: NOW
     )
 
 

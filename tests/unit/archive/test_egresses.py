@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.archive.egress import EgressFacts, egress_names, parse_proxies
+from ppcfetch.archive.egress import EgressStatus, egress_names, parse_proxies
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.operations.doctor import diagnose_egresses
 from ppcfetch.operations.servers import Severity
@@ -90,10 +90,10 @@ def test_settings_never_show_the_proxies(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def test_the_doctor_warns_of_an_egress_that_rests_and_says_why() -> None:
-    well = EgressFacts("one:1", timedelta(0), trying=False, rate=1, why="")
-    resting = EgressFacts("two:2", timedelta(seconds=9), trying=False, rate=0.5, why="status 407")
-    slowed = EgressFacts("three:3", timedelta(0), trying=False, rate=0.5, why="429")
-    trying = EgressFacts("four:4", timedelta(0), trying=True, rate=1, why="refused")
+    well = EgressStatus("one:1", timedelta(0), trying=False, rate=1, why="")
+    resting = EgressStatus("two:2", timedelta(seconds=9), trying=False, rate=0.5, why="status 407")
+    slowed = EgressStatus("three:3", timedelta(0), trying=False, rate=0.5, why="429")
+    trying = EgressStatus("four:4", timedelta(0), trying=True, rate=1, why="refused")
 
     found = diagnose_egresses([well, resting, slowed, trying])
 

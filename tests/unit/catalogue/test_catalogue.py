@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from ppcfetch.catalogue.ads import PageToken, read_page_token
 from ppcfetch.catalogue.views import AdSort
 from ppcfetch.catalogue.words import describe_scope
-from ppcfetch.checks.lifecycle.fetch import FetchKind
+from ppcfetch.checks.lifecycle.check import CheckKind
 from tests.support.site import NOW, a_fetch
 
 ids = st.text(st.characters(min_codepoint=0x21, max_codepoint=0x7E), min_size=1, max_size=64)
@@ -77,7 +77,7 @@ def test_manipulated_tokens_are_ignored(parts: object) -> None:
     ("words", "changes"),
     [
         ("all ads", {}),
-        ("ads shown since 30 Nov 2026", {"kind": FetchKind.REFRESH, "until": NOW}),
+        ("ads shown since 30 Nov 2026", {"kind": CheckKind.SHORT, "until": NOW}),
         # A refresh that reached the end of the list, or found it out of order, read everything.
         ("all ads", {"until": NOW}),
         (

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from ppcfetch.checks.lifecycle.check import CheckKind, CheckState, Shrinkage
 from ppcfetch.checks.lifecycle.ending import EndedCheck, Ending, EventScope, decide_ending
-from ppcfetch.checks.lifecycle.fetch import FetchKind, FetchState, Shrinkage
 from ppcfetch.checks.lifecycle.gaps import Gaps
 from ppcfetch.checks.lifecycle.reading import Knowledge
 from ppcfetch.queue.job import JobState
@@ -14,19 +14,19 @@ from tests.support.builders import NOON
 CHECK = EndedCheck(
     id=1,
     domain="oak.example",
-    kind=FetchKind.FULL,
+    kind=CheckKind.FULL,
     pages=2,
     found=200,
     total_lower=1000,
     knowledge=Knowledge(NOON),
     job_state=JobState.DONE,
 )
-DONE, PARTIAL = FetchState.DONE, FetchState.PARTIAL
+DONE, PARTIAL = CheckState.DONE, CheckState.PARTIAL
 KNOWN, PARTLY_READ = {"checked_at": NOON}, {"partly_read_at": NOON}
 DEAD = {"job_state": JobState.DEAD, "error": "why"}
 CANCELLED = {"job_state": JobState.CANCELLED, "error": "why"}
 AT_CEILING = CANCELLED | {"needs_consent": True}
-SHORT, BROKEN = {"kind": FetchKind.REFRESH}, {"knowledge": Knowledge(NOON, NOON, broke_off=True)}
+SHORT, BROKEN = {"kind": CheckKind.SHORT}, {"knowledge": Knowledge(NOON, NOON, broke_off=True)}
 BROKE_OFF = "the archive’s list broke off after 200 of at least 1,000 ads"
 COMPLETE = Ending(DONE, None, EventScope.EVERYTHING, NOON)
 
@@ -55,9 +55,9 @@ TABLE = {
     ),
     "short, partly read": (PARTLY_READ | SHORT, Ending(PARTIAL, None, EventScope.ARRIVALS, NOON)),
     "dead after a page": (KNOWN | DEAD, Ending(PARTIAL, "why")),
-    "dead before a page": (DEAD | {"pages": 0}, Ending(FetchState.FAILED, "why")),
-    "stopped by a person": (PARTLY_READ | SHORT | CANCELLED, Ending(FetchState.CANCELLED)),
-    "without a job": ({"job_state": None}, Ending(FetchState.FAILED, "its job is gone")),
+    "dead before a page": (DEAD | {"pages": 0}, Ending(CheckState.FAILED, "why")),
+    "stopped by a person": (PARTLY_READ | SHORT | CANCELLED, Ending(CheckState.CANCELLED)),
+    "without a job": ({"job_state": None}, Ending(CheckState.FAILED, "its job is gone")),
 }
 
 

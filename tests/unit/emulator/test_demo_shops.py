@@ -14,7 +14,7 @@ from fixtures.emulator.market.demo import SHOPS
 from fixtures.emulator.market.lines import ROUND_DAYS
 from fixtures.emulator.market.script import LAST_DAY
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series
-from ppcfetch.ad_volume.rules import find_acts
+from ppcfetch.ad_volume.rules import find_volume_changes
 from ppcfetch.ad_volume.thresholds import BIG_SHARE, LAG_DAYS
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
@@ -48,7 +48,7 @@ def acts_on(domain, today):
     spans = spans_on(domain, today)
     began, levels = Counter(TODAY_INDEX - first for first, _ in spans), year_of(spans)
     series = Series([began[day] for day in range(TODAY_INDEX + 1)], *[levels] * 4)
-    found = find_acts({AdFormat.TEXT: series})
+    found = find_volume_changes({AdFormat.TEXT: series})
     return {(one.kind, today - timedelta(TODAY_INDEX - one.day)) for one in found}
 
 

@@ -5,13 +5,13 @@ from datetime import UTC, date, datetime
 import pytest
 
 from ppcfetch.ad_copy.changes import classify_change
-from ppcfetch.ad_copy.moves import CONFIRMED_KINDS, Move
+from ppcfetch.ad_copy.copy_changes import CONFIRMED_KINDS, CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.splitting import Place
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.event import Event
+from ppcfetch.news.sentences.copy_changes import describe_copy_change
 from ppcfetch.news.sentences.descriptions import describe
-from ppcfetch.news.sentences.move_words import describe_move
 from ppcfetch.news_kinds import Kind
 from ppcfetch.text.prices.terms import read_terms
 from ppcfetch.verdicts.names import brand_name
@@ -31,7 +31,7 @@ def change(was, now, **more):
         datetime(2027, 1, 12, tzinfo=UTC),
         title="quillbase.example",
         brand="Quillbase",
-        move=Move(CONFIRMED_KINDS.get(kind, kind), 1, 1, 2, 2, size=size),
+        move=CopyChange(CONFIRMED_KINDS.get(kind, kind), 1, 1, 2, 2, size=size),
         phrase=new.quote,
         old_phrase=old.quote,
         phrases=[new, old],
@@ -77,7 +77,7 @@ def change(was, now, **more):
     ],
 )
 def test_a_move_is_a_sentence_with_the_rival_first(was, now, sentence):
-    assert str(describe_move(change(was, now), date(2027, 1, 20))) == f"Quillbase {sentence}"
+    assert str(describe_copy_change(change(was, now), date(2027, 1, 20))) == f"Quillbase {sentence}"
 
 
 def test_a_reseller_is_named_in_place_of_the_rival():

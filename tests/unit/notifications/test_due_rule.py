@@ -14,24 +14,26 @@ from ppcfetch.notifications.due_rule import (
     decide,
     is_quiet,
 )
-from ppcfetch.notifications.rhythm import BATCHING_DELAY, Rhythm
+from ppcfetch.notifications.frequency import BATCHING_DELAY, Frequency
 
 NOW = datetime(2026, 3, 2, 8, tzinfo=UTC)
 SECOND = timedelta(seconds=1)
 NOTHING_NEW = SubscriptionFacts(has_domains=True)
-UNTOLD = SubscriptionFacts(has_domains=True, has_untold=True, first_check_at=NOW, last_check_at=NOW)
+UNTOLD = SubscriptionFacts(
+    has_domains=True, has_unreported=True, first_check_at=NOW, last_check_at=NOW
+)
 BEING_READ = UNTOLD._replace(is_being_read=True)
 CHECKING = SubscriptionFacts(has_domains=True, has_checks=True)
 MISSING_A_CHECK = CHECKING._replace(has_missed_checks=True)
 
-periodic = pytest.mark.parametrize("rhythm", [Rhythm.DAILY, Rhythm.WEEKLY])
+periodic = pytest.mark.parametrize("rhythm", [Frequency.DAILY, Frequency.WEEKLY])
 
 
-def candidate(rhythm=Rhythm.AT_ONCE, **facts):
+def candidate(rhythm=Frequency.AT_ONCE, **facts):
     return Candidate(1, "1/1", NOW, 0, rhythm, next_at=NOW, told_until=NOW)._replace(**facts)
 
 
-def step(news, rhythm=Rhythm.AT_ONCE, *, has_stopped=False, **facts):
+def step(news, rhythm=Frequency.AT_ONCE, *, has_stopped=False, **facts):
     return decide(candidate(rhythm, **facts), news, has_stopped=has_stopped)
 
 
@@ -83,7 +85,7 @@ def test_who_follows_a_domain_is_reminded_daily_that_checks_have_stopped(news, s
     assert step(news, has_stopped=True, sent_at=sent_at) is expected
 
 
-@pytest.mark.parametrize("rhythm", Rhythm)
+@pytest.mark.parametrize("rhythm", Frequency)
 def test_a_disabled_account_and_new_rules_hold_everything_back(rhythm):
     urgent = {"has_notices": True, "has_stopped": True}
 
@@ -128,12 +130,12 @@ def test_a_wait_ends_with_the_checks_or_after_an_hour(rhythm, news, waited, expe
 def test_a_wait_that_began_late_goes_on_for_any_check():
     times = {"next_at": NOW - 2 * BATCHING_DELAY, "waiting_since": NOW - SECOND}
 
-    assert step(CHECKING, Rhythm.DAILY, **times) is DueAction.NOTHING
+    assert step(CHECKING, Frequency.DAILY, **times) is DueAction.NOTHING
 
 
 @pytest.mark.parametrize("since", [NOW - 2 * MAX_WAIT, NOW + SECOND])
 def test_a_wait_for_an_earlier_notification_or_in_the_future_does_not_count(since):
-    assert step(MISSING_A_CHECK, Rhythm.DAILY, waiting_since=since) is DueAction.BEGIN_WAITING
+    assert step(MISSING_A_CHECK, Frequency.DAILY, waiting_since=since) is DueAction.BEGIN_WAITING
 
 
 @pytest.mark.parametrize(
@@ -142,7 +144,7 @@ def test_a_wait_for_an_earlier_notification_or_in_the_future_does_not_count(sinc
         ({}, NOTHING_NEW, True),
         ({"is_disabled": True}, NOTHING_NEW, True),
         ({"told_until": NOW - QUIET_AFTER}, NOTHING_NEW, False),
-        ({"rhythm": Rhythm.WEEKLY}, NOTHING_NEW, False),
+        ({"rhythm": Frequency.WEEKLY}, NOTHING_NEW, False),
         ({}, BEING_READ, False),
         ({}, SubscriptionFacts(has_findings=True), False),
     ],

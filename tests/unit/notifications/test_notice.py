@@ -11,9 +11,9 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.event import Event
 from ppcfetch.news_kinds import Kind
 from ppcfetch.notifications.coverage import SubscriptionCoverage
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.layout import NotificationItem, lay_out, with_item_text
 from ppcfetch.notifications.notice import Notice
-from ppcfetch.notifications.rhythm import Rhythm
 from ppcfetch.notifications.writing import NoticeUrls, write_json, write_text
 from ppcfetch.verdicts import Verdict
 
@@ -75,7 +75,7 @@ def test_a_notice_without_news_says_what_was_checked(followed, values, beginning
 
 @pytest.mark.parametrize(
     ("rhythm", "period"),
-    [(Rhythm.WEEKLY, "week"), (Rhythm.DAILY, "day"), (Rhythm.AT_ONCE, "update")],
+    [(Frequency.WEEKLY, "week"), (Frequency.DAILY, "day"), (Frequency.AT_ONCE, "update")],
 )
 def test_a_neutral_subject_suits_the_rhythm(rhythm, period):
     checked = {"quiet_domains": 1, "quiet_advertisers": 1, "checked_with_news": 1}

@@ -5,9 +5,9 @@ from zoneinfo import ZoneInfo
 
 import pytest
 
-from ppcfetch.notifications.rhythm import Rhythm, next_time
+from ppcfetch.notifications.frequency import Frequency, next_time
 
-DAILY, WEEKLY, AT_ONCE = Rhythm.DAILY, Rhythm.WEEKLY, Rhythm.AT_ONCE
+DAILY, WEEKLY, AT_ONCE = Frequency.DAILY, Frequency.WEEKLY, Frequency.AT_ONCE
 
 
 @pytest.mark.parametrize(
@@ -25,7 +25,7 @@ DAILY, WEEKLY, AT_ONCE = Rhythm.DAILY, Rhythm.WEEKLY, Rhythm.AT_ONCE
         (AT_ONCE, "Europe/Berlin 8", "2026-12-14T07:00Z", "2026-12-14T07:10Z"),
     ],
 )
-def test_the_next_message(rhythm: Rhythm, place: str, after: str, expected: str) -> None:
+def test_the_next_message(rhythm: Frequency, place: str, after: str, expected: str) -> None:
     zone, hour = place.split()
     then = datetime.fromisoformat(after)
 

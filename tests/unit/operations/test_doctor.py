@@ -21,7 +21,7 @@ from ppcfetch.operations.servers import (
 )
 from ppcfetch.operations.status import PoolState
 from ppcfetch.operations.stream_inspector import PoolCounts
-from ppcfetch.operations.sweeper import CHORES, SweeperTurn
+from ppcfetch.operations.sweeper import MAINTENANCE_TASK_LABELS, SweeperTurn
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.sweep import SweepReport
@@ -203,7 +203,7 @@ def test_a_certificate_that_is_not_trusted_gets_the_safe_advice_first() -> None:
 
 
 def test_every_chore_of_a_sweep_has_a_name_for_people() -> None:
-    assert set(CHORES) == {field.name for field in fields(SweepReport)}
+    assert set(MAINTENANCE_TASK_LABELS) == {field.name for field in fields(SweepReport)}
 
 
 @pytest.mark.parametrize("locale", ["", "C", "C.UTF-8", "POSIX", "en_GB.utf8", "English_US.1252"])

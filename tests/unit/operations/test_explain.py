@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from ppcfetch.checks.lifecycle.postgres.parties import STOPPED_BY_USER
+from ppcfetch.checks.lifecycle.postgres.shared_checks import STOPPED_BY_USER
 from ppcfetch.operations.explain import Explanation, Situation, explain
 from ppcfetch.operations.jobs import JobView
 from ppcfetch.operations.stream_inspector import MessageLocation

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchState, Freshness, outcome_of
+from ppcfetch.checks.lifecycle.check import CheckState, Freshness, outcome_of
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import RunBudget
 from tests.support.builders import NOON, a_job
@@ -24,13 +24,13 @@ def test_progress_forgives_starts_and_attempts() -> None:
 @pytest.mark.parametrize(
     ("job", "pages", "state"),
     [
-        (JobState.DONE, 0, FetchState.DONE),
-        (JobState.DEAD, 0, FetchState.FAILED),
-        (JobState.DEAD, 2, FetchState.PARTIAL),
-        (JobState.CANCELLED, 2, FetchState.CANCELLED),
+        (JobState.DONE, 0, CheckState.DONE),
+        (JobState.DEAD, 0, CheckState.FAILED),
+        (JobState.DEAD, 2, CheckState.PARTIAL),
+        (JobState.CANCELLED, 2, CheckState.CANCELLED),
     ],
 )
-def test_the_job_decides_how_its_fetch_ends(job: JobState, pages: int, state: FetchState) -> None:
+def test_the_job_decides_how_its_fetch_ends(job: JobState, pages: int, state: CheckState) -> None:
     assert outcome_of(job, pages) is state
 
 
@@ -53,7 +53,7 @@ def test_a_page_requests_a_fetch_once_a_window(
     freshness = Freshness(checked, attempted)  # type: ignore[arg-type]  # from the table above
 
     assert freshness.is_stale(NOON, DAY) is stale
-    assert freshness.auto_refreshes(NOON, DAY) is asks
+    assert freshness.is_checked_on_visit(NOON, DAY) is asks
 
 
 @pytest.mark.parametrize(

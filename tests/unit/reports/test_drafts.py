@@ -12,7 +12,7 @@ from ppcfetch.reports.drafts import (
     merge_fields,
 )
 from ppcfetch.reports.period import ReportPeriod
-from ppcfetch.reports.typed import clean_line, clean_lines, direction_of
+from ppcfetch.reports.user_text import clean_line, clean_lines, direction_of
 
 SCOTLAND = "\U0001f3f4\U000e0067\U000e0062\U000e0073\U000e0063\U000e0074\U000e007f"
 HEBREW = "לשמור על המחיר."

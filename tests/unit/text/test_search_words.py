@@ -48,7 +48,7 @@ def test_filters_are_kept_apart_from_words() -> None:
 def test_whatever_is_typed_becomes_a_search_without_strange_signs(typed: str) -> None:
     words = SearchWords.parse(typed)
 
-    for query in (words.expression, words.wanted_words, words.unwanted_words):
+    for query in (words.expression, words.possible_tsquery, words.excluded_tsquery):
         rest = query.replace("<->", "").translate(dict.fromkeys(map(ord, "'&|!():* ")))
         assert all(letter.isalnum() or not letter.isascii() for letter in rest)
 

@@ -9,7 +9,7 @@ from ppcfetch.accounts.users import User
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.catalogue.extent import Extent, PartialReason
 from ppcfetch.catalogue.views import DomainPage, PreviewProgress, WaitStatus
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchKind, FetchState, Freshness
+from ppcfetch.checks.lifecycle.check import Check, CheckKind, CheckState, Freshness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from tests.support.site import ADA, DOMAIN, NOW, OPERATOR, a_fetch
@@ -19,23 +19,23 @@ from web.domain_page.freshness import bar_for
 HOUR = timedelta(hours=1)
 DAY = timedelta(days=1)
 MOMENT = timedelta(seconds=6)
-ACTIVE = FetchState.ACTIVE
+ACTIVE = CheckState.ACTIVE
 TOTAL = TotalRange(2_000, 3_000)
 
 
-def done(age: timedelta, **changes: Any) -> Fetch:
+def done(age: timedelta, **changes: Any) -> Check:
     return a_fetch(asked_at=NOW - age - timedelta(seconds=48), finished_at=NOW - age, **changes)
 
 
 def bar(
-    *fetches: Fetch,
+    *fetches: Check,
     user: User | None = None,
     requested: bool = False,
     tried: timedelta | None = None,
     **page: Any,
 ) -> FreshnessBar:
     """Return the bar of a domain with these fetches, newest first."""
-    complete = next((fetch for fetch in fetches if fetch.state is FetchState.DONE), None)
+    complete = next((fetch for fetch in fetches if fetch.state is CheckState.DONE), None)
     checked = complete.finished_at if complete else None
     facts: dict[str, Any] = {
         "ads": 231 if complete else 0,
@@ -85,7 +85,7 @@ def bar(
     ],
 )
 def test_a_page_says_how_old_and_how_complete_it_is(
-    fetches: list[Fetch], page: dict[str, Any], sentence: str
+    fetches: list[Check], page: dict[str, Any], sentence: str
 ) -> None:
     shown = bar(*fetches, **page)
 
@@ -98,13 +98,13 @@ def test_a_page_says_how_old_and_how_complete_it_is(
     ("state", "found", "earlier", "sentence"),
     [
         (
-            FetchState.FAILED,
+            CheckState.FAILED,
             0,
             0,
             "The check failed. Reason: the answer was cut. Reference 42.",
         ),
         (
-            FetchState.FAILED,
+            CheckState.FAILED,
             200,
             0,
             (
@@ -113,31 +113,31 @@ def test_a_page_says_how_old_and_how_complete_it_is(
             ),
         ),
         (
-            FetchState.CANCELLED,
+            CheckState.CANCELLED,
             200,
             0,
             "Stopped. 200 of 2,000–3,000 ads were found, the most recently shown first.",
         ),
         (
-            FetchState.CANCELLED,
+            CheckState.CANCELLED,
             0,
             0,
             "Not checked yet. The check was stopped before anything was found.",
         ),
         (
-            FetchState.FAILED,
+            CheckState.FAILED,
             0,
             2_345,
             ("Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC failed. Reference 42."),
         ),
         (
-            FetchState.PARTIAL,
+            CheckState.PARTIAL,
             100,
             2_345,
             ("Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC ended early. Reference 42."),
         ),
         (
-            FetchState.CANCELLED,
+            CheckState.CANCELLED,
             100,
             2_345,
             ("Checked 12 days ago. The check of 30 Nov 2026, 10:59 UTC was stopped."),
@@ -145,7 +145,7 @@ def test_a_page_says_how_old_and_how_complete_it_is(
     ],
 )
 def test_a_check_that_did_not_end_well_hides_nothing_that_is_known(
-    state: FetchState, found: int, earlier: int, sentence: str
+    state: CheckState, found: int, earlier: int, sentence: str
 ) -> None:
     latest = a_fetch(state, id=42, found=found, error="the answer was cut")
     before = [done(12 * DAY)] if earlier else []
@@ -178,7 +178,7 @@ def test_a_stale_domain_can_be_checked(
 def test_a_page_does_not_request_again_what_was_tried_recently(
     tried: timedelta, *, submits: bool
 ) -> None:
-    shown = bar(a_fetch(FetchState.CANCELLED), user=ADA, tried=tried)
+    shown = bar(a_fetch(CheckState.CANCELLED), user=ADA, tried=tried)
 
     assert (shown.label, shown.submits) == ("Check again from the top", submits)
 
@@ -296,7 +296,7 @@ def test_estimates_are_rounded_up(ads: int, words: str) -> None:
 
 
 def test_a_refresh_is_not_estimated_by_the_total() -> None:
-    fetch = a_fetch(ACTIVE, kind=FetchKind.REFRESH, until=NOW - DAY, pages=2, total=TOTAL)
+    fetch = a_fetch(ACTIVE, kind=CheckKind.SHORT, until=NOW - DAY, pages=2, total=TOTAL)
 
     shown = bar(fetch, done(2 * DAY))
 

@@ -5,7 +5,7 @@ from datetime import date
 import pytest
 
 from ppcfetch.formatting import days_in_words, sanitise_text
-from ppcfetch.notifications.layout import _cut
+from ppcfetch.notifications.layout import _truncate
 
 
 @pytest.mark.parametrize(
@@ -41,8 +41,8 @@ def test_a_word_after_a_number_is_no_part_of_it():
 def test_the_subject_of_a_mail_has_no_part_of_a_number(amount):
     words = f"Oak says “Win {amount} today”"
 
-    assert _cut(words, words.index(" today") - 1) == "Oak says “Win…”"
-    assert _cut(words, len(words) - 1) == f"Oak says “Win {amount}…”"
+    assert _truncate(words, words.index(" today") - 1) == "Oak says “Win…”"
+    assert _truncate(words, len(words) - 1) == f"Oak says “Win {amount}…”"
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import pytest
 
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
-from web.domain_page.watching import PROGRESS_TTL_SECONDS, SharedProgress, update_interval
+from web.domain_page.polling import PROGRESS_TTL_SECONDS, SharedProgress, update_interval
 
 SHOES, HATS = DomainName("shoes.example"), DomainName("hats.example")
 

@@ -7,12 +7,12 @@ from threading import Event
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, StreamUnavailable
 from ppcfetch.pool import Pool
-from ppcfetch.queue.liveness import FirstLook
+from ppcfetch.queue.liveness import StartupScan
 from ppcfetch.queue.outcome import Done, Leave
 from tests.support.stage import Seat, Stage
 from tests.unit.workers.test_receiver import ask_for
@@ -63,10 +63,10 @@ def a_lease(stage):
     return pytest.approx(stage.limits.lease.total_seconds(), abs=2)
 
 
-@pytest.mark.parametrize("reason", [FetchReason.PERSON, FetchReason.SCHEDULE])
+@pytest.mark.parametrize("reason", [CheckReason.PERSON, CheckReason.SCHEDULE])
 def test_the_job_of_a_dead_process_is_leased_at_the_second_look(reason):
     stage = Stage()
-    pool = Pool.INTERACTIVE if reason is FetchReason.PERSON else Pool.BULK
+    pool = Pool.INTERACTIVE if reason is CheckReason.PERSON else Pool.BULK
     stage.request(reason)
     holder = stage.worker(pool)
     holder.lease()
@@ -119,9 +119,9 @@ def test_a_quick_successor_gives_the_last_sign_of_life_a_second_to_expire(
 
 def successor_with_first_look(stage, *, start_seconds):
     """Return a worker that looked at the four running jobs, and then took so long to start."""
-    look = FirstLook(frozenset(stage.database.absences([1, 2, 3, 4])), stage.clock.monotonic())
+    look = StartupScan(frozenset(stage.database.absences([1, 2, 3, 4])), stage.clock.monotonic())
     stage.pass_time(start_seconds * SECOND)
-    ports = replace(stage.worker().ports, first_look=look)
+    ports = replace(stage.worker().ports, startup_scan=look)
     return Seat(ports, Pool.INTERACTIVE, stage.limits, None)
 
 
@@ -376,7 +376,7 @@ def test_a_repair_that_fails_does_not_stop_the_reading():
     worker = stage.worker()
     worker.leases.needs_repair = True
     stage.redis.full = True
-    stage.database.request(RefreshRequest(DomainName("unpublished.example"), FetchReason.COMMAND))
+    stage.database.request(CheckRequest(DomainName("unpublished.example"), CheckReason.COMMAND))
 
     with capture_logs() as logs:
         assert len(worker.receiver.receive(1)) == 1

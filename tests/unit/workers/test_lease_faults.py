@@ -4,8 +4,8 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost
 from ppcfetch.pool import Pool
@@ -20,8 +20,8 @@ UNKNOWN_JOB = 999
 def request(stage: Stage, count: int) -> None:
     """Request this many domains."""
     for number in range(count):
-        wanted = RefreshRequest(DomainName(f"shop-{number}.example"), FetchReason.PERSON)
-        request_refresh(wanted, fetches=stage.database, publisher=stage.redis)
+        wanted = CheckRequest(DomainName(f"shop-{number}.example"), CheckReason.PERSON)
+        request_check(wanted, fetches=stage.database, publisher=stage.redis)
 
 
 def test_a_lease_runs_though_redis_refuses_to_answer_what_came_with_it() -> None:
@@ -97,9 +97,9 @@ def test_a_job_that_makes_a_thread_die_in_every_process_uses_its_starts_up() -> 
 def test_a_person_who_joins_an_import_does_not_wait_behind_bulk() -> None:
     """The job moves to the interactive pool, and so does its message."""
     stage = Stage(pages=1)
-    stage.request(FetchReason.IMPORT)
+    stage.request(CheckReason.IMPORT)
 
-    asked = stage.request(FetchReason.PERSON)
+    asked = stage.request(CheckReason.PERSON)
     outcomes = stage.worker().work()
 
     assert asked.joined

@@ -8,7 +8,7 @@ from functools import partial
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.errors import DatabaseUnavailable, LeaseLost, StreamUnavailable
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
@@ -216,7 +216,7 @@ def test_a_poison_job_is_dead_after_its_starts_and_holds_nobody_up() -> None:
 
     assert not held
     assert stage.database.jobs[1].job.state is JobState.DEAD
-    assert stage.database.get(asked.fetch.id).state is FetchState.FAILED
+    assert stage.database.get(asked.fetch.id).state is CheckState.FAILED
     assert (len(stage.redis.state.dead), stage.messages()) == (1, 0)
 
 
@@ -296,7 +296,7 @@ def test_a_heartbeat_counts_from_when_it_was_sent() -> None:
             stage.pass_time(timedelta(seconds=39))
             return renewed
 
-    late = replace(worker.ports, beat_jobs=Late())
+    late = replace(worker.ports, heartbeat_jobs=Late())
     Heartbeat(late, leases=worker.leases, limits=stage.limits).round(stopping=False)
     held.check()
     stage.pass_time(timedelta(seconds=2))

@@ -2,8 +2,8 @@
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.pool import Pool
@@ -16,8 +16,8 @@ from workers.receiver import PENDING_BATCH_SIZE
 def ask_for(stage: Stage, count: int) -> None:
     """Request this many domains."""
     for number in range(count):
-        request = RefreshRequest(DomainName(f"shop-{number}.example"), FetchReason.PERSON)
-        request_refresh(request, fetches=stage.database, publisher=stage.redis)
+        request = CheckRequest(DomainName(f"shop-{number}.example"), CheckReason.PERSON)
+        request_check(request, fetches=stage.database, publisher=stage.redis)
 
 
 def beat_without_redis(stage: Stage, *, leases: int = 1) -> None:

@@ -4,8 +4,8 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
-from ppcfetch.checks.lifecycle.request import RefreshRequest, request_refresh
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
@@ -17,10 +17,10 @@ from tests.support.stage import Seat, Stage
 SHORT = RunBudget(pages=2, time=timedelta(hours=1))
 
 
-def ask(stage: Stage, domain: str, reason: FetchReason = FetchReason.IMPORT) -> int:
+def ask(stage: Stage, domain: str, reason: CheckReason = CheckReason.IMPORT) -> int:
     """Request a domain; return the fetch."""
-    request = RefreshRequest(DomainName(domain), reason, force=True)
-    asked = request_refresh(request, fetches=stage.database, publisher=stage.redis)
+    request = CheckRequest(DomainName(domain), reason, force=True)
+    asked = request_check(request, fetches=stage.database, publisher=stage.redis)
     return asked.fetch.id
 
 
@@ -39,7 +39,7 @@ def test_a_bulk_job_gives_way_when_its_turn_is_over_and_continues_later() -> Non
     outcomes = bulk_worker(stage).work()
 
     assert outcomes[:3] == [Spill(), Spill(), Done()]
-    assert stage.database.fetches[fetch].state is FetchState.DONE
+    assert stage.database.fetches[fetch].state is CheckState.DONE
     assert stage.messages() == 0
 
 
@@ -49,7 +49,7 @@ def test_one_thread_reads_a_small_domain_while_a_giant_is_half_read() -> None:
     worker = bulk_worker(stage)
     [held] = worker.lease()
     stage.archive.pages = 1
-    small = ask(stage, "small.example", FetchReason.SCHEDULE)
+    small = ask(stage, "small.example", CheckReason.SCHEDULE)
     stage.archive.pages = 50
     worker.finish(held)
 
@@ -57,9 +57,9 @@ def test_one_thread_reads_a_small_domain_while_a_giant_is_half_read() -> None:
     [next_one] = worker.lease()
     worker.finish(next_one)
 
-    assert stage.database.fetch_of(next_one.lease.job).id == small
-    assert stage.database.fetches[small].state is FetchState.DONE
-    assert stage.database.fetches[giant].state is FetchState.ACTIVE
+    assert stage.database.check_of(next_one.lease.job).id == small
+    assert stage.database.fetches[small].state is CheckState.DONE
+    assert stage.database.fetches[giant].state is CheckState.ACTIVE
 
 
 def test_the_end_of_a_job_lets_the_next_one_in() -> None:
@@ -166,4 +166,4 @@ def test_a_request_is_answered_although_nobody_could_be_let_in() -> None:
 
     fetch = ask(stage, "shop.example")
 
-    assert stage.database.fetches[fetch].state is FetchState.ACTIVE
+    assert stage.database.fetches[fetch].state is CheckState.ACTIVE

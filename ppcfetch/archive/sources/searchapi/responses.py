@@ -27,8 +27,8 @@ from ppcfetch.archive.sources.values import (
 )
 from ppcfetch.archive.suggestions import SuggestedAdvertiser, Suggestions
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import decode_as
 from ppcfetch.archive.wire.names import build_suggestions, suggested_advertiser
+from ppcfetch.archive.wire.response import decode_as
 
 MAX_SUGGESTIONS = SEARCHAPI.max_suggestions
 _PROVIDER = SEARCHAPI.title

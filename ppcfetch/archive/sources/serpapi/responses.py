@@ -27,9 +27,9 @@ from ppcfetch.archive.sources.values import (
     preview_of,
 )
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.answer import Moment, decode_as
 from ppcfetch.archive.wire.details import parse_yyyymmdd
 from ppcfetch.archive.wire.names import country_code, sanitise_name
+from ppcfetch.archive.wire.response import Moment, decode_as
 from ppcfetch.errors import ArchiveUnreadable
 
 _PROVIDER = SERPAPI.title

@@ -1,1 +1,1 @@
-"""PostgreSQL storage for checks, their requesters and their costs. Start at `fetches`."""
+"""PostgreSQL storage for checks, their requesters and their costs. Start at `checks`."""

@@ -2,7 +2,7 @@
 
 Providers bill each request, or search, so a check stops at its ceiling: a limit on its searches.
 Agreeing sets a new ceiling and makes the user the payer, whose personal allowance of searches is
-charged. `fetches` calls this module while it handles a request.
+charged. `checks` calls this module while it handles a request.
 """
 
 from dataclasses import dataclass
@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.postgres.quota import Quota
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason, WalkScope
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.postgres.budget import (
     BudgetUsed,
     checks_left,
@@ -21,7 +21,7 @@ from ppcfetch.checks.lifecycle.postgres.continuing import Continuation, continue
 from ppcfetch.checks.lifecycle.postgres.requesters import add_consent, is_requester
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS, read_allowance, read_price
 from ppcfetch.checks.lifecycle.price import CheckCost
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.formatting import _, number
 from ppcfetch.pool import Pool
 
@@ -55,33 +55,31 @@ class RemainingCost:
     """The searches left before the check reaches its ceiling."""
     is_asking: bool
     """Whether the check has stopped and needs consent to continue."""
-    is_on_offer: bool
+    can_take_over: bool
     """Whether a user may take over: the schedule pays now, or the payer has reached a limit."""
     allowance: int | None
     """How many searches the user can pay for; None for no limit."""
 
 
 def read_remaining_cost(
-    connection: Connection, quota: Quota, check: Fetch, *, user_id: int | None, per_day: int | None
+    connection: Connection, quota: Quota, check: Check, *, user_id: int | None, per_day: int | None
 ) -> RemainingCost | None:
     """Return a check's remaining cost, with the user's allowance; None if its job was deleted."""
     job = connection.execute(_SELECT_JOB_SPENDING, {"job": check.job_id}).one_or_none()
     if job is None:
         return None
-    price = read_price(connection, check.domain.name, WalkScope(), check)
+    price = read_price(connection, check.domain.name, CheckDepth(), check)
     allowance = read_allowance(connection, quota, user_id, per_day)
     return RemainingCost(
         price,
         searches_left=max(job.max_searches or 0, price.ordinary) - job.searches,
         is_asking=job.needs_consent,
-        is_on_offer=job.is_automatic or job.wait_reason in PAYER_LIMITS,
+        can_take_over=job.is_automatic or job.wait_reason in PAYER_LIMITS,
         allowance=allowance.left(price.ordinary - job.searches),
     )
 
 
-def join_billed(
-    connection: Connection, quota: Quota, request: RefreshRequest, check: Fetch
-) -> bool:
+def join_billed(connection: Connection, quota: Quota, request: CheckRequest, check: Check) -> bool:
     """Return whether a request may join a running check, and transfer the cost if necessary.
 
     Joining makes a check urgent, so a scheduled check would leave the budget for automatic checks.
@@ -91,7 +89,7 @@ def join_billed(
     cost = read_remaining_cost(
         connection, quota, check, user_id=request.asked_by, per_day=request.pages_per_day
     )
-    if cost is None or not cost.is_on_offer:
+    if cost is None or not cost.can_take_over:
         if request.gives_consent and check.job_id:
             add_consent(connection, check.job_id, request.asked_by)
         return True
@@ -131,7 +129,7 @@ def agree_to_pay(
 
 
 def continue_for_user(
-    connection: Connection, quota: Quota | None, request: RefreshRequest, check: Fetch
+    connection: Connection, quota: Quota | None, request: CheckRequest, check: Check
 ) -> bool:
     """Continue a stopped check at the user's cost; return False if it cannot be continued.
 
@@ -142,7 +140,7 @@ def continue_for_user(
     if quota is None:  # No provider bills us, so only the user's daily pages limit the check.
         require_allowance(connection, user_id, per_day)
         # A check that the user started counts as at most a quarter of their allowance anyway.
-        is_own_check = check.reason is FetchReason.PERSON and check.asked_by == user_id
+        is_own_check = check.reason is CheckReason.PERSON and check.asked_by == user_id
         pages_left = None if is_own_check else checks_left(connection, user_id, per_day)
         if pages_left is not None:
             pages = max(pages_left, 1)
@@ -158,7 +156,7 @@ def continue_for_user(
     return True
 
 
-def _allowance_error(connection: Connection, request: RefreshRequest, allowance: int) -> BudgetUsed:
+def _allowance_error(connection: Connection, request: CheckRequest, allowance: int) -> BudgetUsed:
     template = _("Your allowance has {} searches left, too few for this check.")
     next_check = describe_next_check(connection, request.asked_by, request.pages_per_day)
     return BudgetUsed(f"{template.format(number(allowance))} {next_check}".rstrip())

@@ -10,21 +10,24 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.checks.lifecycle.fetch import IN_THE_FUTURE, Fetch, FetchReason, WalkScope
-from ppcfetch.checks.lifecycle.parties import background_requester
+from ppcfetch.checks.lifecycle.check import IN_THE_FUTURE, Check, CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, checks_left, require_allowance
+from ppcfetch.checks.lifecycle.postgres.checks import POOLS, check_job
 from ppcfetch.checks.lifecycle.postgres.continuing import (
     RECENTLY_STOPPED_SQL,
     Continuation,
     continue_for_watcher,
     stop_if_waiting,
 )
-from ppcfetch.checks.lifecycle.postgres.fetches import POOLS, walk_job
 from ppcfetch.checks.lifecycle.postgres.handover import record_allowance
-from ppcfetch.checks.lifecycle.postgres.parties import add_background_requester, read_shared_checks
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
+from ppcfetch.checks.lifecycle.postgres.shared_checks import (
+    add_background_requester,
+    read_shared_checks,
+)
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.checks.lifecycle.price import price_check, price_short_check
+from ppcfetch.checks.lifecycle.shared_check import background_requester
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.engine import translate_db_errors
@@ -136,12 +139,12 @@ _SET_PAYER = text("UPDATE jobs SET payer = :payer WHERE id = ANY(CAST(:ids AS bi
 class BulkRequest:
     """The options for all checks of a bulk request."""
 
-    reason: FetchReason
+    reason: CheckReason
     window: timedelta
     """A domain counts as fresh if its last complete check is younger than this."""
     requester: str
     """The name under which the jobs are queued, such as `lists:7` or `import:3fa9`."""
-    reach: WalkScope = field(default_factory=WalkScope)  # How far back the checks read.
+    reach: CheckDepth = field(default_factory=CheckDepth)  # How far back the checks read.
     asked_by: int | None = None
     """The ID of the requesting user."""
     pages_per_day: int | None = None
@@ -175,7 +178,7 @@ class BulkResult:
     """How many of the `active` checks have just stopped at their ceiling. Only `look` sets this."""
 
 
-class PostgresImports:
+class BulkChecks:
     """Stores bulk requests. The domains passed to a method must be distinct."""
 
     def __init__(self, engine: Engine, window: int) -> None:
@@ -218,7 +221,7 @@ class PostgresImports:
             stopped_count = connection.execute(_COUNT_STOPPED, {"ids": active}).scalar_one()
         return BulkResult(fresh, len(active), asking=stopped_count)
 
-    def resume(self, check: Fetch, user_id: int, options: BulkRequest) -> BulkResult:
+    def resume(self, check: Check, user_id: int, options: BulkRequest) -> BulkResult:
         """Continue a stopped check for a user who has its domain checked regularly.
 
         `options.ceilings` limits how much more it reads. The result's `active` is 0 if the check
@@ -235,7 +238,7 @@ class PostgresImports:
         jobs = admit_committed(self._engine, self._admission_window)
         return BulkResult(fresh=0, active=0 if resumed else 1, jobs=jobs)
 
-    def give_up(self, check: Fetch) -> None:
+    def give_up(self, check: Check) -> None:
         """End a check that is blocked by its payer's limit, so that a new check can replace it."""
         with translate_db_errors(), self._engine.begin() as connection:
             stop_if_waiting(connection, check)
@@ -299,7 +302,7 @@ def _create_checks(connection: Connection, domains: Sequence[str], options: Bulk
         accepted = price.ceiling if options.is_accepted else None
         ceiling = price.allowed(accepted, is_unattended=options.is_unattended)
         ceiling = options.ceilings.get(name, ceiling)
-        job = walk_job(
+        job = check_job(
             row,
             POOLS[options.reason],
             options.requester,

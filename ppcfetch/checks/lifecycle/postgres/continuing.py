@@ -11,7 +11,7 @@ from typing import Any
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.fetch import WALK, Fetch, WalkTask
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, Check, CheckTask
 from ppcfetch.checks.lifecycle.postgres.ends import stop_check
 from ppcfetch.checks.lifecycle.postgres.handover import close_charge
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
@@ -97,7 +97,7 @@ def is_recently_stopped(connection: Connection, check_id: int, window: timedelta
     return bool(connection.scalar(_SELECT_IS_RECENTLY_STOPPED, parameters))
 
 
-def continue_check(connection: Connection, check: Fetch, continuation: Continuation) -> int | None:
+def continue_check(connection: Connection, check: Check, continuation: Continuation) -> int | None:
     """Reactivate a stopped check; return its new job's ID, or None if it cannot be continued."""
     connection.execute(_LOCK_DOMAIN, {"domain": check.domain.name})
     old_job = connection.execute(_SELECT_STOPPED_JOB, {"fetch": check.id}).one_or_none()
@@ -113,9 +113,9 @@ def continue_check(connection: Connection, check: Fetch, continuation: Continuat
     # The new job inherits the old job's counts, so its limits include them.
     max_pages = continuation.pages and old_job.pages + continuation.pages
     max_searches = continuation.searches and old_job.searches + continuation.searches
-    task = WalkTask(check.id, check.domain, max_pages=max_pages)
+    task = CheckTask(check.id, check.domain, max_pages=max_pages)
     job = NewJob(
-        kind=WALK,
+        kind=CHECK_JOB,
         task={**task.to_json(), **old_job.inherited_task},
         subject=check.domain.name,
         requester=continuation.requester,
@@ -132,7 +132,7 @@ def continue_check(connection: Connection, check: Fetch, continuation: Continuat
 
 def continue_for_watcher(
     connection: Connection,
-    check: Fetch,
+    check: Check,
     continuation: Continuation,
     user_id: int,
     *,
@@ -151,7 +151,7 @@ def continue_for_watcher(
     return True
 
 
-def stop_if_waiting(connection: Connection, check: Fetch) -> None:
+def stop_if_waiting(connection: Connection, check: Check) -> None:
     """Stop a check as if at its ceiling, if it is blocked by the paying user's limit."""
     parameters = {"job": check.job_id, "limits": PAYER_LIMIT_CODES}
     if check.job_id and connection.scalar(_LOCK_JOB_AT_LIMIT, parameters):

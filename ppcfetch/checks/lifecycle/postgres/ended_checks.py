@@ -10,8 +10,8 @@ from typing import Any
 import msgspec
 
 from ppcfetch.archive.ad import TotalRange
+from ppcfetch.checks.lifecycle.check import CheckKind, CheckState
 from ppcfetch.checks.lifecycle.ending import EndedCheck
-from ppcfetch.checks.lifecycle.fetch import FetchKind, FetchState
 from ppcfetch.checks.lifecycle.gaps import Gaps
 from ppcfetch.checks.lifecycle.postgres.missing_ads import count_missing_ads, detect_takedown
 from ppcfetch.checks.lifecycle.reading import EarlierChecks, Knowledge, ListingEnd, Reading, assess
@@ -64,7 +64,7 @@ def lock_ended_checks(raw: RawConnection, job_ids: Collection[int]) -> list[Ende
     return [
         _read_ended_check(raw, row)
         for row in lock_checks(raw, job_ids)
-        if row.state == FetchState.ACTIVE and row.job_state not in ACTIVE_JOB_STATES
+        if row.state == CheckState.ACTIVE and row.job_state not in ACTIVE_JOB_STATES
     ]
 
 
@@ -73,7 +73,7 @@ def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
     check = EndedCheck(
         id=row.id,
         domain=row.domain,
-        kind=FetchKind(row.kind),
+        kind=CheckKind(row.kind),
         pages=row.pages,
         found=row.found,
         new=row.new,
@@ -102,7 +102,7 @@ def _read_knowledge(raw: RawConnection, row: Any) -> Knowledge:
     reading = msgspec.convert(row.reading or {}, Reading)
     if row.job_state == JobState.DONE and reading.end is ListingEnd.NONE:
         # A job that ends without a page, as that of an unknown advertiser does, has read all.
-        end = ListingEnd.LAST_PAGE if row.kind == FetchKind.FULL else ListingEnd.FAR_ENOUGH
+        end = ListingEnd.LAST_PAGE if row.kind == CheckKind.FULL else ListingEnd.FAR_ENOUGH
         reading = msgspec.structs.replace(reading, end=end)
     is_unsure = reading.end in {ListingEnd.UNSURE, ListingEnd.EMPTY}
     earlier = EarlierChecks(

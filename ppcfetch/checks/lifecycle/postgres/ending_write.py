@@ -9,8 +9,8 @@ from dataclasses import asdict
 from datetime import datetime
 from typing import Any
 
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.lifecycle.ending import EndedCheck, Ending, EventScope
-from ppcfetch.checks.lifecycle.fetch import FetchState
 from ppcfetch.checks.lifecycle.postgres.early_counts import store_early_count
 from ppcfetch.checks.lifecycle.postgres.missing_ads import running_from
 from ppcfetch.events.checks import CompleteCheck, write_events
@@ -102,7 +102,7 @@ def store_endings(
     times = {row.id: row for row in run_prepared(raw, _END_CHECKS, parameters).fetchall()}
     for check, ending in endings.items():
         # A domain without any complete check gets a provisional count of its running ads.
-        if ending.state is not FetchState.DONE and check.checked_at is None and check.found:
+        if ending.state is not CheckState.DONE and check.checked_at is None and check.found:
             store_early_count(raw, check.id, check.knowledge)
         if with_events and ending.events is not EventScope.NOTHING:
             _write_events(raw, check, ending, times[check.id])
@@ -121,7 +121,7 @@ def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[s
         "has_recent_gap": knowledge.has_recent_gap,
         # If the check ended among recent ads, the next one must read back to the old mark.
         "keeps_mark": knowledge.gap_at is not None and knowledge.has_recent_gap,
-        "fills_gap": ending.state is FetchState.DONE and check.gaps.is_filled_in(gaps),
+        "fills_gap": ending.state is CheckState.DONE and check.gaps.is_filled_in(gaps),
         **asdict(gaps),
         **asdict(check.shrinkage),
         "doubted_from": running_from(raw, check) if check.shrinkage.is_doubted else None,

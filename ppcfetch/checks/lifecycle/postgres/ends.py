@@ -10,8 +10,8 @@ from dataclasses import dataclass
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.checks.lifecycle.ending import decide_ending
-from ppcfetch.checks.lifecycle.fetch import WALK
 from ppcfetch.checks.lifecycle.postgres.ended_checks import lock_checks, lock_ended_checks
 from ppcfetch.checks.lifecycle.postgres.ending_write import store_endings
 from ppcfetch.errors import NotAllowedNow
@@ -38,7 +38,7 @@ WHERE job_id = :job AND state <> 'active'
 """)
 
 
-def close_fetches(
+def close_checks(
     connection: Connection,
     job_ids: Collection[int],
     *,
@@ -61,14 +61,14 @@ def close_fetches(
 
 
 @dataclass(frozen=True, slots=True)
-class FetchJobs:
+class CheckJobs:
     """The job queue's hooks that keep a check's state in step with its job."""
 
     with_events: bool = True
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
         """End the checks of these jobs."""
-        close_fetches(connection, job_ids, with_events=self.with_events)
+        close_checks(connection, job_ids, with_events=self.with_events)
 
     def reopened(self, connection: Connection, job_id: int) -> None:
         """Reopen the job's check, unless a newer one has read the domain or is about to."""
@@ -80,16 +80,16 @@ class FetchJobs:
         connection.execute(_REOPEN_CHECK, {"job": job_id})
 
 
-JOB_HOOKS: HooksByKind = {WALK: FetchJobs()}
+JOB_HOOKS: HooksByKind = {CHECK_JOB: CheckJobs()}
 """The hooks that the queue calls when a job ends or is reopened, by job kind."""
 
 
-def cancel_fetch(connection: Connection, check_id: int) -> bool:
+def cancel_check(connection: Connection, check_id: int) -> bool:
     """End an active check and keep what was read; return False if it was not active."""
     job_id = connection.scalar(_SELECT_ACTIVE_JOB, {"fetch": check_id})
     if job_id is None:
         return False
-    return cancel(connection, [job_id], JOB_HOOKS) or bool(close_fetches(connection, [job_id]))
+    return cancel(connection, [job_id], JOB_HOOKS) or bool(close_checks(connection, [job_id]))
 
 
 def stop_check(connection: Connection, job_id: int, error: str) -> None:
@@ -98,4 +98,4 @@ def stop_check(connection: Connection, job_id: int, error: str) -> None:
     No events are written, because the site's login may not do that. The next check reports the ads.
     """
     connection.execute(_MARK_STOPPED, {"job": job_id, "error": error})
-    cancel(connection, [job_id], {WALK: FetchJobs(with_events=False)})
+    cancel(connection, [job_id], {CHECK_JOB: CheckJobs(with_events=False)})

@@ -19,8 +19,8 @@ from collections.abc import Collection, Sequence
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.parties import COMMAND, SharedCheck, account_of
 from ppcfetch.checks.lifecycle.postgres.budget import checks_left
+from ppcfetch.checks.lifecycle.shared_check import COMMAND, SharedCheck, account_of
 
 # Does nothing with a provider (a row in `quota`), where `permits.meter` enforces allowances.
 _RECORD_ALLOWANCE = text("""

@@ -10,8 +10,8 @@ from datetime import datetime
 from typing import Any
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.checks.lifecycle.check import TAKEDOWN_FRACTION, CheckKind, Shrinkage
 from ppcfetch.checks.lifecycle.ending import EndedCheck
-from ppcfetch.checks.lifecycle.fetch import TAKEDOWN_FRACTION, FetchKind, Shrinkage
 from ppcfetch.checks.lifecycle.missing_ads import (
     LISTED_FOR,
     RUNNING_FOR,
@@ -118,7 +118,7 @@ def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:
         "running_from": running_from(raw, check),
     }
     running = _sum_rows(run_prepared(raw, _TALLY_RUNNING, parameters).fetchall())
-    is_short = check.kind == FetchKind.REFRESH
+    is_short = check.kind == CheckKind.SHORT
     rows = [] if is_short else run_prepared(raw, _TALLY_ALL, parameters).fetchall()
     all_ads = None if is_short else _sum_rows(rows)
     shrinkage = evaluate_missing_ads(running, all_ads, was_doubted=check.was_doubted)
@@ -146,7 +146,7 @@ def _counters_rule_out_takedown(raw: RawConnection, check: EndedCheck) -> bool:
     if check.found >= check.ads or found_again >= enough_ads:
         return True
     # For a short check, it is also enough to have found most of the running ads.
-    if check.kind != FetchKind.REFRESH or check.until is None:
+    if check.kind != CheckKind.SHORT or check.until is None:
         return False
     if check.was_doubted or found_again < _SHORTCUT_MIN_RUNNING:
         return False

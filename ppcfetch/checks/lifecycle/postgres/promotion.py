@@ -9,17 +9,17 @@ from enum import Enum, auto
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason
+from ppcfetch.checks.lifecycle.check import Check, CheckReason
 from ppcfetch.checks.lifecycle.postgres.budget import limit_reached, waits_for_other_payer
 from ppcfetch.checks.lifecycle.postgres.requesters import add_requester, is_requester
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.postgres.kinds import promote
 
-_BULK_REASONS = frozenset({FetchReason.IMPORT, FetchReason.SCHEDULE})
+_BULK_REASONS = frozenset({CheckReason.IMPORT, CheckReason.SCHEDULE})
 
 _READ_WAITING_CHECK = text("""
 SELECT reason, fetches.pages, promoted_at, jobs.state, pool, wait_reason,
@@ -59,14 +59,14 @@ def _read_promotable(connection: Connection, check_id: int) -> _Promotable:
         return _Promotable.NO
     was_demoted = check.promoted_at is not None  # Promoted once, but back in the bulk pool.
     # A visit must not take a scheduled check out of the budget for automatic checks.
-    is_auto_billed = check.is_billed and check.reason == FetchReason.SCHEDULE
+    is_auto_billed = check.is_billed and check.reason == CheckReason.SCHEDULE
     needs_other_payer = check.wait_reason in PAYER_LIMIT_CODES
     if check.state != JobState.QUEUED or was_demoted or is_auto_billed or needs_other_payer:
         return _Promotable.ON_REQUEST
     return _Promotable.ON_VISIT_OR_REQUEST
 
 
-def is_unbegun_background_work(check: Fetch) -> bool:
+def is_unstarted_background_check(check: Check) -> bool:
     """Return whether a check of a list, an import or the schedule has yet to read a page."""
     return not check.pages and check.reason in _BULK_REASONS
 
@@ -98,14 +98,14 @@ def promotion_refusal(
     return None
 
 
-def require_room_to_promote(connection: Connection, request: RefreshRequest, check: Fetch) -> None:
+def require_room_to_promote(connection: Connection, request: CheckRequest, check: Check) -> None:
     """Lock a check's job, and raise NotAllowedNow if promoting it would exceed a user's limit."""
     connection.execute(_LOCK_JOB, {"job": check.job_id})
     if refusal := _limit_error(connection, request, check):
         raise refusal
 
 
-def promote_on_visit(connection: Connection, request: RefreshRequest, check: Fetch) -> None:
+def promote_on_visit(connection: Connection, request: CheckRequest, check: Check) -> None:
     """Promote a check for a visitor if allowed, changing only its job's pool and queue position."""
     job = connection.execute(_LOCK_JOB, {"job": check.job_id}).one_or_none()
     if job and awaits_visit(connection, check.id) and not _limit_error(connection, request, check):
@@ -115,7 +115,7 @@ def promote_on_visit(connection: Connection, request: RefreshRequest, check: Fet
         add_requester(connection, check.id, request.asked_by)
 
 
-def promote_on_request(connection: Connection, request: RefreshRequest, check: Fetch) -> None:
+def promote_on_request(connection: Connection, request: CheckRequest, check: Check) -> None:
     """Make a check interactive and due now, for a button, the API or a command.
 
     A check that has already begun uses none of this user's pages until the charged user withdraws.
@@ -131,7 +131,7 @@ def promote_on_request(connection: Connection, request: RefreshRequest, check: F
 
 
 def _limit_error(
-    connection: Connection, request: RefreshRequest, check: Fetch
+    connection: Connection, request: CheckRequest, check: Check
 ) -> NotAllowedNow | None:
     limits = {"at_once": request.limit, "per_day": request.pages_per_day}
     return promotion_refusal(connection, check.id, request.asked_by, **limits)

@@ -8,14 +8,14 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.checks.lifecycle.parties import COMMAND
-from ppcfetch.checks.lifecycle.postgres.ends import cancel_fetch, stop_check
-from ppcfetch.checks.lifecycle.postgres.parties import (
+from ppcfetch.checks.lifecycle.postgres.ends import cancel_check, stop_check
+from ppcfetch.checks.lifecycle.postgres.shared_checks import (
     STOPPED_BY_USER,
     add_background_requester,
     leave_checks,
-    lock_parties,
+    lock_shared_checks,
 )
+from ppcfetch.checks.lifecycle.shared_check import COMMAND
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 
@@ -111,19 +111,19 @@ def add_consent(connection: Connection, job_id: int, user_id: int | None) -> Non
 def _withdraw(connection: Connection, check_id: int, user_id: int) -> bool:
     connection.execute(_LOCK_REQUESTS, {"fetch": check_id})
     requester = f"user:{user_id}"
-    active_checks = lock_parties(connection, [check_id])
+    active_checks = lock_shared_checks(connection, [check_id])
     if not active_checks or requester not in active_checks[0]:
         return False
     [check] = active_checks
     if not check.is_wanted_by_others([requester]):
-        cancel_fetch(connection, check_id)
+        cancel_check(connection, check_id)
         return False
     connection.execute(_REMOVE_CONSENT, {"job": check.job_id, "who": str(user_id)})
     if check.agreed == (str(user_id),):  # None of the others has agreed to pay for the rest.
         stop_check(connection, check.job_id, STOPPED_BY_USER)
         connection.execute(_DEFER_CONTINUATION, {"fetch": check_id})
     elif leave_checks(connection, [check], [requester]):  # The others cannot take it over.
-        cancel_fetch(connection, check_id)
+        cancel_check(connection, check_id)
         return False
     connection.execute(_REMOVE_FOLLOWER, {"fetch": check_id, "user": user_id})
     return True
@@ -149,7 +149,7 @@ class PostgresRequesters:
         with translate_db_errors(), self._read_engine.begin() as connection:
             return is_requester(connection, check_id, user_id)
 
-    def active_of(self, user_id: int, count: int) -> Sequence[DomainName]:
+    def requested_domains(self, user_id: int, count: int) -> Sequence[DomainName]:
         """Return the domains of a user's active checks, oldest first and at most `count`."""
         with translate_db_errors(), self._read_engine.begin() as connection:
             checks = connection.execute(_SELECT_ACTIVE_CHECKS, {"user": user_id, "count": count})

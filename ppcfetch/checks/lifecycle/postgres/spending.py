@@ -13,7 +13,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota
-from ppcfetch.checks.lifecycle.fetch import Fetch, WalkScope
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth
 from ppcfetch.checks.lifecycle.price import RETRY_STOPPED_AFTER, CheckCost, DomainSize, price_check
 from ppcfetch.errors import WaitReason
 from ppcfetch.formatting import _
@@ -148,7 +148,7 @@ def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str,
 
 
 def read_price(
-    connection: Connection, domain: str, depth: WalkScope, started: Fetch | None = None
+    connection: Connection, domain: str, depth: CheckDepth, started: Check | None = None
 ) -> CheckCost:
     """Return the cost of a domain's next check, or the remaining cost of the check `started`."""
     return price_check(read_sizes(connection, [domain])[domain], depth, started)

@@ -2,7 +2,7 @@
 
 from sqlalchemy import Engine, text
 
-from ppcfetch.checks.lifecycle.fetch import WalkTask
+from ppcfetch.checks.lifecycle.check import CheckTask
 from ppcfetch.checks.paging.billing import CheckHistory
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 
@@ -20,7 +20,7 @@ WHERE fetches.id = :fetch
 """)
 
 
-def read_history(engine: Engine, task: WalkTask) -> CheckHistory:
+def read_history(engine: Engine, task: CheckTask) -> CheckHistory:
     """Return the history of a domain before this check. Raises: DatabaseUnavailable."""
     with translate_db_errors(), engine.connect() as connection:
         row = connection.execute(_SELECT_HISTORY, {"fetch": task.fetch_id}).one_or_none()

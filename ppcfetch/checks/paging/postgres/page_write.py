@@ -20,9 +20,9 @@ from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage
 from ppcfetch.archive.ad_codes import FORMAT_CODES
-from ppcfetch.checks.lifecycle.fetch import WalkTask
+from ppcfetch.checks.lifecycle.check import CheckTask
 from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL
-from ppcfetch.checks.lifecycle.postgres.ends import close_fetches
+from ppcfetch.checks.lifecycle.postgres.ends import close_checks
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.page_changes import PageChanges, StoredPageData, compute_changes
 from ppcfetch.checks.paging.postgres.ad_rows import AD_COLUMNS, AD_UPDATES, make_row, read_row
@@ -233,7 +233,7 @@ class PostgresPages:
 
     def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
         """Store a page and its checkpoint, in one transaction of three round trips."""
-        task = WalkTask.from_json(lease.job.task)
+        task = CheckTask.from_json(lease.job.task)
         parameters = _query_parameters(lease, page, checkpoint, task)
         with translate_db_errors(), self._engine.connect() as connection:
             with connection.begin(), driver(connection) as raw:
@@ -250,13 +250,13 @@ class PostgresPages:
                 pending_ads = list(_pending_ads(changes, known, thresholds))
                 counts = _write_changes(raw, changes, parameters, pending_ads)
                 if checkpoint.ended:
-                    close_fetches(connection, [lease.job.id], saw_all=checkpoint.saw_all)
+                    close_checks(connection, [lease.job.id], saw_all=checkpoint.saw_all)
                     self._after_last_page(connection, task.domain.name)
             return _progress(lease, checkpoint, counts)
 
 
 def _query_parameters(
-    lease: Lease, page: ArchivePage, checkpoint: Checkpoint, task: WalkTask
+    lease: Lease, page: ArchivePage, checkpoint: Checkpoint, task: CheckTask
 ) -> dict[str, Any]:
     """Return the parameters that do not depend on what is stored."""
     job, total = lease.job, page.total

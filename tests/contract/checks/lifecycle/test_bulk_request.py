@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from sqlalchemy import Connection, event
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, BulkResult
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -22,7 +22,7 @@ NEW, ACTIVE, FRESH, STALE, FAILED = (
 )
 
 
-def an_import(reason: FetchReason = FetchReason.IMPORT) -> BulkRequest:
+def an_import(reason: CheckReason = CheckReason.IMPORT) -> BulkRequest:
     """Return a request for domains that are at least a day old."""
     return BulkRequest(reason, window=DAY, requester="list")
 
@@ -61,9 +61,9 @@ def test_a_dry_run_counts_the_same_and_stores_nothing(postgres: RealRig) -> None
     assert looks == [BulkResult(fresh=1, active=1)] * 2
 
 
-@pytest.mark.parametrize("reason", [FetchReason.IMPORT, FetchReason.SCHEDULE])
+@pytest.mark.parametrize("reason", [CheckReason.IMPORT, CheckReason.SCHEDULE])
 def test_each_requested_domain_gets_a_fetch_with_a_bulk_job(
-    postgres: RealRig, reason: FetchReason
+    postgres: RealRig, reason: CheckReason
 ) -> None:
     answer = postgres.imports.ask([NEW, STALE], an_import(reason))
 
@@ -72,7 +72,7 @@ def test_each_requested_domain_gets_a_fetch_with_a_bulk_job(
     assert {(job.pool, job.state, job.fence) for job in jobs} == {(Pool.BULK, JobState.QUEUED, 0)}
     fetches = [postgres.fetches.get(postgres.fetch_id(job.id)) for job in jobs]
     assert {(one.state, one.reason, one.asked_by) for one in fetches} == {
-        (FetchState.ACTIVE, reason, None)
+        (CheckState.ACTIVE, reason, None)
     }
 
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.queue.outcome import Dead
@@ -34,7 +34,7 @@ def test_a_retry_is_recorded(postgres: RealRig) -> None:
 
 def test_a_refused_retry_is_not_recorded(postgres: RealRig) -> None:
     job_id = dead_job(postgres)
-    postgres.ask(reason=FetchReason.SCHEDULE)
+    postgres.ask(reason=CheckReason.SCHEDULE)
 
     with pytest.raises(NotAllowedNow):
         postgres.dead.retry(job_id, RETRY)
@@ -49,7 +49,7 @@ def test_a_discarded_job_stays_dead_and_its_fetch_failed(postgres: RealRig) -> N
     assert postgres.dead.discard(job_id, DISCARD)
 
     assert postgres.row(job_id) == before
-    assert postgres.fetches.get(postgres.fetch_id(job_id)).state is FetchState.FAILED
+    assert postgres.fetches.get(postgres.fetch_id(job_id)).state is CheckState.FAILED
     assert actions(postgres, job_id) == [DISCARD]
 
 

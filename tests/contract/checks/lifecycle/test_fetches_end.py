@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState, Freshness
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState, Freshness
 from ppcfetch.errors import LeaseLost, NotAllowedNow
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
@@ -33,7 +33,7 @@ def test_cancelling_ends_the_job_under_a_new_fence_and_then_the_fetch(database: 
     job, fetch = database.row(lease.job.id), database.fetches.get(asked.fetch.id)
     assert cancelled
     assert (job.state, job.fence) == (JobState.CANCELLED, lease.fence + 1)
-    assert (fetch.state, fetch.error) == (FetchState.CANCELLED, None)
+    assert (fetch.state, fetch.error) == (CheckState.CANCELLED, None)
     assert fetch.finished_at is not None
 
 
@@ -51,7 +51,7 @@ def test_after_a_complete_fetch_the_domain_is_checked(database: Rig) -> None:
     database.write(database.lease(asked.jobs[0][0]), last=True)
 
     fetch = database.fetches.get(asked.fetch.id)
-    assert fetch.state is FetchState.DONE
+    assert fetch.state is CheckState.DONE
     assert database.freshness("shop.example") == Freshness(fetch.finished_at, fetch.finished_at)
 
 
@@ -101,14 +101,14 @@ def test_a_retried_job_continues_at_its_checkpoint_and_reopens_its_fetch(databas
     job, fetch = database.row(job_id), database.fetches.get(fetch_id)
     assert retried == RetryResult(Pool.INTERACTIVE, ((job_id, Pool.INTERACTIVE),))
     assert (job.state, job.starts, job.attempts) == (JobState.QUEUED, 0, 0)
-    assert (fetch.state, fetch.finished_at, fetch.error) == (FetchState.ACTIVE, None, None)
+    assert (fetch.state, fetch.finished_at, fetch.error) == (CheckState.ACTIVE, None, None)
     database.write(database.lease(job_id), last=True)
-    assert database.fetches.get(fetch_id).state is FetchState.DONE
+    assert database.fetches.get(fetch_id).state is CheckState.DONE
 
 
 def test_a_retry_is_refused_when_a_newer_fetch_is_active(database: Rig) -> None:
     _, job_id = died(database)
-    newer = database.ask(reason=FetchReason.SCHEDULE)
+    newer = database.ask(reason=CheckReason.SCHEDULE)
     before = database.row(job_id)
 
     with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.fetch.id}"):
@@ -120,7 +120,7 @@ def test_a_retry_is_refused_when_a_newer_fetch_is_active(database: Rig) -> None:
 def test_a_retry_is_refused_when_a_newer_fetch_has_read_the_domain(database: Rig) -> None:
     """Otherwise both fetches would count the same ads as new."""
     _, job_id = died(database)
-    newer = database.ask(reason=FetchReason.SCHEDULE)
+    newer = database.ask(reason=CheckReason.SCHEDULE)
     database.write(database.lease(newer.jobs[0][0], pool=Pool.BULK), last=True)
 
     with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.fetch.id}"):
@@ -131,9 +131,9 @@ def test_a_retry_is_refused_when_a_newer_fetch_has_read_the_domain(database: Rig
 
 def test_a_newer_fetch_that_read_nothing_does_not_prevent_a_retry(database: Rig) -> None:
     fetch_id, job_id = died(database)
-    newer = database.ask(reason=FetchReason.SCHEDULE)
+    newer = database.ask(reason=CheckReason.SCHEDULE)
     database.fetches.cancel(newer.fetch.id)
 
     database.dead.retry(job_id)
 
-    assert database.fetches.get(fetch_id).state is FetchState.ACTIVE
+    assert database.fetches.get(fetch_id).state is CheckState.ACTIVE

@@ -5,16 +5,16 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.checks.lifecycle.fetch import WALK, FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason, CheckState
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
-from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest, PostgresImports
-from ppcfetch.checks.lifecycle.request import AlreadyFresh, RefreshRequest, RefreshResult
+from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
+from ppcfetch.checks.lifecycle.request import AlreadyFresh, CheckRequest, RequestedCheck
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done, Postpone
-from ppcfetch.watches.watches import PostgresWatches
+from ppcfetch.watches.watches import Watches
 from tests.contract.database_rig import MOMENT, RealRig, Rig, stop_at_ceiling
 
 SHOP = DomainName("shop.example")
@@ -31,23 +31,27 @@ def read_to_its_end(database: Rig) -> int:
 @pytest.mark.parametrize(
     ("reason", "pool"),
     [
-        (FetchReason.PERSON, Pool.INTERACTIVE),
-        (FetchReason.COMMAND, Pool.INTERACTIVE),
-        (FetchReason.IMPORT, Pool.BULK),
-        (FetchReason.SCHEDULE, Pool.BULK),
+        (CheckReason.PERSON, Pool.INTERACTIVE),
+        (CheckReason.COMMAND, Pool.INTERACTIVE),
+        (CheckReason.IMPORT, Pool.BULK),
+        (CheckReason.SCHEDULE, Pool.BULK),
     ],
 )
 def test_a_request_creates_a_fetch_with_a_job_in_the_pool_for_its_reason(
-    database: Rig, reason: FetchReason, pool: Pool
+    database: Rig, reason: CheckReason, pool: Pool
 ) -> None:
-    asked = database.fetches.request(RefreshRequest(SHOP, reason, asked_by=7))
+    asked = database.fetches.request(CheckRequest(SHOP, reason, asked_by=7))
 
     [(job_id, named_pool)] = asked.jobs
     job, fetch = database.row(job_id), asked.fetch
     assert (asked.joined, named_pool, job.pool) == (False, pool, pool)
-    assert (database.fetch_id(job_id), job.kind, job.state) == (fetch.id, WALK, JobState.QUEUED)
+    assert (database.fetch_id(job_id), job.kind, job.state) == (
+        fetch.id,
+        CHECK_JOB,
+        JobState.QUEUED,
+    )
     assert (job.subject, job.fence, job.starts, job.pages) == (SHOP.name, 0, 0, 0)
-    assert (fetch.domain, fetch.state, fetch.reason) == (SHOP, FetchState.ACTIVE, reason)
+    assert (fetch.domain, fetch.state, fetch.reason) == (SHOP, CheckState.ACTIVE, reason)
     assert (fetch.asked_by, fetch.started_at, fetch.finished_at) == (7, None, None)
     assert database.fetches.get(fetch.id) == fetch
 
@@ -57,29 +61,29 @@ def test_a_second_request_joins_the_active_fetch(database: Rig) -> None:
 
     second = database.ask()
 
-    assert second == RefreshResult(first.fetch, first.jobs, joined=True)
+    assert second == RequestedCheck(first.fetch, first.jobs, joined=True)
 
 
 def test_a_waiting_bulk_fetch_becomes_interactive_when_a_person_joins_it(
     database: Rig,
 ) -> None:
-    [(job_id, _)] = database.ask(reason=FetchReason.SCHEDULE).jobs
+    [(job_id, _)] = database.ask(reason=CheckReason.SCHEDULE).jobs
 
-    joined = database.ask(reason=FetchReason.PERSON)
+    joined = database.ask(reason=CheckReason.PERSON)
 
     assert joined.jobs == ((job_id, Pool.INTERACTIVE),)
     assert database.row(job_id).pool is Pool.INTERACTIVE
 
 
-@pytest.mark.parametrize("reason", [FetchReason.PERSON, FetchReason.SCHEDULE])
+@pytest.mark.parametrize("reason", [CheckReason.PERSON, CheckReason.SCHEDULE])
 def test_a_fetch_that_rests_is_due_at_once_when_a_person_joins_it(
-    database: Rig, reason: FetchReason
+    database: Rig, reason: CheckReason
 ) -> None:
     """Another schedule or import changes nothing."""
     [(job_id, pool)] = database.ask(reason=reason).jobs
     database.jobs.settle([(database.lease(job_id, pool=pool), Postpone(DAY, "blocked"))])
 
-    resting, joined = database.ask(reason=FetchReason.SCHEDULE), database.ask()
+    resting, joined = database.ask(reason=CheckReason.SCHEDULE), database.ask()
 
     assert (resting.jobs, joined.jobs) == ((), ((job_id, Pool.INTERACTIVE),))
 
@@ -89,19 +93,19 @@ def test_a_fresh_domain_is_refused_until_the_window_is_over(database: Rig) -> No
     database.passes(DAY - MOMENT)
 
     with pytest.raises(AlreadyFresh, match=r"shop\.example is fresh"):
-        database.fetches.request(RefreshRequest(SHOP, FetchReason.PERSON, window=DAY))
+        database.fetches.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY))
 
     with pytest.raises(NotFound):
         database.fetches.get(done + 1)
     database.passes(MOMENT)
-    assert not database.fetches.request(RefreshRequest(SHOP, FetchReason.PERSON, window=DAY)).joined
+    assert not database.fetches.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY)).joined
 
 
 def test_a_failed_fetch_does_not_make_a_domain_fresh(database: Rig) -> None:
     asked = database.ask()
     database.jobs.settle([(database.lease(asked.jobs[0][0]), Dead("no use"))])
 
-    again = database.fetches.request(RefreshRequest(SHOP, FetchReason.PERSON, window=DAY))
+    again = database.fetches.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY))
 
     assert again.fetch.id != asked.fetch.id
 
@@ -135,13 +139,13 @@ def test_nobody_can_have_more_pages_read_in_a_day_than_the_budget(postgres: Real
     lease = postgres.lease(job)
     postgres.write(postgres.step(lease, ArchivePage((), "next", None)))
     postgres.run("UPDATE fetches SET reason = 'import'")  # A list's check counts in full.
-    wish = BulkRequest(FetchReason.IMPORT, DAY, "lists:7", asked_by=7, pages_per_day=2)
+    wish = BulkRequest(CheckReason.IMPORT, DAY, "lists:7", asked_by=7, pages_per_day=2)
 
     assert not postgres.ask("two.example", who=7, pages_per_day=3).joined
     with pytest.raises(BudgetUsed, match="2 pages"):
         postgres.ask("three.example", who=7, pages_per_day=2)
     with pytest.raises(BudgetUsed):
-        PostgresImports(postgres.engine, 8).ask([DomainName("four.example")], wish)
+        BulkChecks(postgres.engine, 8).ask([DomainName("four.example")], wish)
 
     assert not postgres.ask("three.example", who=8, pages_per_day=1).joined
     postgres.passes(DAY)
@@ -152,7 +156,7 @@ def test_a_check_that_has_stopped_uses_the_budget_of_one_day_only(postgres):
     [(job, _)] = postgres.ask("large.example", who=postgres.person(70)).jobs
     postgres.write(postgres.lease(job))
     stop_at_ceiling(postgres.engine, "large.example")
-    watches = PostgresWatches(postgres.engine, postgres.engine)
+    watches = Watches(postgres.engine, postgres.engine)
     watches.add(70, SHOP)
     assert watches.due_for(timedelta(0), 1, pages=1) == {}
 

@@ -7,10 +7,10 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
-from ppcfetch.checks.lifecycle.request import RefreshRequest, RefreshResult
+from ppcfetch.checks.lifecycle.request import CheckRequest, RequestedCheck
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.queue.job import JobState
@@ -32,8 +32,8 @@ def _people(postgres: RealRig) -> None:
 
 def ask_as(
     postgres: RealRig, user: int, domain: str = SHOP, *, limit: int | None = None
-) -> RefreshResult:
-    request = RefreshRequest(DomainName(domain), FetchReason.PERSON, asked_by=user, limit=limit)
+) -> RequestedCheck:
+    request = CheckRequest(DomainName(domain), CheckReason.PERSON, asked_by=user, limit=limit)
     return postgres.fetches.request(request)
 
 
@@ -54,31 +54,31 @@ def test_a_fetch_ends_with_its_last_request(
     for user, expected in zip(withdrawn, continues, strict=True):
         assert postgres.requesters.include(fetch, user)
         assert postgres.requesters.withdraw(fetch, user) is expected
-        assert (postgres.fetches.get(fetch).state is FetchState.ACTIVE) is expected
+        assert (postgres.fetches.get(fetch).state is CheckState.ACTIVE) is expected
 
 
-@pytest.mark.parametrize("reason", [FetchReason.COMMAND, FetchReason.IMPORT, FetchReason.SCHEDULE])
+@pytest.mark.parametrize("reason", [CheckReason.COMMAND, CheckReason.IMPORT, CheckReason.SCHEDULE])
 def test_what_no_person_requested_first_continues_without_people(
-    postgres: RealRig, reason: FetchReason
+    postgres: RealRig, reason: CheckReason
 ) -> None:
     fetch = postgres.ask(reason=reason).fetch.id
     ask_as(postgres, ANN)
 
     assert postgres.requesters.withdraw(fetch, ANN)
     assert not postgres.requesters.include(fetch, ANN)
-    assert postgres.fetches.get(fetch).state is FetchState.ACTIVE
+    assert postgres.fetches.get(fetch).state is CheckState.ACTIVE
 
 
 def test_what_a_command_also_requested_continues_without_people(postgres: RealRig) -> None:
     fetch = ask_as(postgres, ANN).fetch.id
-    postgres.ask(reason=FetchReason.COMMAND)
+    postgres.ask(reason=CheckReason.COMMAND)
 
     assert postgres.requesters.withdraw(fetch, ANN)
-    assert postgres.fetches.get(fetch).state is FetchState.ACTIVE
+    assert postgres.fetches.get(fetch).state is CheckState.ACTIVE
 
 
 def test_a_request_takes_a_turn_among_interactive_jobs(postgres: RealRig) -> None:
-    job_id = postgres.ask(reason=FetchReason.IMPORT).fetch.job_id
+    job_id = postgres.ask(reason=CheckReason.IMPORT).fetch.job_id
     postgres.run("UPDATE jobs SET turn = 5000")
 
     ask_as(postgres, ANN)
@@ -87,12 +87,12 @@ def test_a_request_takes_a_turn_among_interactive_jobs(postgres: RealRig) -> Non
     assert (job.pool, job.turn) == ("interactive", 0)
 
 
-@pytest.mark.parametrize("reason", [FetchReason.COMMAND, FetchReason.IMPORT])
+@pytest.mark.parametrize("reason", [CheckReason.COMMAND, CheckReason.IMPORT])
 def test_a_domain_that_is_pruned_while_it_is_requested_is_added_again(
-    postgres: RealRig, threads: ThreadPoolExecutor, reason: FetchReason
+    postgres: RealRig, threads: ThreadPoolExecutor, reason: CheckReason
 ) -> None:
     def ask() -> object:
-        if reason is FetchReason.COMMAND:
+        if reason is CheckReason.COMMAND:
             return postgres.ask(reason=reason)
         return postgres.imports.ask([DomainName(SHOP)], BulkRequest(reason, DAY, requester="list"))
 
@@ -130,7 +130,7 @@ def test_a_person_who_requested_nothing_ends_nothing(postgres: RealRig) -> None:
 
     assert [postgres.requesters.withdraw(one, BEN) for one in (fetch, 999_999)] == [False, False]
     assert not postgres.requesters.include(fetch, BEN)
-    assert postgres.fetches.get(fetch).state is FetchState.ACTIVE
+    assert postgres.fetches.get(fetch).state is CheckState.ACTIVE
 
 
 def test_a_fetch_that_has_ended_stays_as_it_is(postgres: RealRig) -> None:
@@ -138,7 +138,7 @@ def test_a_fetch_that_has_ended_stays_as_it_is(postgres: RealRig) -> None:
     postgres.jobs.settle([(postgres.lease(asked.jobs[0][0]), Done())])
 
     assert not postgres.requesters.withdraw(asked.fetch.id, ANN)
-    assert postgres.fetches.get(asked.fetch.id).state is FetchState.DONE
+    assert postgres.fetches.get(asked.fetch.id).state is CheckState.DONE
 
 
 def test_the_worker_loses_its_lease_only_if_the_fetch_ends(postgres: RealRig) -> None:

@@ -6,8 +6,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from ppcfetch.archive.ad import Ad, ArchivePage
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchKind, FetchReason, FetchState, WalkScope
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckKind, CheckReason, CheckState
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
@@ -20,7 +20,7 @@ NOON = datetime.now(UTC).replace(hour=12, minute=0, second=0, microsecond=0) - 6
 """Not fixed, since a check does not expect ads that may have aged out."""
 HOUR = timedelta(hours=1)
 SHOP = DomainName("shop.example")
-CLOSE = WalkScope(overlap=HOUR)
+CLOSE = CheckDepth(overlap=HOUR)
 MANY = 30
 
 
@@ -33,20 +33,22 @@ def page(*ads: Ad, more: bool = False) -> ArchivePage:
     return ArchivePage(ads, "more" if more else None, None)
 
 
-def begin(database: Rig, *, pool: Pool = Pool.INTERACTIVE, reach: WalkScope | None = None) -> Lease:
+def begin(
+    database: Rig, *, pool: Pool = Pool.INTERACTIVE, reach: CheckDepth | None = None
+) -> Lease:
     """Request the shop's domain and lease its job."""
-    request = RefreshRequest(SHOP, FetchReason.COMMAND, force=True, reach=reach or WalkScope())
+    request = CheckRequest(SHOP, CheckReason.COMMAND, force=True, reach=reach or CheckDepth())
     [(job_id, _)] = database.fetches.request(request).jobs
     return database.lease(job_id, pool=pool)
 
 
-def fetch_of(database: Rig, lease: Lease) -> Fetch:
+def check_of(database: Rig, lease: Lease) -> Check:
     return database.fetches.get(database.fetch_id(lease.job.id))
 
 
-def read_whole(database: Rig, *ads: Ad) -> Fetch:
+def read_whole(database: Rig, *ads: Ad) -> Check:
     """Read a domain of one page to its end."""
-    return fetch_of(database, database.step(begin(database), page(*ads)))
+    return check_of(database, database.step(begin(database), page(*ads)))
 
 
 def checkpoint_of(database: Rig, lease: Lease) -> Checkpoint:
@@ -56,23 +58,23 @@ def checkpoint_of(database: Rig, lease: Lease) -> Checkpoint:
 def test_a_complete_domain_is_read_again_down_to_its_mark_minus_an_overlap(database: Rig) -> None:
     read_whole(database, shown(1, 1), shown(2, 2))
 
-    refresh = begin(database, reach=WalkScope(overlap=2 * HOUR))
+    refresh = begin(database, reach=CheckDepth(overlap=2 * HOUR))
 
-    asked = fetch_of(database, refresh)
-    assert (asked.kind, asked.until) == (FetchKind.REFRESH, NOON - 3 * HOUR)
+    asked = check_of(database, refresh)
+    assert (asked.kind, asked.until) == (CheckKind.SHORT, NOON - 3 * HOUR)
     assert checkpoint_of(database, refresh) == Checkpoint(until=NOON - 3 * HOUR)
 
 
 def test_a_refresh_ends_at_the_first_ad_older_than_its_mark(database: Rig) -> None:
     read_whole(database, *(shown(n, n) for n in range(1, MANY)))
-    refresh = begin(database, reach=WalkScope(overlap=2 * HOUR))
+    refresh = begin(database, reach=CheckDepth(overlap=2 * HOUR))
 
     refresh = database.step(refresh, page(shown(90, 0), shown(1, 1), shown(4, 4), more=True))
 
-    done = fetch_of(database, refresh)
-    assert (done.state, done.kind, done.new) == (FetchState.DONE, FetchKind.REFRESH, 1)
+    done = check_of(database, refresh)
+    assert (done.state, done.kind, done.new) == (CheckState.DONE, CheckKind.SHORT, 1)
     assert (done.unseen, done.shrunk) == (None, False)
-    assert fetch_of(database, begin(database)).until == NOON - DAY
+    assert check_of(database, begin(database)).until == NOON - DAY
 
 
 def test_ads_out_of_order_turn_a_refresh_into_a_full_walk(database: Rig) -> None:
@@ -81,38 +83,38 @@ def test_ads_out_of_order_turn_a_refresh_into_a_full_walk(database: Rig) -> None
 
     refresh = database.step(refresh, page(shown(3, 40), shown(1, 1), more=True))
 
-    walked = fetch_of(database, refresh)
+    walked = check_of(database, refresh)
     assert (walked.state, walked.kind, walked.in_order) == (
-        FetchState.ACTIVE, FetchKind.FULL, False,
+        CheckState.ACTIVE, CheckKind.FULL, False,
     )  # fmt: skip
     assert checkpoint_of(database, refresh).until is None
     database.step(refresh, page(shown(2, 50)))
-    assert fetch_of(database, refresh).state is FetchState.DONE
-    assert fetch_of(database, begin(database)).kind is FetchKind.FULL
+    assert check_of(database, refresh).state is CheckState.DONE
+    assert check_of(database, begin(database)).kind is CheckKind.FULL
 
 
 def test_everything_is_read_again_after_a_while_and_on_request(database: Rig) -> None:
     read_whole(database, shown(1, 1))
     database.passes(10 * DAY)
 
-    old = fetch_of(database, begin(database, reach=WalkScope(full_every=10 * DAY)))
+    old = check_of(database, begin(database, reach=CheckDepth(full_every=10 * DAY)))
     database.fetches.cancel(old.id)
-    asked = fetch_of(database, begin(database, reach=WalkScope(full=True)))
+    asked = check_of(database, begin(database, reach=CheckDepth(full=True)))
     database.fetches.cancel(asked.id)
-    young = fetch_of(database, begin(database, reach=WalkScope(full_every=11 * DAY)))
+    young = check_of(database, begin(database, reach=CheckDepth(full_every=11 * DAY)))
 
     assert (old.kind, asked.kind, young.kind) == (
-        FetchKind.FULL, FetchKind.FULL, FetchKind.REFRESH,
+        CheckKind.FULL, CheckKind.FULL, CheckKind.SHORT,
     )  # fmt: skip
 
 
-def refresh(database: Rig, *pages: ArchivePage) -> Fetch:
+def refresh(database: Rig, *pages: ArchivePage) -> Check:
     """Refresh the shop's domain."""
     lease = begin(database, reach=CLOSE)
-    assert fetch_of(database, lease).kind is FetchKind.REFRESH
+    assert check_of(database, lease).kind is CheckKind.SHORT
     for each in pages:
         lease = database.step(lease, each)
-    return fetch_of(database, lease)
+    return check_of(database, lease)
 
 
 def test_a_refresh_that_reaches_the_end_counts_as_a_full_walk(
@@ -123,9 +125,9 @@ def test_a_refresh_that_reaches_the_end_counts_as_a_full_walk(
 
     done = refresh(database, page(shown(1, 0), shown(2, 0.5)))
 
-    assert (done.state, done.kind, done.unseen) == (FetchState.DONE, FetchKind.FULL, MANY - 3)
-    later = begin(database, reach=WalkScope(full_every=5 * DAY))
-    assert fetch_of(database, later).kind is FetchKind.REFRESH
+    assert (done.state, done.kind, done.unseen) == (CheckState.DONE, CheckKind.FULL, MANY - 3)
+    later = begin(database, reach=CheckDepth(full_every=5 * DAY))
+    assert check_of(database, later).kind is CheckKind.SHORT
 
 
 def test_an_empty_answer_to_a_refresh_is_flagged_and_removes_nothing(
@@ -136,10 +138,10 @@ def test_an_empty_answer_to_a_refresh_is_flagged_and_removes_nothing(
     empty = refresh(postgres, page())
     found_again = begin(postgres)
 
-    assert (empty.state, empty.shrunk, empty.unseen) == (FetchState.DONE, True, None)
-    assert fetch_of(postgres, found_again).kind is FetchKind.FULL
+    assert (empty.state, empty.shrunk, empty.unseen) == (CheckState.DONE, True, None)
+    assert check_of(postgres, found_again).kind is CheckKind.FULL
     postgres.step(found_again, page(*(shown(n, n) for n in range(MANY))))
-    whole = fetch_of(postgres, found_again)
+    whole = check_of(postgres, found_again)
     assert (whole.new, whole.found, whole.unseen, whole.shrunk) == (0, MANY, 0, False)
 
 
@@ -148,7 +150,7 @@ def test_after_pages_out_of_order_the_unseen_ads_are_unknown(database: Rig) -> N
 
     done = refresh(database, page(shown(2, 2), shown(1, 1), more=True), page(shown(3, 3)))
 
-    assert (done.state, done.in_order, done.unseen) == (FetchState.DONE, False, None)
+    assert (done.state, done.in_order, done.unseen) == (CheckState.DONE, False, None)
     assert database.due.admit() == []
 
 
@@ -163,12 +165,12 @@ def test_after_several_pages_a_refresh_reads_the_top_again(
 
     database.step(walk, page(shown(6, 0), shown(4, 0.1), shown(5, 0.2), more=True))
 
-    done = fetch_of(database, walk)
+    done = check_of(database, walk)
     assert until == NOON - 0.1 * HOUR
     assert (done.state, done.kind, done.pages, done.found) == (
-        FetchState.DONE, FetchKind.REFRESH, 3, 5,
+        CheckState.DONE, CheckKind.SHORT, 3, 5,
     )  # fmt: skip
-    assert fetch_of(database, begin(database, reach=CLOSE)).until == NOON - 1.1 * HOUR
+    assert check_of(database, begin(database, reach=CLOSE)).until == NOON - 1.1 * HOUR
 
 
 def test_a_failed_fetch_does_not_move_the_mark(database: Rig) -> None:
@@ -178,7 +180,7 @@ def test_a_failed_fetch_does_not_move_the_mark(database: Rig) -> None:
 
     database.jobs.settle([(walk, Dead("400"))])
 
-    assert fetch_of(database, begin(database, reach=CLOSE)).until == NOON - 2 * HOUR
+    assert check_of(database, begin(database, reach=CLOSE)).until == NOON - 2 * HOUR
 
 
 @pytest.mark.parametrize(
@@ -194,11 +196,11 @@ def test_nothing_is_concluded_from_an_answer_with_almost_no_ads(
 ) -> None:
     read_whole(postgres, *(shown(n, n) for n in range(before)))
 
-    walk = begin(postgres, reach=WalkScope(full=True))
+    walk = begin(postgres, reach=CheckDepth(full=True))
     walk = postgres.step(walk, page(*(shown(n, n) for n in range(found))))
 
-    done = fetch_of(postgres, walk)
-    assert (done.state, done.shrunk, done.unseen) == (FetchState.DONE, shrunk, unseen)
+    done = check_of(postgres, walk)
+    assert (done.state, done.shrunk, done.unseen) == (CheckState.DONE, shrunk, unseen)
 
 
 @pytest.mark.parametrize("old", [2, 200], ids=["two old ads stay", "many old ads stay"])
@@ -210,8 +212,8 @@ def test_a_short_check_that_misses_the_running_ads_begins_a_takedown(postgres: R
     full = read_whole(postgres, *staying)
     later = read_whole(postgres, *staying)
 
-    assert (short.kind, short.shrunk, short.lost) == (FetchKind.REFRESH, True, 0)
-    assert (full.kind, full.shrunk, full.lost) == (FetchKind.FULL, False, 50)
+    assert (short.kind, short.shrunk, short.lost) == (CheckKind.SHORT, True, 0)
+    assert (full.kind, full.shrunk, full.lost) == (CheckKind.FULL, False, 50)
     assert (later.shrunk, later.lost) == (False, 0)
 
 
@@ -244,8 +246,8 @@ def test_a_takedown_is_confirmed_against_the_ads_that_raised_the_doubt(
     read_whole(postgres, *(shown(n, n * apart) for n in range(30)), *staying)
 
     def check(*, full=False):
-        reach = WalkScope(full=full, overlap=overlap_hours * HOUR)
-        return fetch_of(postgres, postgres.step(begin(postgres, reach=reach), page(*staying)))
+        reach = CheckDepth(full=full, overlap=overlap_hours * HOUR)
+        return check_of(postgres, postgres.step(begin(postgres, reach=reach), page(*staying)))
 
     doubted, confirmed, later = check(full=is_full_first), check(), check(full=True)
 
@@ -258,11 +260,11 @@ def test_a_short_check_lifts_a_doubt_but_confirms_none(postgres: Rig) -> None:
     running, staying = [shown(n, n) for n in range(30)], [shown(100 + n, 500) for n in range(5)]
     read_whole(postgres, *running, *staying)
 
-    def check(*ads, reach=WalkScope().without_full_checks):  # noqa: B008 - frozen
-        return fetch_of(postgres, postgres.step(begin(postgres, reach=reach), page(*ads)))
+    def check(*ads, reach=CheckDepth().without_full_checks):  # noqa: B008 - frozen
+        return check_of(postgres, postgres.step(begin(postgres, reach=reach), page(*ads)))
 
     checks = [check(*staying), check(*staying), check(*running, *staying)]
-    checks.append(check(*running, *staying, reach=WalkScope()))
+    checks.append(check(*running, *staying, reach=CheckDepth()))
 
     assert [one.shrunk for one in checks] == [True, True, False, False]
-    assert {(one.kind, one.lost) for one in checks} == {(FetchKind.REFRESH, 0)}
+    assert {(one.kind, one.lost) for one in checks} == {(CheckKind.SHORT, 0)}

@@ -10,8 +10,8 @@ from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.ad_content.details import store_details
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.details import AdDetails, AudienceSelection, Criterion, Exposure, Impressions
-from ppcfetch.checks.lifecycle.fetch import FetchReason, WalkScope
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.passes import keeps_order
 from ppcfetch.checks.paging.postgres.profile_write import store_profile
@@ -63,8 +63,8 @@ def start(worker, source):
 def request(worker, domain=DOMAIN, *, full=False):
     worker.passes(timedelta(minutes=5))
     worker.emulator.providers.clear_cache()
-    asked = RefreshRequest(
-        DomainName(domain), FetchReason.IMPORT, force=True, reach=WalkScope(full=full)
+    asked = CheckRequest(
+        DomainName(domain), CheckReason.IMPORT, force=True, reach=CheckDepth(full=full)
     )
     worker.postgres.fetches.request(asked)
 
@@ -115,7 +115,7 @@ def test_a_refresh_looks_again_only_if_an_ad_could_be_missed_twice(worker, movin
 
     # At once, while the provider still has the first check's pages.
     worker.postgres.fetches.request(
-        RefreshRequest(DomainName(domain), FetchReason.IMPORT, force=True)
+        CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True)
     )
     worker.finish()
 

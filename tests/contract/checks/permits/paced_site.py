@@ -19,7 +19,7 @@ from ppcfetch.archive.ad import ArchivePage, TotalRange
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.checks.paging.fetch_page import ArchiveAccess
 from ppcfetch.checks.paging.run_job import run_job
 from ppcfetch.checks.permits.forecast import read_forecast
@@ -41,7 +41,7 @@ from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.sweep import admit_and_publish
 from ppcfetch.settings import Settings
-from ppcfetch.watches.requests import CheckRequests
+from ppcfetch.watches.requests import UserActions
 from ppcfetch.watches.schedule import schedule
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import open_gate, open_limiters
@@ -53,8 +53,8 @@ from tests.simulation.scheduler import Scheduler, Signal
 from tests.support import builders
 from tests.support.servers.embedded import flush, migrate
 from workers.active_leases import ActiveLease
-from workers.caller import run_wake_loop
-from workers.consumer import JobRunner
+from workers.job_runner import JobRunner
+from workers.permit_waker import run_wake_loop
 
 BEGINNING = datetime(2026, 3, 2, 9, tzinfo=UTC)
 LATENCY = 0.2
@@ -214,7 +214,7 @@ class PacedSite(Scheduler):
         )
         steps = JobStepStore(engine, self.clock, KINDS)
         handlers = {
-            WALK: partial(
+            CHECK_JOB: partial(
                 run_job,
                 archive=self,
                 pages=self.postgres.pages,
@@ -234,10 +234,10 @@ class PacedSite(Scheduler):
         jobs = PostgresJobs(engine, settings.limits, KINDS, runs=set(handlers))
         for _ in range(THREADS):
             self.spawn(partial(self._slot, pool, jobs, consumer, caller))
-        call_next = partial(gate.call_next, self)
+        wake_next = partial(gate.wake_next, self)
         if not shared:
             self.caller = caller
-            self.spawn(partial(run_wake_loop, call_next, woken=caller, idle=settings.sweep_every))
+            self.spawn(partial(run_wake_loop, wake_next, woken=caller, idle=settings.sweep_every))
 
     def _slot(self, pool, jobs, consumer, caller):
         while True:
@@ -275,7 +275,7 @@ class PacedSite(Scheduler):
         """Request as the site does."""
         postgres, settings = self.postgres, self.settings
         domains = [DomainName(ask.name) for ask in asks]
-        requests = CheckRequests(
+        requests = UserActions(
             catalogue=Catalogue(postgres.engine),
             lists=postgres.lists,
             watches=postgres.watches,

@@ -7,7 +7,7 @@ from sqlalchemy import text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.watches.news import read_now
+from ppcfetch.watches.domain_status import read_now
 from tests.contract.database_rig import RealRig
 from tests.contract.pages_rig import ad, fetched
 from tests.support.told import read_told

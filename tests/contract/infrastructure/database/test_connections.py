@@ -12,10 +12,10 @@ from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
 from ppcfetch.infrastructure.database.connection import is_server_full, longest_wait
 from ppcfetch.infrastructure.database.driver import borrow_raw, driver, extended_timeout
 from ppcfetch.infrastructure.database.engine import (
-    forgotten_settings,
     maintenance_engine,
     make_engine,
     parse_database_url,
+    settings_not_in_force,
     translate_db_errors,
 )
 from ppcfetch.infrastructure.database.notifications import wait_for_notification
@@ -143,7 +143,7 @@ def test_limits_hold_in_every_transaction_behind_pgbouncer(postgres, make):
             with snapshot(reader) as connection, driver(connection) as raw:
                 row = raw.execute(asked, ["transaction_isolation"]).fetchone()
                 assert row == ("ppcfetch", "on", "repeatable read")
-                assert forgotten_settings(connection) == ()
+                assert settings_not_in_force(connection) == ()
             with borrow_raw(reader) as raw:
                 assert raw.execute(asked, ["jit"]).fetchone() == ("ppcfetch", "on", "off")
             with borrow_raw(writer) as raw:
@@ -209,7 +209,7 @@ def test_a_wrong_list_of_hosts_is_refused(listed):
 def test_a_limit_that_a_session_has_lost_is_named(make):
     with make(pool_size=1).connect() as connection:
         connection.execute(text("RESET lock_timeout"))
-        assert forgotten_settings(connection) == ("lock_timeout",)
+        assert settings_not_in_force(connection) == ("lock_timeout",)
 
 
 def test_each_host_of_a_list_is_named_with_its_failure(make, tmp_path):
@@ -288,7 +288,7 @@ def test_settings_of_a_shared_database_change_no_value(postgres, make, is_pooled
         for engine in [make(url, pool_size=1), maintenance_engine(url)] * 2:
             with engine.connect() as connection:
                 assert connection.exec_driver_sql(asked).one() == expected
-                assert forgotten_settings(connection) == ()
+                assert settings_not_in_force(connection) == ()
             with borrow_raw(engine) as raw:
                 assert raw.execute(asked).fetchone() == expected
             with engine.begin() as connection, driver(connection) as raw, raw.pipeline():

@@ -9,15 +9,15 @@ import pytest
 from psycopg._queries import _query2pg
 from sqlalchemy import Engine, event, exc, text
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
-from ppcfetch.checks.lifecycle.postgres.fetches import PostgresFetches
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable
 from ppcfetch.infrastructure.database.driver import borrow_raw
 from ppcfetch.infrastructure.database.engine import (
-    forgotten_settings,
     make_engine,
+    settings_not_in_force,
     translate_db_errors,
 )
 from ppcfetch.queue.job import JobState
@@ -85,7 +85,7 @@ def test_readers_accept_an_address_of_whatever_takes_writes(postgres: RealRig) -
         url.render_as_string(hide_password=False), application="r", pool_size=1, read_only=True
     )
     with engine.connect() as connection:
-        assert forgotten_settings(connection) == ()
+        assert settings_not_in_force(connection) == ()
     engine.dispose()
 
 
@@ -208,9 +208,9 @@ def idle(postgres: RealRig) -> bool:
 def test_a_request_is_stored_although_the_answer_to_its_commit_was_lost(
     postgres: RealRig,
 ) -> None:
-    shop = RefreshRequest(DomainName("shop.example"), FetchReason.PERSON)
+    shop = CheckRequest(DomainName("shop.example"), CheckReason.PERSON)
     with engine_over_link(postgres.engine) as (engine, link):
-        fetches = PostgresFetches(engine)
+        fetches = PostgresChecks(engine)
         link.spoil("cut", after=b"COMMIT\0")
 
         with pytest.raises(DatabaseUnavailable) as caught:

@@ -8,7 +8,7 @@ from sqlalchemy import create_engine, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.notifications.due import queue_due
-from ppcfetch.watches.news import read_now
+from ppcfetch.watches.domain_status import read_now
 from tests.support.told import read_told
 from tests.support.wordings import judge_now
 

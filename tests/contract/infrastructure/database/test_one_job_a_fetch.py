@@ -8,7 +8,7 @@ import psycopg
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.lifecycle.reading import Reading
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.infrastructure.database import migrate
@@ -130,12 +130,12 @@ def test_every_fetch_continues_with_one_job_to_its_end(upgraded: RealRig) -> Non
         if unfinished.state == "dead":
             upgraded.dead.retry(job_id)
 
-        while upgraded.fetches.get(fetch_id).state is FetchState.ACTIVE:
+        while upgraded.fetches.get(fetch_id).state is CheckState.ACTIVE:
             upgraded.passes(timedelta(minutes=5))
             lease = upgraded.lease(job_id, pool=upgraded.row(job_id).pool)
             upgraded.step(lease, ArchivePage(tuple(ads), None, None))
 
-        assert upgraded.fetches.get(fetch_id).state is FetchState.DONE
+        assert upgraded.fetches.get(fetch_id).state is CheckState.DONE
     assert upgraded.run("SELECT DISTINCT ads FROM domains") == [(3,)]
 
 
@@ -152,4 +152,4 @@ def read_to_its_end(rig: RealRig, fetch_id: int) -> None:
     job = rig.row(job_id)
     assert rig.fetch_id(job_id) == fetch_id
     rig.step(rig.lease(job_id, pool=job.pool), ArchivePage((an_ad(1),), None, None))
-    assert rig.fetches.get(fetch_id).state is FetchState.DONE
+    assert rig.fetches.get(fetch_id).state is CheckState.DONE

@@ -3,8 +3,8 @@
 import pytest
 from sqlalchemy import exc, text
 
+from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.engine import make_engine
-from ppcfetch.infrastructure.database.reading import planned_once
 from ppcfetch.infrastructure.database.snapshot import snapshot
 
 QUERY = "SELECT count(*) FROM ads WHERE domain = :domain"

@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import create_engine, text
 
-from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.catalogue.search.ads import find_ads
 from ppcfetch.catalogue.search.query import SearchWords
 from ppcfetch.infrastructure.database import migrate

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import psycopg
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import WalkScope
+from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.watches.schedule import schedule
@@ -50,7 +50,7 @@ def test_a_waiting_check_ends_and_its_watch_resumes_from_the_same_page(empty_dat
             imports=postgres.imports,
             publisher=SimpleNamespace(publish=len),
             pauses=postgres.pauses,
-            reach=WalkScope(),
+            reach=CheckDepth(),
         )
 
         resumed = "SELECT pages, checkpoint FROM jobs WHERE subject = :d AND state = 'queued'"

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from hypothesis.stateful import invariant
 from lxml import html
 
-from ppcfetch.ad_content.store import PreviewResult, store_readings
+from ppcfetch.ad_content.store import PreviewResult, store_preview_results
 from ppcfetch.ad_content.window import DueAd
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.archive.ad import AdFormat
@@ -161,5 +161,5 @@ class Corrections(Stage):
         due = DueAd(id_of(ad.advertiser), f"CR{ad.number}", AdFormat.TEXT, PICTURE, PICTURE.url)
         reading = PreviewResult(due, ContentState.READ, AdContent(Words(headline), None))
         with self.product.engine.begin() as connection:
-            store_readings(connection, name, [reading])
+            store_preview_results(connection, name, [reading])
         self.words[due.creative_id] = headline

@@ -9,7 +9,7 @@ from collections import Counter, defaultdict
 from dataclasses import replace
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from tests.contract.over_time.year import doors
 from tests.contract.over_time.year.installation import BEGINNING, DAY, DEFAULTS, Person
@@ -20,7 +20,7 @@ DOMAINS = [f"shop-{number:02}.example" for number in range(100)]
 BUSY = DOMAINS[-1]
 """Somebody else advertises it. Its list and its name come last."""
 IMPOSTOR, TAKEDOWN = "Impostor", "no longer"
-RHYTHMS = {"ada": Rhythm.DAILY, "bob": Rhythm.WEEKLY}
+RHYTHMS = {"ada": Frequency.DAILY, "bob": Frequency.WEEKLY}
 _PLANTED = re.compile(rf"Stranger\d+|Sale [a-z]+|{IMPOSTOR}|{TAKEDOWN}")
 _PAGE, _RUNNING = 500, 9_999
 _ALL_IS_READ = """

@@ -13,16 +13,16 @@ from uuid import uuid4
 from click.testing import CliRunner
 
 from ppcfetch.ad_content.request import DETAILS
-from ppcfetch.ad_content.store import PreviewResult, store_readings
-from ppcfetch.ad_content.summary import finish_walk
+from ppcfetch.ad_content.store import PreviewResult, store_preview_results
+from ppcfetch.ad_content.summary import finish_check
 from ppcfetch.ad_content.window import DueAd
 from ppcfetch.ad_copy.postgres.wording_queue import process_wording_queue
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Words
 from ppcfetch.archive.pace import record_pace_limits
-from ppcfetch.brand_alerts.chore import update_alerts
+from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.catalogue.views import ContentState
-from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.postgres.page_write import PostgresPages
 from ppcfetch.cli.results import show
@@ -31,10 +31,10 @@ from ppcfetch.events.activity import count_queued
 from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.infrastructure.database.backup import back_up
 from ppcfetch.lists.summary import store_missing_summaries
-from ppcfetch.notifications.delivery import NotificationSender, send_message
+from ppcfetch.notifications.delivery import NotificationSender, send_notification
+from ppcfetch.notifications.draft import prepare_notification
 from ppcfetch.notifications.due import MESSAGE, queue_due
 from ppcfetch.notifications.due_rule import MAX_WAIT
-from ppcfetch.notifications.finding import prepare_and_hold
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.shared_settings import record_shared_settings
 from ppcfetch.pool import Pool
@@ -160,8 +160,8 @@ class Installation:
         self.worker = RealRig(as_login(postgres.url, "workers"))
         self.engine = self.worker.engine
         self.redis_url, self.receiver = redis_url, receiver
-        self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runs={WALK, MESSAGE, DETAILS})
-        finish = partial(finish_walk, previews=2, with_countries=False)
+        self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runs={CHECK_JOB, MESSAGE, DETAILS})
+        finish = partial(finish_check, previews=2, with_countries=False)
         self.pages = PostgresPages(self.engine, finish)
 
     def _use(self, settings):
@@ -195,7 +195,7 @@ class Installation:
         """Return a test notification about all that a person follows."""
         subscriptions = self.site.services.subscriptions
         subscriptions.add(person.id, SubscriptionOptions(), self.webhook("test"))
-        notice = prepare_and_hold(self.engine, subscriptions.of(person.id)[-1], is_test=True)[
+        notice = prepare_notification(self.engine, subscriptions.of(person.id)[-1], is_test=True)[
             0
         ].notice
         self.run("DELETE FROM subscriptions WHERE address = :to", to=self.webhook("test"))
@@ -258,7 +258,9 @@ class Installation:
             Picture(b"x", 1, 1, ad.number.to_bytes(32), ad.number),
         )
         with self.engine.begin() as connection:
-            store_readings(connection, domain, [PreviewResult(due, ContentState.READ, content)])
+            store_preview_results(
+                connection, domain, [PreviewResult(due, ContentState.READ, content)]
+            )
 
     def update_alerts(self):
         update_alerts(self.engine, DAY, self.settings.pages_per_day)
@@ -309,7 +311,7 @@ class Installation:
             lease = self.lease(job.id)
             run = LoneRun(lease.job)
             run.lease = lease
-            list(send_message(run, database=self.engine, steps=steps, outlet=outlet))
+            list(send_notification(run, database=self.engine, steps=steps, outlet=outlet))
         return self.receiver.received
 
     def show(self, domains):

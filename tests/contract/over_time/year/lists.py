@@ -5,7 +5,7 @@ import re
 from hypothesis import strategies as st
 from hypothesis.stateful import invariant, rule
 
-from ppcfetch.notifications.rhythm import Rhythm
+from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from tests.contract.over_time.year import judge
 from tests.contract.over_time.year.hostile import make_mischief
@@ -113,7 +113,7 @@ class Lists(Stage):
         seen = [*(key for key, one in self.model.lists.items() if one.is_visible_to(who)), None]
         list_id, moment = seen[pick % len(seen)], self.model.moment()
         always, name = even_if_nothing and rhythm != "at once", f"hook{moment}"
-        choice = SubscriptionOptions(list_id, Rhythm(rhythm), even_if_nothing=always)
+        choice = SubscriptionOptions(list_id, Frequency(rhythm), even_if_nothing=always)
         subscriptions = self.product.site.services.subscriptions
         subscriptions.add(self.people[who].id, choice, self.product.webhook(name))
         self.model.subscriptions[name] = Subscription(who, list_id, rhythm, always, moment)

@@ -7,7 +7,7 @@ from contextlib import suppress
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
@@ -30,7 +30,7 @@ def import_of(database: Rig, count: int) -> Sequence[int]:
     return [
         job_id
         for number in range(count)
-        for job_id, _ in database.ask(f"a{number}.example", FetchReason.IMPORT).jobs
+        for job_id, _ in database.ask(f"a{number}.example", CheckReason.IMPORT).jobs
     ]
 
 
@@ -65,7 +65,7 @@ def test_no_more_jobs_are_admitted_than_fit_the_window(database: Rig) -> None:
 def test_a_single_job_does_not_wait_for_the_many_of_another_requester(database: Rig) -> None:
     database.let_in(window=2)
     first, _ = import_of(database, 5)
-    one = database.ask("b.example", FetchReason.SCHEDULE)
+    one = database.ask("b.example", CheckReason.SCHEDULE)
     finish(database, first)
 
     [(admitted, _)] = database.due.admit()
@@ -78,7 +78,7 @@ def test_requesters_take_turns(database: Rig) -> None:
     database.let_in(window=2)
     waiting = list(import_of(database, 6))
     for number in range(2):
-        database.ask(f"b{number}.example", FetchReason.SCHEDULE)
+        database.ask(f"b{number}.example", CheckReason.SCHEDULE)
     order = []
 
     while waiting:

@@ -8,8 +8,8 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.ad import AdFormat
-from ppcfetch.checks.lifecycle.fetch import Fetch, FetchReason
-from ppcfetch.checks.lifecycle.request import RefreshRequest, RefreshResult
+from ppcfetch.checks.lifecycle.check import Check, CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, RequestedCheck
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.pool import Pool
@@ -61,16 +61,16 @@ class Story:
 
     def learn(self, reply: object) -> None:
         """Remember the IDs and leases in a reply."""
-        if isinstance(reply, RefreshResult):
+        if isinstance(reply, RequestedCheck):
             self.fetches.add(reply.fetch.id)
             self.jobs.update(job_id for job_id, _ in reply.jobs)
         if isinstance(reply, dict):
             self.leases += [answer for answer in reply.values() if isinstance(answer, Lease)]
 
     def _ask(self) -> Call:
-        request = RefreshRequest(
+        request = CheckRequest(
             DomainName(self.dice.choice(DOMAINS)),
-            self.dice.choice(list(FetchReason)),
+            self.dice.choice(list(CheckReason)),
             asked_by=self.dice.choice([None, 1]),
             force=self.dice.random() < 0.5,
             window=STEP * 4,
@@ -82,13 +82,13 @@ class Story:
         newest = [*sorted(self.jobs)[-4:], 999]
         ids = self.dice.sample(newest, self.dice.randrange(1, len(newest) + 1))
         holder = self.dice.choice(HOLDERS)
-        takings = [
+        lease_requests = [
             # No two processes ever send the same request ID.
             LeaseRequest(job_id, f"{holder} {self.dice.randrange(5)}")
             for job_id in ids
         ]
         pool = self.dice.choice(list(Pool))
-        return lambda rig: dict(rig.jobs.take_lease(takings, holder=holder, pool=pool))
+        return lambda rig: dict(rig.jobs.take_lease(lease_requests, holder=holder, pool=pool))
 
     def _settle(self) -> Call:
         reports = [(lease, self.dice.choice(OUTCOMES)) for lease in self._some_leases()]
@@ -182,9 +182,9 @@ def reply(rig: Rig, call: Call) -> object:
 
 def timeless(value: object) -> object:
     """Return a reply without the times, because the clocks differ."""
-    if isinstance(value, RefreshResult):
+    if isinstance(value, RequestedCheck):
         return timeless(value.fetch), value.jobs, value.joined
-    if isinstance(value, Fetch):
+    if isinstance(value, Check):
         ended, started = value.finished_at is not None, value.started_at is not None
         bare = replace(value, asked_at=ZERO, started_at=None, finished_at=None)
         return bare, started, ended

@@ -8,8 +8,8 @@ from functools import partial
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
-from ppcfetch.checks.lifecycle.request import RefreshRequest
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
+from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost, NotAllowedNow
 from ppcfetch.pool import Pool
@@ -122,7 +122,7 @@ def test_concurrent_requests_cannot_exceed_the_limit(
 ) -> None:
     ann = postgres.person(7)
     requests = [
-        RefreshRequest(DomainName(f"shop-{n}.example"), FetchReason.PERSON, asked_by=ann, limit=2)
+        CheckRequest(DomainName(f"shop-{n}.example"), CheckReason.PERSON, asked_by=ann, limit=2)
         for n in range(6)
     ]
 
@@ -191,14 +191,16 @@ def test_everybody_locks_in_one_order_so_nobody_waits_for_ever(
 
     assert answers == [None] * 6
     ends = {postgres.fetches.get(fetch_id).state for fetch_id in fetch_ids}
-    assert FetchState.ACTIVE not in ends
+    assert CheckState.ACTIVE not in ends
 
 
 def one_worker(postgres: RealRig, holder: LeaseHolder, job_ids: list[int], *, seed: int) -> None:
     dice = random.Random(seed)
     for turn in range(15):
-        takings = [LeaseRequest(job_id, f"{seed}-{turn}") for job_id in dice.sample(job_ids, 6)]
-        answers = postgres.jobs.take_lease(takings, holder=holder, pool=Pool.INTERACTIVE)
+        lease_requests = [
+            LeaseRequest(job_id, f"{seed}-{turn}") for job_id in dice.sample(job_ids, 6)
+        ]
+        answers = postgres.jobs.take_lease(lease_requests, holder=holder, pool=Pool.INTERACTIVE)
         leases = [answer for answer in answers.values() if isinstance(answer, Lease)]
         dice.shuffle(leases)
         postgres.jobs.beat(leases)

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.outcome import Dead, Done, HandBack, Outcome, Postpone, RetryLater, Spill
@@ -120,10 +120,10 @@ def test_a_job_that_its_last_page_has_ended_can_still_be_settled_as_done(databas
 
 @pytest.mark.parametrize(
     ("outcome", "state", "error"),
-    [(Dead("wrong shape"), FetchState.FAILED, "wrong shape"), (Done(), FetchState.DONE, None)],
+    [(Dead("wrong shape"), CheckState.FAILED, "wrong shape"), (Done(), CheckState.DONE, None)],
 )
 def test_the_end_of_the_last_job_ends_the_fetch(
-    database: Rig, outcome: Outcome, state: FetchState, error: str | None
+    database: Rig, outcome: Outcome, state: CheckState, error: str | None
 ) -> None:
     asked = database.ask()
     lease = database.lease(asked.jobs[0][0])

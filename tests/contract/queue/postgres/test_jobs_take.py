@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseRefusal, RefusalReason
@@ -43,9 +43,11 @@ def test_one_call_answers_all_deliveries_of_a_read(database: Rig) -> None:
     held = database.queued("held.example")
     database.lease(held, BERT)
     free = [database.queued(f"free-{number}.example") for number in range(3)]
-    takings = [LeaseRequest(job_id, f"r{job_id}") for job_id in [*reversed(free), held, 999_999]]
+    lease_requests = [
+        LeaseRequest(job_id, f"r{job_id}") for job_id in [*reversed(free), held, 999_999]
+    ]
 
-    answers = database.jobs.take_lease(takings, holder=ANNA, pool=Pool.INTERACTIVE)
+    answers = database.jobs.take_lease(lease_requests, holder=ANNA, pool=Pool.INTERACTIVE)
 
     assert set(answers) == {*free, held, 999_999}
     assert all(isinstance(answers[job_id], Lease) for job_id in free)
@@ -102,7 +104,7 @@ def test_a_later_process_of_the_name_has_no_right_to_a_job_that_is_beaten(databa
 def test_a_job_of_another_pool_is_refused_with_the_pool_that_it_is_in(
     database: Rig, *, running: bool
 ) -> None:
-    asked = database.ask(reason=FetchReason.SCHEDULE)
+    asked = database.ask(reason=CheckReason.SCHEDULE)
     [(job_id, _)] = asked.jobs
     if running:
         database.lease(job_id, BERT, pool=Pool.BULK)
@@ -185,7 +187,7 @@ def test_a_job_whose_starts_are_used_up_dies_in_the_taking(database: Rig) -> Non
     assert (job.state, job.starts) == (JobState.DEAD, LIMITS.max_starts)
     assert job.fence == LIMITS.max_starts + 1
     assert job.error == "started 3 times without storing anything"
-    assert (fetch.state, fetch.error) == (FetchState.FAILED, job.error)
+    assert (fetch.state, fetch.error) == (CheckState.FAILED, job.error)
 
 
 def test_a_repeated_request_learns_again_that_the_job_is_dead(
@@ -205,9 +207,9 @@ def test_a_job_that_this_release_cannot_read_waits_for_a_newer_worker(postgres: 
     rig = postgres
     readable, unreadable = rig.queued("known.example"), rig.queued("tomorrow.example")
     rig.run("UPDATE jobs SET kind = 'recheck' WHERE id = :id", id=unreadable)
-    takings = [LeaseRequest(job_id, "r") for job_id in (readable, unreadable)]
+    lease_requests = [LeaseRequest(job_id, "r") for job_id in (readable, unreadable)]
 
-    answers = rig.jobs.take_lease(takings, holder=ANNA, pool=Pool.INTERACTIVE)
+    answers = rig.jobs.take_lease(lease_requests, holder=ANNA, pool=Pool.INTERACTIVE)
 
     assert isinstance(answers[readable], Lease)
     assert answers[unreadable] == LeaseRefusal(

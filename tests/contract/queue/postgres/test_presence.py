@@ -10,7 +10,7 @@ import psycopg
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.checks.lifecycle.fetch import WALK
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.pool import Pool
@@ -41,7 +41,7 @@ class Process:
         self.rig, self.holder = rig, holder
         self.engine = make_engine(url or rig.url, application="worker", pool_size=2, lease=LEASE)
         hold_presence_lock(self.engine, holder.process, LEASE)
-        self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runs={WALK})
+        self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runs={CHECK_JOB})
 
     def lease(self, job_id):
         asked = [LeaseRequest(job_id, f"{self.holder.process} {self.rig.row(job_id).fence}")]
@@ -167,7 +167,7 @@ def test_the_lease_of_a_job_that_sends_something_never_ends_early(postgres, star
     anna, job = start(), postgres.queued()
     anna.lease(job)
     anna.die()
-    presence = PostgresPresence(postgres.engine, LIMITS, sending={WALK})
+    presence = PostgresPresence(postgres.engine, LIMITS, sending={CHECK_JOB})
 
     presence.expire_dropped(ANNA, [])
 

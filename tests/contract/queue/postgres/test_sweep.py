@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 import pytest
 from sqlalchemy import text
 
-from ppcfetch.checks.lifecycle.fetch import FetchReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
@@ -22,7 +22,7 @@ from tests.support.fakes.tables import LIMITS
 TURN = timedelta(seconds=45)
 
 
-def ask_many(database: Rig, count: int, reason: FetchReason) -> list[int]:
+def ask_many(database: Rig, count: int, reason: CheckReason) -> list[int]:
     """Return the IDs of new jobs."""
     return [
         database.ask(f"{reason}-{number}.example", reason).jobs[0][0] for number in range(count)
@@ -42,8 +42,8 @@ def test_a_sweeper_that_sleeps_loses_the_turn_by_the_database_clock(database: Ri
 
 
 def test_due_jobs_come_in_batches_interactive_and_oldest_first(database: Rig) -> None:
-    bulk = ask_many(database, 3, FetchReason.IMPORT)
-    interactive = ask_many(database, 4, FetchReason.PERSON)
+    bulk = ask_many(database, 3, CheckReason.IMPORT)
+    interactive = ask_many(database, 4, CheckReason.PERSON)
 
     batches = [
         database.due.due_without_message(None, 3),
@@ -70,10 +70,10 @@ def test_a_job_needs_no_message_before_it_is_due(database: Rig) -> None:
 
 @pytest.mark.parametrize(
     ("reason", "pool"),
-    [(FetchReason.PERSON, Pool.INTERACTIVE), (FetchReason.IMPORT, Pool.BULK)],
+    [(CheckReason.PERSON, Pool.INTERACTIVE), (CheckReason.IMPORT, Pool.BULK)],
 )
 def test_a_running_job_without_heartbeat_for_a_lease_is_published(
-    database: Rig, reason: FetchReason, pool: Pool
+    database: Rig, reason: CheckReason, pool: Pool
 ) -> None:
     [job_id] = ask_many(database, 1, reason)
     database.lease(job_id, pool=pool)

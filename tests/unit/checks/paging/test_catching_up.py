@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.passes import MAX_EXTRA_PASSES, checkpoint_after
 from tests.support.builders import NOON, a_page, an_ad
@@ -47,13 +47,13 @@ def test_a_hopeless_walk_ends_early_and_the_next_check_finds_what_it_missed():
 
     first = check(stage)
 
-    assert (first.state, first.unseen) == (FetchState.DONE, None)
+    assert (first.state, first.unseen) == (CheckState.DONE, None)
     assert first.pages < 5 * 26
     assert first.found < 2_600
 
     stage.walked.moved = 0
 
-    assert check(stage).is_refresh
+    assert check(stage).is_short
     assert len(stage.stored()) == 2_600
 
 
@@ -65,7 +65,7 @@ def test_a_hopeless_short_check_is_measured_by_the_running_ads():
 
     refresh = check(stage)
 
-    assert refresh.is_refresh
+    assert refresh.is_short
     assert refresh.pages < 5 * 16
 
 

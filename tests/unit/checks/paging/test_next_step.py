@@ -9,9 +9,9 @@ from ppcfetch.archive.ad import TotalRange
 from ppcfetch.checks.paging.checkpoint import MAX_RESTARTS, Checkpoint
 from ppcfetch.checks.paging.next_step import (
     AskAgain,
+    PagingState,
     StartFromTop,
     Store,
-    WalkState,
     decide_next_step,
 )
 from ppcfetch.errors import (
@@ -46,7 +46,7 @@ def at(checkpoint, failures=0, reason=None, **facts):
         error="failed" if failures else None,
         wait_reason=reason and WaitReason(reason),
     )
-    return WalkState(job, checkpoint, **facts)
+    return PagingState(job, checkpoint, **facts)
 
 
 def describe(step):
@@ -132,7 +132,7 @@ def test_a_cursor_that_has_brought_ads_is_not_doubted_at_its_repeat(checkpoint):
 
 def test_an_unreadable_top_gets_its_own_repeat_after_an_unreadable_cursor():
     def outcome_of(checkpoint, job):
-        step = decide_next_step(WalkState(job, checkpoint), UNREADABLE)
+        step = decide_next_step(PagingState(job, checkpoint), UNREADABLE)
         if isinstance(step, StartFromTop):
             return outcome_of(step.checkpoint, job)
         return outcome_for_error(step.error, job, max_attempts=5, jitter=0)

@@ -6,7 +6,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.ad import TotalRange
-from ppcfetch.checks.lifecycle.fetch import FetchState
+from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.errors import (
     ArchiveBlocked,
     ArchiveChanged,
@@ -54,7 +54,7 @@ def test_attempts_are_used_up_only_without_progress() -> None:
         stage.sweep(worker)
 
     assert [type(outcome) for outcome in outcomes] == [RetryLater] * 7 + [Dead]
-    assert stage.database.get(asked.fetch.id).state is FetchState.FAILED
+    assert stage.database.get(asked.fetch.id).state is CheckState.FAILED
     assert len(stage.redis.state.dead) == 1
     assert stage.messages() == 0
 
@@ -94,7 +94,7 @@ def test_a_change_of_the_archive_kills_few_jobs() -> None:
 def test_the_first_read_of_a_large_domain_ends_as_partial() -> None:
     """It continues behind the last page, and never asks again."""
     stage = Stage(pages=5)
-    stage.ask_above = 2
+    stage.first_check_limit = 2
     many = TotalRange(100, 200)
     stage.archive.answers = [
         replace(a_page(*stage.archive.ads_of(n), next_cursor=str(n + 1)), total=many)
@@ -109,7 +109,7 @@ def test_the_first_read_of_a_large_domain_ends_as_partial() -> None:
 
     [fetch] = stage.database.fetches.values()
     assert isinstance(stopped, Stopped)
-    assert (fetch.state, fetch.needs_consent, worker.work()) == (FetchState.PARTIAL, True, [])
+    assert (fetch.state, fetch.needs_consent, worker.work()) == (CheckState.PARTIAL, True, [])
     assert stage.archive.asked == [None, "1", "2"][: fetch.pages]
 
 
@@ -216,7 +216,7 @@ def test_an_answer_that_cannot_be_read_kills_the_job_when_it_comes_twice_for_one
     stage.archive.answers = [odd, a_page(an_ad(1), next_cursor="1"), odd, odd]
 
     outcomes = []
-    while stage.database.get(asked.fetch.id).state is FetchState.ACTIVE:
+    while stage.database.get(asked.fetch.id).state is CheckState.ACTIVE:
         outcomes += worker.work()
         stage.pass_time(timedelta(minutes=20))
         stage.sweep(worker)
@@ -234,13 +234,13 @@ def test_nothing_behind_a_cursor_is_a_gap_when_it_is_said_three_times() -> None:
     stage.archive.answers = [first, a_page(), ArchiveUnavailable("503"), a_page(), a_page(), top]
 
     outcomes = []
-    while stage.database.get(asked.fetch.id).state is FetchState.ACTIVE:
+    while stage.database.get(asked.fetch.id).state is CheckState.ACTIVE:
         outcomes += worker.work()
         stage.pass_time(timedelta(minutes=20))
         stage.sweep(worker)
 
     assert [type(outcome) for outcome in outcomes] == [RetryLater] * 3 + [Done]
-    assert stage.database.get(asked.fetch.id).state is FetchState.PARTIAL
+    assert stage.database.get(asked.fetch.id).state is CheckState.PARTIAL
     assert stage.archive.asked == [None, "1", "1", "1", "1", None]
 
 
@@ -257,7 +257,7 @@ def test_a_walk_in_a_circle_ends_with_a_gap_and_keeps_what_the_last_page_brought
     assert isinstance(outcome, Done)
     assert "gap" in stage.database.get(asked.fetch.id).error
     assert len(stage.database.ads) == 4
-    assert stage.database.get(asked.fetch.id).state is FetchState.PARTIAL
+    assert stage.database.get(asked.fetch.id).state is CheckState.PARTIAL
 
 
 def test_a_page_out_of_order_is_stored_and_counted_as_a_warning() -> None:

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from ppcfetch.archive.ad import ArchivePage, Query, TotalRange
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.wire.page import read_page
-from ppcfetch.checks.lifecycle.fetch import FetchReason, FetchState
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.checks.paging.run_job import MAX_BARREN_PAGES
 from ppcfetch.errors import (
     ArchiveRejected,
@@ -95,7 +95,7 @@ def test_a_walk_ends_soon_after_the_last_new_ad(
     stage = Stage()
     archive = ScriptedArchive(script, dated)
     stage.walked = archive
-    asked = stage.request(FetchReason.IMPORT)
+    asked = stage.request(CheckReason.IMPORT)
     worker = stage.worker(Pool.BULK, budget=RunBudget(pages_a_run, timedelta(hours=1)))
 
     for _ in range(60):
@@ -105,10 +105,10 @@ def test_a_walk_ends_soon_after_the_last_new_ad(
 
     job, fetch = stage.database.jobs[1].job, stage.database.get(asked.fetch.id)
     assert job.state in {JobState.DONE, JobState.DEAD}
-    if fetch.state is FetchState.DONE:
+    if fetch.state is CheckState.DONE:
         assert (archive.has_ended, fetch.error) == (True, None)
     else:
-        assert fetch.state is (FetchState.PARTIAL if fetch.pages else FetchState.FAILED)
+        assert fetch.state is (CheckState.PARTIAL if fetch.pages else CheckState.FAILED)
         assert fetch.error
     # An empty end is asked for up to three times before it is believed: it is no barren page.
     pages = [page for page in archive.pages if page.ads or page.next_cursor]

@@ -1,0 +1,353 @@
+"""Detect copy changes in a domain's ads: phrases and offers that appear, change or end.
+
+`write_copy_changes` feeds `CopyChangeDetector` with versions of ads (see the package's docstring
+for terms). Copy changes are revised as more ads are read: "now also advertises" becomes a cut, or
+an OCR result is confirmed.
+
+The history may be partial. The rules only need the latest sightings of the topics in question, and
+of the phrases that share a search key with them.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
+from datetime import date, timedelta
+from functools import cached_property
+from itertools import groupby
+
+from ppcfetch.ad_copy.affected_ads import mark_single_day, widen_share, widen_share_by_old_ads
+from ppcfetch.ad_copy.copy_changes import ENDINGS, REPLACEMENT_GRACE
+from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog, build_event
+from ppcfetch.ad_copy.history import (
+    AdVersion,
+    PhraseHistory,
+    Sighting,
+    best_phrase,
+    is_certain,
+    last_seen,
+)
+from ppcfetch.ad_copy.launches import day_of_end, is_unnamed_perk
+from ppcfetch.ad_copy.messages import is_rewording, is_worth_reading
+from ppcfetch.ad_copy.misreadings import without_misread_repeats
+from ppcfetch.ad_copy.offer_changes import OfferChangeDetector
+from ppcfetch.ad_copy.offer_keys import benefit_hashes, variant_hash
+from ppcfetch.ad_copy.phrase import Phrase, numberless_key, terms_of
+from ppcfetch.ad_copy.phrasebook import Phrasebook
+from ppcfetch.ad_copy.slots import find_families
+from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
+from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.news_kinds import MoveKind
+
+_NEW_PHRASE_KINDS = frozenset({MoveKind.NEW_PHRASE, MoveKind.RARE_PHRASE, MoveKind.VARIANT})
+
+
+class CopyChangeDetector:
+    """Detects and revises copy changes, adding to a domain's history and its log of events."""
+
+    def __init__(self, history: PhraseHistory, log: CopyEventLog, first_day: date) -> None:
+        """Copy changes before `first_day` are not reported."""
+        self._history, self._log, self._first_day = history, log, first_day
+        self.offers = OfferChangeDetector(history, log)
+        self._as_stored = {event.event_id: replace(event) for event in log.events}
+        self._by_numberless_key: dict[str, Sighting] = {}
+        self._known_words: set[str] = set()
+        self._newly_shown: defaultdict[int, list[Sighting]] = defaultdict(list)
+        """The sightings in ads that did not show their topic before."""
+        sightings = (seen for topic in history.topics for seen in history.sightings[topic])
+        self._index_words(sorted(sightings, key=lambda sighting: sighting.version.first_day))
+
+    def judge(self, versions: Iterable[AdVersion], *, is_inferred: bool) -> list[CopyEvent]:
+        """Add ad versions to the history, day by day, and return the copy changes that they show.
+
+        `is_inferred` means that the copy changes were not observed, but follow from the ads' dates.
+        """
+        history, events = self._history, list[CopyEvent]()
+        in_order = sorted(versions, key=lambda version: version.first_day)
+        quote_offers(history.phrases, in_order)
+        for day, group in groupby(in_order, key=lambda version: version.first_day):
+            # The earliest ads that the archive still lists were not the first to say their words.
+            is_earliest = is_inferred and day <= history.first_day
+            day_versions = list(group)
+            edited = {topic for ad in day_versions if ad.is_edit for topic in history.topics_in(ad)}
+            for event in self._detect_day(day, day_versions):
+                if is_earliest and event.move.kind is MoveKind.NEW_PHRASE:
+                    event.move = replace(event.move, kind=MoveKind.RARE_PHRASE)
+                if is_earliest and event.move.kind is MoveKind.NEW_OFFER:
+                    ads_before = history.count_ads("", day - timedelta(days=1))
+                    event.move = replace(event.move, is_earliest=not ads_before)
+                is_edited = event.move.topic in edited
+                event.move = replace(event.move, is_inferred=is_inferred and not is_edited)
+                events.append(self._log.add(event))
+        return events
+
+    def find_endings(
+        self, unshown: timedelta, topics: Collection[int] | None = None
+    ) -> list[CopyEvent]:
+        """Record and return the endings of offers and headline parts absent for `unshown`."""
+        history, endings = self._history, []
+        for topic in sorted(history.topics if topics is None else topics):
+            sample = history.sample(topic)
+            if not sample:
+                continue
+            last, end = last_seen(sample), self._log.ended.get(topic)
+            day = max(last + unshown, day_of_end(sample) if sample[0].phrase.terms else last)
+            is_reported = end is not None and (end.away_since or end.day) >= last
+            if is_reported or not self._first_day <= day <= history.today:
+                continue
+            sightings = history.sightings[topic]
+            final = [seen for seen in sightings if seen.version.last_day > last - unshown]
+            if kind := self.kind_of_ending(topic, final):
+                event = build_event(kind, day, final)
+                event.away_since = last
+                self._update_ad_count(event, final, final)
+                endings.append(self._log.add(event))
+        return endings
+
+    def revise(self, topics: Collection[int] | None = None) -> list[CopyEvent]:
+        """Update the events from the history, and return the stored events that changed.
+
+        If `topics` is given, stored copy changes about other topics are skipped.
+        """
+        offer_events = []
+        for event in self._log.events:
+            copy_change = event.move
+            own_topics = (copy_change.topic, copy_change.old_topic)
+            is_concerned = topics is None or any(topic in topics for topic in own_topics)
+            if event.event_id and not is_concerned:
+                continue
+            if event.event_id and copy_change.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
+                self._backdate_launch(event)
+            is_recent = event.event_id is None or event.day >= self._history.today - RECENT_PERIOD
+            if is_recent and copy_change.kind not in ENDINGS:
+                self._revise_event(event)
+            # Only an offer's launch, spread or change has a level. Later ads may confirm it.
+            if copy_change.level:
+                self.offers.reevaluate(event)
+                offer_events.append(event)
+            mark_single_day(self._history, event)
+        if offer_events:
+            widen_share_by_old_ads(self._history, *offer_events)
+        self._newly_shown.clear()
+        stored = (event for event in self._log.events if event.event_id)
+        return [event for event in stored if event != self._as_stored.get(event.event_id)]
+
+    def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
+        """Classify a topic's ending from its last sightings; None if it is not reported."""
+        # `began` is the topic's latest start. A replaced or misread phrase has no ending.
+        began, phrase = self._log.began.get(topic), best_phrase(final)
+        since = max(began.day if began else date.min, last_seen(final) - REPLACEMENT_GRACE)
+        is_replaced = topic in self._log.replaced_on and self._log.replaced_on[topic] >= since
+        if is_replaced or self._log.is_suspect(topic):
+            return None
+        has_stopped = all(seen.version.is_current for seen in final)
+        is_sure = is_certain(self._history.sample(topic))
+        if phrase.terms and (is_unnamed_perk(phrase) or self.offers.runs_for_others(phrase)):
+            return None
+        if phrase.is_offer and not began and self._is_duplicate_ending(phrase, last_seen(final)):
+            return None
+        if phrase.is_offer:
+            # Say "ended" only if the text is certain and its ads stopped, or several dropped it.
+            # Otherwise, and for a minor sale, say only that the offer is no longer seen.
+            is_clear = is_sure and (has_stopped or len({seen.version.ad for seen in final}) > 1)
+            is_minor = began.move.is_minor if began else phrase.place is not Place.HEADLINE
+            is_minor_sale = phrase.is_sale and is_minor
+            return MoveKind.OFFER_ENDED if is_clear and not is_minor_sale else MoveKind.OFFER_UNSEEN
+        is_headline = phrase.place is Place.HEADLINE and not ends_in_ellipsis(phrase.text)
+        return MoveKind.PHRASE_ENDED if is_headline and has_stopped else None
+
+    def _is_duplicate_ending(self, offer: Phrase, last_day: date) -> bool:
+        """Return whether the same amounts end that day in other words, reported instead."""
+        benefits = benefit_hashes(offer)
+        return any(
+            other.is_offer and other.topic in self._log.began
+            for version, other in self._history.sample(benefits[0], offer.advertiser_id)
+            if version.last_day == last_day and benefit_hashes(other) == benefits
+        )
+
+    def _detect_day(self, day: date, versions: Sequence[AdVersion]) -> list[CopyEvent]:
+        """Add the versions that began on one day; return events of offers, then other phrases."""
+        history = self._history
+        shown: defaultdict[int, list[Sighting]] = defaultdict(list)
+        for version in versions:
+            phrases = [*history.topics_in(version).values(), *history.offers_in(version)]
+            for phrase in dict.fromkeys(phrases):
+                shown[phrase.topic].append(Sighting(version, phrase))
+        # Look up what was known before this day, while the history still lacks the day's versions.
+        offers = [
+            group for group in shown.values() if group[0].phrase.terms and day >= self._first_day
+        ]
+        earlier = {group[0].phrase.topic: history.related(group) for group in offers}
+        new_phrases = [
+            group
+            for topic, group in shown.items()
+            if day >= self._first_day and topic not in earlier and not history.sample(topic)
+        ]
+        previous = {version.ad: history.latest.get(version.ad) for version in versions}
+        for version in versions:
+            self._add_version(version)
+        events = self._detect_offers(day, offers, earlier, previous)
+        reported_ads = {ad for event in events for ad in _ads_of(shown[event.move.topic])}
+        # A new phrase is minor if the offers' events already quote it, or cover all its ads.
+        major = [event.move for event in events if not event.move.is_minor]
+        major_phrases = (history.phrases[copy_change.phrase_id] for copy_change in major)
+        quoted = {(phrase.advertiser_id, phrase.headline) for phrase in major_phrases}
+        for group in sorted(new_phrases, key=_prominence):
+            is_quoted = all((phrase.advertiser_id, phrase.text) in quoted for _, phrase in group)
+            is_reported = is_quoted or _ads_of(group) <= reported_ads
+            event = self._classify_phrase(day, group, is_reported=is_reported)
+            events.append(event)
+            if not event.move.is_minor:
+                reported_ads |= _ads_of(group)
+        self._index_words(sighting for group in shown.values() for sighting in group)
+        return events
+
+    def _detect_offers(
+        self,
+        day: date,
+        offers: Iterable[list[Sighting]],
+        earlier: Mapping[int, list[Sighting]],
+        previous: Mapping[tuple[str, str], AdVersion | None],
+    ) -> list[CopyEvent]:
+        """Return a day's events of offers, given related sightings and each ad's last version."""
+        history, events, done_topics = self._history, list[CopyEvent](), set[int]()
+        # "20% Off Boots From $50" comes first, so that "20% Off" is not a second launch.
+        for group in sorted(offers, key=_completeness, reverse=True):
+            topic = group[0].phrase.topic
+            same_day = [
+                seen for seen in history.related(group[:1]) if seen.phrase.topic in done_topics
+            ]
+            replaced = {old for seen in group if (old := previous[seen.version.ad])}
+            detected = self.offers.detect(day, group, earlier[topic] + same_day, replaced)
+            events += without_misread_repeats(history, self._log, detected)
+            done_topics.add(topic)
+        # Flag likely OCR errors, then group the events that belong in one row of news.
+        self.offers.flag_misreadings(events)
+        self.offers.assign_families(events)
+        return events
+
+    def _add_version(self, version: AdVersion) -> None:
+        history = self._history
+        previous_topics = history.topics_in(history.latest.get(version.ad))
+        for topic, phrase in history.topics_in(version).items():
+            if topic not in previous_topics:
+                self._newly_shown[topic].append(Sighting(version, phrase))
+        history.add(version)
+
+    def _classify_phrase(self, day: date, shown: list[Sighting], *, is_reported: bool) -> CopyEvent:
+        """Return a new phrase's copy change, which is minor if its ads are already reported."""
+        phrase = best_phrase(shown)
+        if old := self._by_numberless_key.get(numberless_key(phrase)):
+            return build_event(MoveKind.PHRASE_CHANGED, day, shown).replacing(old)
+        if is_rewording(phrase, self._known_words):
+            return build_event(MoveKind.VARIANT, day, shown)
+        is_major = not is_reported and is_worth_reading(self._history, shown, self._known_words)
+        return build_event(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
+
+    def _backdate_launch(self, launch: CopyEvent) -> None:
+        """Backdate and demote a launch if a newly read ad had the phrase over a week earlier."""
+        days = [
+            sighting.version.first_day
+            for sighting in self._newly_shown[launch.move.topic]
+            if sighting.phrase.advertiser_id == launch.advertiser_id
+            and sighting.version.first_day < launch.day - RECENT_PERIOD
+            and sighting.version.last_day >= launch.day - RECENT_PERIOD
+        ]
+        if days:
+            launch.day = min(days)
+            launch.move = replace(launch.move, kind=MoveKind.RARE_PHRASE, is_inferred=True)
+
+    def _revise_event(self, event: CopyEvent) -> None:
+        """Recount a copy change's ads, and update its kind, family and `is_doubted`."""
+        copy_change, history, old_count = event.move, self._history, event.ads
+
+        def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
+            current = (seen for seen in sightings if seen.version.last_day >= event.day)
+            return [seen for seen in current if not variant or variant_hash(seen.phrase) == variant]
+
+        # A change is about one wording of an offer, and a launch about all.
+        phrase_id, is_change = copy_change.phrase_id, copy_change.old_topic and copy_change.wording
+        variant = variant_hash(history.phrases[phrase_id]) if is_change else None
+        shown = showing(history.sightings[variant or copy_change.topic])
+        added = showing(self._newly_shown[copy_change.topic]) if event.event_id else shown
+        self._update_ad_count(event, added, shown)
+        if copy_change.old_topic and not variant:
+            topics = (copy_change.topic, copy_change.old_topic)
+            event.is_doubted = not all(is_certain(history.sample(topic)) for topic in topics)
+        elif copy_change.kind in _NEW_PHRASE_KINDS and not history.phrases[phrase_id].terms:
+            # Demote a phrase that follows an older template; promote a rare one that gained ads.
+            family = copy_change.family or self._families.get(copy_change.topic)
+            kind = copy_change.kind
+            if family and any(
+                sighting.version.first_day < event.day for sighting in history.sample(family)
+            ):
+                kind = MoveKind.VARIANT
+            elif kind is MoveKind.RARE_PHRASE and 0 < old_count < event.ads:
+                kind = MoveKind.NEW_PHRASE if is_worth_reading(history, shown) else kind
+            event.move = replace(event.move, kind=kind, family=family)
+
+    @cached_property
+    def _families(self) -> Mapping[int, int]:
+        """Family IDs by topic: "Sofas in Ely" and "Sofas in Leeds" share one. Stored IDs win."""
+        first_topics, began = find_families(self._history), self._log.began
+        stored = {topic: event.move.family for topic, event in began.items() if event.move.family}
+        return {topic: stored.get(first, first) for topic, first in first_topics.items()}
+
+    def _update_ad_count(
+        self, event: CopyEvent, added: list[Sighting], shown: list[Sighting]
+    ) -> None:
+        """Add ads to a stored copy change's count, or count a new copy change's ads."""
+        latest_first = sorted(added, key=lambda sighting: sighting.version.first_day, reverse=True)
+        ads = dict.fromkeys(sighting.version.ad for sighting in latest_first)
+        listed_ads = {(event.advertiser_id, creative) for creative in event.creative_ids}
+        count = event.ads + len(ads.keys() - listed_ads) if event.event_id else len(ads)
+        if count > event.ads:
+            creatives = [
+                creative for advertiser, creative in ads if advertiser == event.advertiser_id
+            ]
+            event.ads = count
+            event.creative_ids = [*dict.fromkeys([*event.creative_ids, *creatives])]
+            widen_share(self._history, event, shown, event.day + RECENT_PERIOD)
+
+    def _index_words(self, sightings: Iterable[Sighting]) -> None:
+        """Remember the words of these phrases, so that later ads with those words are not new."""
+        latest = {sighting.phrase.id: sighting for sighting in sightings}.values()
+        for sighting in latest:
+            self._known_words.update(sighting.phrase.words)
+            if not sighting.phrase.terms:
+                self._by_numberless_key[numberless_key(sighting.phrase)] = sighting
+
+
+def quote_offers(
+    phrases: dict[int, Phrase], versions: Iterable[AdVersion], book: Phrasebook | None = None
+) -> None:
+    """Join each offer with the headline of its ad. Fills `named_ids` and adds to `phrases`."""
+    unquoted = {ad: [phrases[key] for key in ad.phrase_ids] for ad in versions if not ad.named_ids}
+    ads = {ad: parts for ad, parts in unquoted.items() if any(phrase.terms for phrase in parts)}
+    if not ads:
+        return
+    book = book or Phrasebook(phrases.values())
+    for version, offers in zip(ads, book.quote(list(ads.values())), strict=True):
+        version.named_ids[:] = [offer.id for offer in offers]
+        phrases.update({offer.id: offer for offer in offers})
+    phrases.update({phrase.id: phrase for phrase in book.added})
+
+
+def _completeness(shown: Sequence[Sighting]) -> tuple[bool, bool, int, bool]:
+    """Return a sort key that is higher for offers that state more."""
+    offer = shown[0].phrase
+    return (
+        offer.says_was,
+        offer.is_offer,
+        len(terms_of(offer).amounts),
+        bool(terms_of(offer).detail),
+    )
+
+
+def _ads_of(shown: Iterable[Sighting]) -> frozenset[tuple[str, str]]:
+    return frozenset(sighting.version.ad for sighting in shown)
+
+
+def _prominence(shown: Sequence[Sighting]) -> tuple[int, int]:
+    """Return a sort key: phrases in the most ads first, then by position in the ad."""
+    version, phrase = shown[0]
+    return -len(shown), version.phrase_ids.index(phrase.id)

@@ -1,0 +1,325 @@
+"""Request, read and cancel checks in PostgreSQL.
+
+A request joins the domain's active check, continues a check that stopped at its spending limit,
+creates a new check with its job, or is refused. A visit is a request triggered merely by opening
+the domain's page. To promote a check is to move it from the bulk to the interactive worker pool.
+"""
+
+from datetime import datetime
+from typing import Any
+
+from sqlalchemy import Connection, Engine, Row, text
+
+from ppcfetch.archive.ad import TotalRange
+from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.checks.lifecycle.check import (
+    CHECK_JOB,
+    Check,
+    CheckKind,
+    CheckReason,
+    CheckState,
+    CheckTask,
+    Freshness,
+)
+from ppcfetch.checks.lifecycle.postgres.agreement import (
+    agree_to_pay,
+    continue_for_user,
+    join_billed,
+)
+from ppcfetch.checks.lifecycle.postgres.budget import limit_reached
+from ppcfetch.checks.lifecycle.postgres.continuing import is_recently_stopped
+from ppcfetch.checks.lifecycle.postgres.ends import cancel_check
+from ppcfetch.checks.lifecycle.postgres.handover import charge_remaining_pages, record_allowance
+from ppcfetch.checks.lifecycle.postgres.promotion import (
+    promote_on_request,
+    promote_on_visit,
+    require_room_to_promote,
+)
+from ppcfetch.checks.lifecycle.postgres.requesters import (
+    add_consent,
+    add_requester,
+    lock_for_joining,
+)
+from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
+from ppcfetch.checks.lifecycle.price import price_check
+from ppcfetch.checks.lifecycle.request import AlreadyFresh, CheckRequest, RequestedCheck
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.errors import DatabaseUnavailable, NotFound
+from ppcfetch.formatting import _, format_moment
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.pool import Pool
+from ppcfetch.queue.job import NewJob
+from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW, admit_committed
+from ppcfetch.queue.postgres.kinds import enqueue_jobs
+
+CHECK_COLUMNS = """
+id, job_id, domain, state, reason, asked_by, asked_at, finished_at, total_lower, total_upper, pages,
+found, new, changed, unseen, warnings, error, kind, until, in_order, shrunk, lost,
+needs_consent, broke_off, as_of, has_recent_gap,
+coalesce(started_at, (SELECT taken_at FROM jobs WHERE jobs.id = fetches.job_id)) AS started_at
+"""
+"""The columns that `check_from_row` needs. The statement must not give `fetches` an alias.
+
+`started_at` is stored with the first page; until then it is taken from the job."""
+
+
+def check_from_row(row: Row[Any]) -> Check:
+    """Return the check of a row that has `CHECK_COLUMNS`."""
+    return Check(
+        id=row.id,
+        job_id=row.job_id,
+        domain=DomainName(row.domain),
+        state=CheckState(row.state),
+        reason=CheckReason(row.reason),
+        asked_by=row.asked_by,
+        asked_at=row.asked_at,
+        started_at=row.started_at,
+        finished_at=row.finished_at,
+        total=total_of(row),
+        pages=row.pages,
+        found=row.found,
+        new=row.new,
+        changed=row.changed,
+        unseen=row.unseen,
+        warnings=row.warnings,
+        error=row.error,
+        kind=CheckKind(row.kind),
+        until=row.until,
+        in_order=row.in_order,
+        shrunk=row.shrunk,
+        lost=row.lost,
+        needs_consent=row.needs_consent,
+        broke_off=row.broke_off,
+        as_of=row.as_of,
+        has_recent_gap=row.has_recent_gap,
+    )
+
+
+def total_of(row: Row[Any]) -> TotalRange | None:
+    """Return how many ads the archive lists, for the row of a check or a domain."""
+    is_known = row.total_lower is not None and row.total_upper is not None
+    return TotalRange(row.total_lower, row.total_upper) if is_known else None
+
+
+_MAX_ATTEMPTS = 5
+
+POOLS = {
+    CheckReason.PERSON: Pool.INTERACTIVE,
+    CheckReason.COMMAND: Pool.INTERACTIVE,
+    CheckReason.IMPORT: Pool.BULK,
+    CheckReason.SCHEDULE: Pool.BULK,
+}
+"""The pool in which a job starts: interactive if somebody waits for it, else bulk."""
+
+# Serialises a user's requests, so that two cannot both take the last slot for concurrent checks.
+_LOCK_USER = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.asker', :user))")
+
+_ADD_DOMAIN = text("""
+INSERT INTO domains (domain, title) VALUES (:domain, :title) ON CONFLICT (domain) DO NOTHING
+""")
+
+_READ_DOMAIN = text("""
+SELECT checked_at, attempted_at, clock_timestamp() AS now
+FROM domains WHERE domain = :domain
+""")
+
+# A domain without ads may be pruned at this moment: then it has to be added again.
+_LOCK_DOMAIN = text(_READ_DOMAIN.text + " FOR KEY SHARE")
+
+_SELECT_ACTIVE = text(f"""
+SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = :domain AND state = 'active'
+""")  # noqa: S608 -- our own names
+
+_SELECT_STOPPED = text(f"""
+SELECT {CHECK_COLUMNS} FROM fetches
+WHERE id = (SELECT id FROM stopped_checks WHERE domain = :domain)
+""")  # noqa: S608 -- our own names
+
+_INSERT_CHECK = text(f"""
+INSERT INTO fetches (domain, reason, asked_by, asked_at, kind, until, job_id)
+VALUES (:domain, :reason, :user, clock_timestamp(), :kind, :until, nextval('jobs_id_seq'))
+ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
+RETURNING {CHECK_COLUMNS}
+""")  # noqa: S608 -- our own names
+
+
+def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[Any], bool]:
+    """Join, continue or create a check of the domain; return its row, and whether it existed.
+
+    A check that has recently stopped at its ceiling is returned as it is, and will not run, unless
+    the request consents to continuing it.
+    Raises: NotAllowedNow if the domain is fresh, or the user has reached a limit.
+    """
+    if request.limit is not None and request.asked_by is not None:
+        connection.execute(_LOCK_USER, {"user": request.asked_by})
+    parameters = {"domain": request.domain.name}
+    # Retry if a concurrent transaction ends or creates a check, or deletes the domain.
+    for _attempt in range(_MAX_ATTEMPTS):
+        if request.is_visit:
+            _refuse_if_tried_lately(connection, request)
+        active = connection.execute(_SELECT_ACTIVE, parameters).one_or_none()
+        if active is not None:
+            if lock_for_joining(connection, active.id):
+                _join_check(connection, request, active)
+                return active, True
+            continue
+        if stopped := _reuse_stopped_check(connection, request):
+            return stopped, True
+        _refuse_if_fresh_or_at_limit(connection, request)
+        connection.execute(_ADD_DOMAIN, parameters | {"title": request.domain.title})
+        created = _create_check(connection, request)
+        if created is not None:
+            return created, False
+    raise DatabaseUnavailable(f"fetches of {request.domain} begin and end too fast")
+
+
+def check_job(
+    row: Any,
+    pool: Pool,
+    requester: str,
+    *,
+    is_first: bool = False,
+    max_searches: int | None = None,
+    is_newest_page: bool = False,
+) -> NewJob:
+    """Return the job of a new check, from a row with its id, job_id, domain and until."""
+    until: datetime | None = row.until
+    task = CheckTask(row.id, DomainName(row.domain), is_first, is_newest_page=is_newest_page)
+    return NewJob(
+        kind=CHECK_JOB,
+        task=task.to_json(),
+        subject=task.domain.name,
+        requester=requester,
+        pool=pool,
+        checkpoint={"until": until.isoformat()} if until else {},
+        id=row.job_id,
+        max_searches=max_searches,
+    )
+
+
+def _join_check(connection: Connection, request: CheckRequest, active: Row[Any]) -> None:
+    """Add the requester to an active check. A visit changes at most its pool and queue position."""
+    check = check_from_row(active)
+    if request.is_visit and POOLS[check.reason] is Pool.BULK:
+        promote_on_visit(connection, request, check)
+        return
+    if POOLS[request.reason] is Pool.INTERACTIVE and not request.is_visit:
+        # An explicit request promotes the check. If a provider bills us (there is a `quota`), the
+        # user may have to take over its cost, and does not join if they cannot or have not agreed.
+        require_room_to_promote(connection, request, check)
+        quota = read_quota(connection)
+        if quota and not join_billed(connection, quota, request, check):
+            return
+        if not quota and request.gives_consent is not False:
+            add_consent(connection, active.job_id, request.asked_by)
+        promote_on_request(connection, request, check)
+    record_allowance(connection, [active.id], request.pages_per_day)
+    add_requester(connection, active.id, request.asked_by)
+
+
+def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[Any] | None:
+    """Return the domain's stopped check, after continuing it if the request consents.
+
+    Reusing it avoids paying for the same pages again. Return None if a new check is needed: there
+    is no stopped check, or it is outdated or cannot be continued.
+    """
+    parameters = {"domain": request.domain.name}
+    stopped = connection.execute(_SELECT_STOPPED, parameters).one_or_none()
+    if stopped is None:
+        return None
+    quota = read_quota(connection)
+    # Unless the request says otherwise, continue only if no provider bills the searches.
+    consents = quota is None if request.gives_consent is None else request.gives_consent
+    if not consents or POOLS[request.reason] is not Pool.INTERACTIVE:
+        return stopped if is_recently_stopped(connection, stopped.id, request.window) else None
+    if refusal := limit_reached(connection, request.asked_by, request.limit, None):
+        raise refusal
+    check = check_from_row(stopped)
+    if not continue_for_user(connection, quota, request, check):
+        return None
+    add_requester(connection, check.id, request.asked_by)
+    promote_on_request(connection, request, check)
+    record_allowance(connection, [check.id], request.pages_per_day)
+    charge_remaining_pages(connection, check.id, request.asked_by)
+    return connection.execute(_SELECT_ACTIVE, parameters).one()
+
+
+def _refuse_if_tried_lately(connection: Connection, request: CheckRequest) -> None:
+    """Refuse a visit after a recent check, which may have been stopped since the page was sent."""
+    row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
+    if row is None:
+        return
+    if not Freshness(row.checked_at, row.attempted_at).is_checked_on_visit(row.now, request.window):
+        raise AlreadyFresh(_("A check of {} has ended recently.").format(request.domain))
+
+
+def _refuse_if_fresh_or_at_limit(connection: Connection, request: CheckRequest) -> None:
+    """Raise if the domain was checked within `request.window`, or the user is at a limit."""
+    row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
+    if row is not None and not request.force:
+        freshness = Freshness(row.checked_at, row.attempted_at)
+        if not freshness.is_stale(row.now, request.window):
+            template = _("{} is fresh: it was last checked on {}")
+            raise AlreadyFresh(template.format(request.domain, format_moment(row.checked_at)))
+    if refusal := limit_reached(connection, request.asked_by, request.limit, request.pages_per_day):
+        raise refusal
+
+
+def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | None:
+    """Return the new check; None if somebody else has made one or deleted the domain meanwhile."""
+    domain = connection.execute(_LOCK_DOMAIN, {"domain": request.domain.name}).one_or_none()
+    if domain is None:
+        return None
+    size = read_sizes(connection, [request.domain.name])[request.domain.name]
+    price = price_check(size, request.reach)
+    parameters = {
+        "domain": request.domain.name,
+        "reason": str(request.reason),
+        "user": request.asked_by,
+        "kind": str(price.kind),
+        "until": price.until,
+    }
+    row = connection.execute(_INSERT_CHECK, parameters).one_or_none()
+    if row is None:
+        return None
+    pool, is_first = POOLS[request.reason], domain.checked_at is None
+    # The job's spending limit depends on the cost that the user was shown (`accepts`).
+    ceiling = price.allowed(request.accepts, is_unattended=request.is_unattended)
+    job = check_job(row, pool, request.requester, is_first=is_first, max_searches=ceiling)
+    enqueue_jobs(connection, [job])
+    if request.accepts and price.needs_agreement and read_quota(connection):
+        agree_to_pay(connection, row.job_id, request.asked_by, ceiling)
+    if request.asked_by is not None:
+        add_requester(connection, row.id, request.asked_by)
+    return row
+
+
+_SELECT_CHECK = text(f"SELECT {CHECK_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
+
+
+class PostgresChecks:
+    """The port `ppcfetch.checks.lifecycle.request.Checks` on PostgreSQL."""
+
+    def __init__(self, engine: Engine, window: int = ADMISSION_WINDOW) -> None:
+        self._engine = engine
+        self._admission_window = window
+
+    def request(self, request: CheckRequest) -> RequestedCheck:
+        """Join the domain's active check, or create one with its job."""
+        with translate_db_errors(), self._engine.begin() as connection:
+            row, joined = store_request(connection, request)
+        jobs = admit_committed(self._engine, self._admission_window, [row.job_id])
+        return RequestedCheck(check_from_row(row), jobs, joined)
+
+    def get(self, fetch_id: int) -> Check:
+        """Return a check as it is now."""
+        with translate_db_errors(), self._engine.begin() as connection:
+            row = connection.execute(_SELECT_CHECK, {"id": fetch_id}).one_or_none()
+        if row is None:
+            raise NotFound(f"there is no fetch {fetch_id}")
+        return check_from_row(row)
+
+    def cancel(self, fetch_id: int) -> bool:
+        """Cancel the check's job, which ends the check."""
+        with translate_db_errors(), self._engine.begin() as connection:
+            return cancel_check(connection, fetch_id)

@@ -1,0 +1,50 @@
+"""Compute *impact*, the score that ranks news: a change's size times the fraction of ads affected.
+
+A price cut of 25% in half of the ads has an impact of 0.125. A change without an amount has the
+fixed size of its kind; see `news_kinds.NEWS`. A row of copy changes below `MIN_IMPACT` is minor. A
+volume change is also weighted by its number of ads, so that going from 100 to 200 ads outranks
+going from 2 to 7.
+"""
+
+from ppcfetch.ad_copy.copy_changes import MIN_IMPACT, copy_change_impact
+from ppcfetch.ad_volume.thresholds import MIN_LAUNCH_ADS
+from ppcfetch.ad_volume.volume_changes import VolumeChange
+from ppcfetch.news.event import Event
+from ppcfetch.news_kinds import MoveKind
+
+_TYPICAL_CHANGE_ADS = 20
+"""A volume change of this many ads has the size of its kind. The largest approach twice that."""
+_ENDED_STOP_FACTOR = 0.2
+"""A stop keeps this fraction of its impact once the ads have resumed."""
+
+
+def impact_of(row: Event) -> float:
+    """Return the impact of an event or a row; 0 if it is neither a copy nor a volume change."""
+    if row.act:
+        return max([_volume_change_impact(row, row.act), *map(impact_of, row.under)])
+    if row.move is None:
+        return 0
+    if row.move.kind is MoveKind.SMALL_CHANGES:
+        return row.row.size * abs(sum(map(_signed_impact, row.parts)))
+    if row.parts:
+        return sum(map(impact_of, row.parts))
+    if row.steps:
+        return max(map(impact_of, row.steps))
+    return copy_change_impact(row.move, row.ads, row.read_ads)
+
+
+def has_little_impact(row: Event) -> bool:
+    """Return whether a row of copy changes is too small to highlight, like a cent off a price."""
+    return row.move is not None and impact_of(row) < MIN_IMPACT
+
+
+def _volume_change_impact(event: Event, change: VolumeChange) -> float:
+    fraction = min(1, event.ads / max(change.before, change.after, MIN_LAUNCH_ADS))
+    size = event.row.size * 2 * event.ads / (event.ads + _TYPICAL_CHANGE_ADS)
+    return size * fraction * (_ENDED_STOP_FACTOR if event.resumed_on else 1)
+
+
+def _signed_impact(change: Event) -> float:
+    """Return the impact, negated for a price rise, so that a product feed's changes cancel out."""
+    sign = 1 if change.move and change.move.is_lower else -1
+    return sign * impact_of(change) + change.unloaded_net_impact

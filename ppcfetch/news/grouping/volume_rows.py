@@ -1,0 +1,229 @@
+"""Fold a volume change and its side effects into one news row.
+
+When a shop launches 25 ads, we detect a launch, a new advertiser and three new offers. Users should
+see one row, the launch, with the offers listed beneath it. Each function that `ranking.merge` calls
+applies one such rule. `news.event` explains rows, and their `parts` and `under`.
+
+A *takedown* is the removal of almost all of a domain's ads from Google's archive.
+"""
+
+from collections import defaultdict
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import date, timedelta
+
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS, volume_change_dates
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.news.event import Event
+from ppcfetch.news.grouping.copy_rows import biggest_first
+from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.verdicts import Verdict
+
+_TAKEDOWN_LOOKBACK = timedelta(days=14)
+"""A takedown is dated by the check that confirms it, so its ads were last seen earlier."""
+
+
+@dataclass(frozen=True, slots=True)
+class NestingWindow:
+    """Selects the copy changes to list beneath a volume change or takedown.
+
+    The SQL of `queries.biggest_changes` reads these fields by name, from JSON.
+    """
+
+    act_id: int
+    first: date
+    last: date
+    of_endings: bool
+    """Whether to select the phrases that ended on these days, instead of those that began."""
+    only_ads: Sequence[str] | None = None
+    """For a launch without text ads, its example ad IDs, so that no text ad's offer is included."""
+
+    def includes(self, event: Event) -> bool:
+        """Return whether an event is a copy change that came with the volume change."""
+        change = event.move
+        if change is None:
+            return False
+        if change.old_topic and change.kind is not MoveKind.ALSO_ADVERTISED:
+            return False  # A price that replaces another is always separate news.
+        if self.only_ads is not None and set(self.only_ads).isdisjoint(event.creative_ids):
+            return False
+        has_ended = event.away_since is not None
+        day = event.away_since or event.day
+        return has_ended == self.of_endings and self.first <= day <= self.last
+
+
+def is_third_party_volume_change(event: Event) -> bool:
+    """Return whether an event is a volume change whose ads are mostly not the domain owner's."""
+    return event.act is not None and not event.is_owners
+
+
+def nesting_window(event: Event) -> NestingWindow | None:
+    """Return the window of a takedown, a stop or a volume change of the owner; otherwise None."""
+    if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
+        lookback = ARCHIVE_LAG if event.act else _TAKEDOWN_LOOKBACK
+        return NestingWindow(event.id, event.day - lookback, event.day, of_endings=True)
+    if event.act is None or not event.is_owners:
+        return None
+    first, last = volume_change_dates(event.kind, event.day, event.act)
+    lacks_text_ads = event.act.started and AdFormat.TEXT not in event.act.started
+    only_ads = event.creative_ids if lacks_text_ads else None
+    return NestingWindow(
+        event.id, first, last, of_endings=event.kind in FALL_KINDS, only_ads=only_ads
+    )
+
+
+def without_launching_accounts(events: list[Event]) -> list[Event]:
+    """Drop the "new advertiser" event of an account that launched a rival's first ads."""
+    launchers = {
+        (event.domain, event.advertiser_id)
+        for event in events
+        if event.act and event.is_owners and not event.act.before
+    }
+
+    def has_launched(event: Event) -> bool:
+        is_unreviewed = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
+        is_launcher = (event.domain, event.advertiser_id) in launchers
+        return is_unreviewed and event.is_at_rival and is_launcher
+
+    return [event for event in events if not has_launched(event)] if launchers else events
+
+
+def fold_third_party_launches(rows: Sequence[Event]) -> list[Event]:
+    """Merge a third party's earliest launch or return with the row of its arrival or warning."""
+    launch_indexes = {}
+    for index, row in sorted(enumerate(rows), key=lambda pair: pair[1].day, reverse=True):
+        if is_third_party_volume_change(row) and row.kind not in FALL_KINDS:
+            launch_indexes[row.domain, row.advertiser_id] = index  # An earlier launch overwrites.
+
+    merged = dict(enumerate(rows))
+    for index, row in enumerate(rows):
+        launch_index = launch_indexes.get((row.domain, row.advertiser_id))
+        if launch_index is None or not _reports_same_ads(rows[launch_index], row):
+            continue
+        del launch_indexes[row.domain, row.advertiser_id]
+        # At a rival, the launch is the news. Elsewhere, the viewer must review the new advertiser.
+        if row.is_at_rival and not _is_warning(row):
+            lead_index, absorbed_index = launch_index, index
+        else:
+            lead_index, absorbed_index = index, launch_index
+        lead, absorbed = rows[lead_index], merged.pop(absorbed_index)
+        merged[lead_index] = replace(lead, parts=[*(lead.parts or [lead]), *absorbed.members])
+    return list(merged.values())
+
+
+def _is_warning(row: Event) -> bool:
+    return row.verdict is Verdict.OTHER
+
+
+def _reports_same_ads(launch: Event, row: Event) -> bool:
+    """Return whether a row is an arrival or a warning within a week of its advertiser's launch."""
+    warns_of_new_ads = row.kind is Kind.NEW_ADS and _is_warning(row)
+    if not (row.kind is Kind.ADVERTISER_ACTIVE or warns_of_new_ads):
+        return False
+    return any(abs(event.day - launch.day) <= RECENT_PERIOD for event in row.members)
+
+
+def fold_stops(rows: Sequence[Event]) -> list[Event]:
+    """Merge an ongoing stop into a takedown that followed within 30 days."""
+    stops = {row.domain: row for row in rows if row.kind is Kind.ADS_STOPPED and not row.resumed_on}
+    merged, absorbed_ids = [], set()
+    for row in rows:
+        stop = stops.get(row.domain) if row.kind is Kind.TAKEN_DOWN else None
+        if stop and stop.day <= row.day <= stop.day + ACTIVE_PERIOD:
+            merged.append(replace(row, parts=[row, stop]))
+            absorbed_ids.add(stop.id)
+        else:
+            merged.append(row)
+    return [row for row in merged if row.id not in absorbed_ids]
+
+
+def nest_copy_changes(rows: Sequence[Event]) -> list[Event]:
+    """List new offers and phrases beneath their launch, and ended ones beneath their stop."""
+    windows = defaultdict[str, list[NestingWindow]](list)
+    for row in rows:
+        if row.move is None:
+            for window in filter(None, map(nesting_window, row.parts or (row,))):
+                windows[row.domain.name].append(replace(window, act_id=row.id))
+
+    top_level, children = [], defaultdict[int, list[Event]](list)
+    for row in rows:
+        parent_id = _find_parent_id(row, windows[row.domain.name])
+        if parent_id is None:
+            top_level.append(row)
+        else:
+            children[parent_id].append(row)
+    return [_with_children(row, children[row.id]) for row in top_level]
+
+
+def _with_children(parent: Event, children: Sequence[Event]) -> Event:
+    if not children:
+        return parent
+    unloaded = sum(part.more_under for part in parent.parts or (parent,))
+    return replace(parent, under=biggest_first(children), more_under=unloaded)
+
+
+def _find_parent_id(row: Event, windows: Sequence[NestingWindow]) -> int | None:
+    """Return the ID of the row to list a row of copy changes beneath, or None."""
+    if not windows or row.move is None or row.move.is_minor or not row.is_owners:
+        return None
+    major = [event for event in row.members if event.move and not event.move.is_minor]
+    # An offer that both began and ended is placed by its beginning.
+    deciding = [event for event in major if not event.away_since] or major
+    parent_ids = [window.act_id for window in windows if all(map(window.includes, deciding))]
+    return max(parent_ids, default=None)
+
+
+def fold_corrections(events: list[Event]) -> list[Event]:
+    """If one check finds that a reported stop was really a cutback, keep only the cutback's row."""
+    corrected = {(event.domain, event.fetch_id) for event in events if event.is_correction}
+    if not corrected:
+        return events
+    rows, replaced = [], set()
+    for event in events:
+        check = event.domain, event.fetch_id
+        if event.kind is Kind.ADS_CUT_BACK and check in corrected:
+            rows.append(replace(event, replaces_stop=True))
+            replaced.add(check)
+        else:
+            rows.append(event)
+    return [
+        row for row in rows if not (row.is_correction and (row.domain, row.fetch_id) in replaced)
+    ]
+
+
+def fold_returns(events: list[Event]) -> list[Event]:
+    """Merge the events around a domain's return to advertising.
+
+    The return replaces the events of own accounts that came back with it. A launch in its first
+    week absorbs the return. The preceding stop gets `resumed_on`, which lowers its rank.
+    """
+    returns = [event for event in events if event.kind is Kind.ADS_RESUMED]
+    if not returns:
+        return events
+    returns_by_domain = defaultdict[str, list[Event]](list)
+    for event in sorted(returns, key=lambda event: event.day):
+        returns_by_domain[event.domain.name].append(event)
+
+    rows, absorbed_ids = [], set()
+    for event in events:
+        domain_returns = returns_by_domain[event.domain.name]
+        comeback = _return_in_week_up_to(event.day, domain_returns)
+        if event.kind is Kind.ADS_STOPPED:
+            later_days = (later.day for later in domain_returns if later.day > event.day)
+            rows.append(replace(event, resumed_on=min(later_days, default=None)))
+        elif comeback and event.kind is Kind.ADS_LAUNCHED and not comeback.is_correction:
+            rows.append(replace(event, parts=[event, comeback]))
+            absorbed_ids.add(comeback.id)
+        elif not (comeback and _is_own_account_back(event)):
+            rows.append(event)
+    return [row for row in rows if row.id not in absorbed_ids]
+
+
+def _return_in_week_up_to(day: date, returns: Sequence[Event]) -> Event | None:
+    return next((event for event in returns if event.day <= day < event.day + RECENT_PERIOD), None)
+
+
+def _is_own_account_back(event: Event) -> bool:
+    is_back = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is not None
+    return is_back and event.verdict is Verdict.OWN

@@ -1,0 +1,81 @@
+"""Let a domain list's owner review and revoke the secret URLs that users have created for it.
+
+A URL ("address") opens a report or a CSV file. The owner sees who made it, but never its secret.
+"""
+
+from collections.abc import Sequence
+from enum import StrEnum
+from math import ceil
+from typing import Any, NamedTuple
+
+from sqlalchemy import Engine, Row, text
+
+from ppcfetch.followed import editable_lists_sql
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.lists.editing import log_edit, require_owner
+
+_PAGE_SIZE = 30
+
+# `key` is the ID of a report, or of the user who created a CSV URL.
+_SELECT_LINKS = text(f"""
+SELECT kind, key, email AS author, made.created_at, client FROM (
+    SELECT 'report' AS kind, id AS key, user_id, created_at, client
+    FROM reports WHERE list_id = :list
+    UNION ALL
+    SELECT 'csv', user_id, user_id, created_at, NULL FROM offer_links WHERE list_id = :list
+) made JOIN users ON users.id = made.user_id
+WHERE EXISTS (SELECT FROM ({editable_lists_sql(":owner")}) own
+    WHERE id = :list AND user_id = :owner)
+ORDER BY made.created_at DESC NULLS LAST, kind, key
+""")
+
+
+class SecretUrlKind(StrEnum):
+    """What a secret URL opens."""
+
+    REPORT = "report"
+    CSV = "csv"
+
+
+_DELETE_BY_KIND = {
+    SecretUrlKind.REPORT: text("""
+        DELETE FROM reports WHERE list_id = :list AND id = CAST(:key AS numeric) RETURNING user_id
+    """),
+    SecretUrlKind.CSV: text("""
+        DELETE FROM offer_links WHERE list_id = :list AND user_id = CAST(:key AS numeric)
+        RETURNING user_id
+    """),
+}
+
+
+class _Page(NamedTuple):
+    rows: Sequence[Row[Any]]
+    number: int
+    pages: int
+
+
+class ListSecretUrls:
+    """The report and CSV URLs of lists. Raises: DatabaseUnavailable from every method."""
+
+    def __init__(self, engine: Engine) -> None:
+        self._engine = engine
+
+    def page(self, list_id: int, user_id: int, number: int) -> _Page:
+        """Return a page of a list's URLs, newest first. Only the list's owner gets any."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            rows = connection.execute(_SELECT_LINKS, {"list": list_id, "owner": user_id}).all()
+        pages = ceil(len(rows) / _PAGE_SIZE)
+        number = max(min(number, pages), 1)
+        return _Page(rows[(number - 1) * _PAGE_SIZE : number * _PAGE_SIZE], number, pages)
+
+    def revoke(self, list_id: int, user_id: int, kind: SecretUrlKind, key: int) -> bool:
+        """Delete a URL of a list that the user owns; return whether it existed.
+
+        Raises: NotFound, NotAllowedNow.
+        """
+        with translate_db_errors(), self._engine.begin() as connection:
+            require_owner(connection, list_id, user_id)
+            author = connection.scalar(_DELETE_BY_KIND[kind], {"list": list_id, "key": key})
+            if author is not None:
+                log_edit(connection, list_id, user_id, f"revoked a {kind} address of user {author}")
+        return author is not None
