@@ -52,7 +52,7 @@ class SiteConfig:
     """Whether anonymous visitors may see which domains have been checked here."""
     stale_window: timedelta = timedelta(hours=24)
     """The age at which a domain's last check counts as outdated."""
-    reach: CheckDepth = field(default_factory=CheckDepth)
+    depth: CheckDepth = field(default_factory=CheckDepth)
     """How far back in the archive a check reads."""
     session_length: timedelta = timedelta(days=14)
     limiter_storage: str = field(default="memory://", repr=False)
@@ -130,7 +130,7 @@ def build_site_config(settings: Settings, limiter_storage: str) -> SiteConfig:
         **decide_access(settings, is_demo=invented and not settings.may_be_real),
         access_to_real_ads=decide_access(settings, is_demo=False),
         stale_window=settings.stale_after,
-        reach=settings.reach,
+        depth=settings.depth,
         limiter_storage=limiter_storage,
         archive_site=None if invented else PUBLIC_ARCHIVE,
         invented=invented,

@@ -33,7 +33,7 @@ class PictureCache:
         self._database = database
         self._locks = [Lock() for _ in range(256)]
 
-    def get(self, url: str, fetch: Callable[[], Picture]) -> Picture:
+    def get(self, url: str, check: Callable[[], Picture]) -> Picture:
         """Return the stored picture, or fetch and store it. Raises: DatabaseUnavailable."""
         url = _YOUTUBE_MIRROR_PATTERN.sub("https://i.ytimg.com/", url)
         url_hash = sha256(url.encode(errors="replace")).digest()
@@ -42,7 +42,7 @@ class PictureCache:
                 row = connection.execute(_SELECT_PICTURE, {"address": url_hash}).one_or_none()
             if row is not None:
                 return Picture(*row)
-            picture = fetch()
+            picture = check()
             with translate_db_errors(), self._database.begin() as connection:
                 store_pictures(connection, [picture])
                 values = {"address": url_hash, "hash": picture.hash, "look": picture.look}

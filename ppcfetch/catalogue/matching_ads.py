@@ -273,7 +273,7 @@ class _NewestAdsReader:
     def unread_or_new(self, page: DomainPage) -> tuple[StoredAd, ...]:
         """Return the recent ads that outlines cannot replace: unread, or new in a listed check."""
         oldest_check = min(
-            filter(None, (check.finished_at for check in page.fetches)), default=page.now
+            filter(None, (check.finished_at for check in page.checks)), default=page.now
         )
         query = self._list_query(AdSort.LAST_SHOWN)
         return tuple(

@@ -193,7 +193,7 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         extent=extent_of(row),
         ads=row.ads,
         advertiser_count=row.advertisers,
-        fetches=tuple(checks),
+        checks=tuple(checks),
         complete=complete,
         waiting=_read_wait_status(connection, checks[0] if checks else None, row.now, lease),
         previews=PreviewProgress(

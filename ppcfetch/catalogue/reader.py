@@ -173,7 +173,7 @@ class Catalogue:
         with snapshot(self._engine) as connection:
             return read_advertiser(connection, _replace_nul(advertiser_id))
 
-    def fetch(self, fetch_id: int) -> Check:
+    def check(self, fetch_id: int) -> Check:
         """Return a check by its ID. Raises: NotFound."""
         with snapshot(self._engine) as connection:
             row = connection.execute(SELECT_CHECK, {"id": fetch_id}).one_or_none()

@@ -89,7 +89,7 @@ def import_list(
             CheckReason.IMPORT,
             settings.stale_after,
             target.requester,
-            settings.reach,
+            settings.depth,
             rivals=_rivals_among(all_entries),
         )
         # There is a quota only if ads come from a paid provider.
@@ -119,8 +119,8 @@ def _print_cost(
 ) -> None:
     """Print what a paid provider of ad data will charge, before anything is queued."""
     domains = {entry.domain for entry in entries if entry.domain}
-    # `window` is how long a domain stays fresh; `reach` is how far back its ads are read.
-    cost = services.catalogue.read(read_cost, domains, request.window, request.reach)
+    # `window` is how long a domain stays fresh; `depth` is how far back its ads are read.
+    cost = services.catalogue.read(read_cost, domains, request.window, request.depth)
     if cost.searches:
         click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
 

@@ -115,7 +115,7 @@ def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> No
     for example in domains:
         request_check(
             CheckRequest(DomainName(example), CheckReason.COMMAND),
-            fetches=services.fetches,
+            checks=services.checks,
             publisher=services.publisher,
         )
 

@@ -117,7 +117,7 @@ class Rig:
         for domain in domains:
             request_check(
                 CheckRequest(DomainName.parse(domain), reason, force=True),
-                fetches=self.services.fetches,
+                checks=self.services.checks,
                 publisher=self.services.publisher,
             )
 

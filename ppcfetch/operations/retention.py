@@ -25,7 +25,7 @@ from ppcfetch.name_search.forgetting import prune_suggestions
 class RetentionPolicy:
     """How long records are kept after their end."""
 
-    fetches: timedelta
+    checks: timedelta
     """The retention time of checks, audit entries, and domains without any ads."""
     jobs: timedelta
     page_log: timedelta
@@ -277,7 +277,7 @@ class Pruner:
             self._prune_checks,
             partial(self._delete, _DELETE_SESSIONS, age=timedelta(0)),
             partial(self._delete, _DELETE_PASSWORD_LINKS),
-            partial(self._delete, _DELETE_AUDIT_ENTRIES, age=policy.fetches),
+            partial(self._delete, _DELETE_AUDIT_ENTRIES, age=policy.checks),
             partial(self._delete, _DELETE_SPENDING),
             partial(self._delete, _DELETE_HIDDEN_PICTURES),
             partial(self._delete, _EVICT_PICTURES, bytes=policy.picture_bytes),
@@ -302,7 +302,7 @@ class Pruner:
     def _prune_checks(self) -> int:
         """Delete the next batch of expired checks, their jobs, and the domains left empty."""
         after_time, after_id = self._check_cursor
-        age, count = self._policy.fetches, self._policy.batch
+        age, count = self._policy.checks, self._policy.batch
         with translate_db_errors(), self._engine.begin() as connection:
             parameters = {"age": age, "at": after_time, "id": after_id, "count": count}
             rows = connection.execute(_SELECT_OLD_CHECKS, parameters).all()

@@ -41,12 +41,12 @@ class UserActions:
     """Database access: `catalogue.read(f, *args)` returns `f(connection, *args)`."""
     lists: Lists
     watches: Watches
-    fetches: Checks
+    checks: Checks
     imports: BulkChecks
     publisher: Publisher
     window: timedelta
     """The age at which a domain is outdated."""
-    reach: CheckDepth
+    depth: CheckDepth
     """How far back checks read."""
     at_once: int
     """The maximum number of concurrent look-ups per user."""
@@ -76,7 +76,7 @@ class UserActions:
             asked_by=user_id,
             force=force,
             window=self.window,
-            reach=self.reach,
+            depth=self.depth,
             limit=self.at_once,
             pages_per_day=self.pages_per_day,
             gives_consent=gives_consent,
@@ -84,7 +84,7 @@ class UserActions:
             is_unattended=self.is_unattended,
             is_visit=is_visit,
         )
-        return request_check(request, fetches=self.fetches, publisher=self.publisher).fetch
+        return request_check(request, checks=self.checks, publisher=self.publisher).check
 
     def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
         """Start an interactive check of each outdated domain. Raises: TooManyActive, BudgetUsed."""
@@ -93,7 +93,7 @@ class UserActions:
         is_accepted = self._is_cost_accepted(targets, self.window)
         for domain in targets:
             cost = (
-                self.catalogue.read(read_cost, [domain], self.window, self.reach)
+                self.catalogue.read(read_cost, [domain], self.window, self.depth)
                 if is_accepted
                 else None
             )
@@ -152,7 +152,7 @@ class UserActions:
             CheckReason.IMPORT,
             self.window if window is None else window,
             list_requester(user_id),
-            self.reach,
+            self.depth,
             asked_by=user_id,
             pages_per_day=self.pages_per_day,
             is_unattended=self.is_unattended,
@@ -204,7 +204,7 @@ class UserActions:
         read = self.catalogue.read
         if self.is_unattended or read(read_quota) is None:
             return False
-        cost = read(read_cost, domains, window, self.reach)
+        cost = read(read_cost, domains, window, self.depth)
         is_covered = cost.ceiling <= (self.accepts or 0)
         if not is_covered and cost.searches > read(read_default_ceiling):
             template = _(

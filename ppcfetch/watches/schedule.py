@@ -35,7 +35,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
     imports: BulkChecks,
     publisher: Publisher,
     pauses: Pauses,
-    reach: CheckDepth,
+    depth: CheckDepth,
     pages_per_day: int | None = None,
     is_paced: bool = False,
 ) -> int:
@@ -51,7 +51,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
     page_limit = pages_per_day and ceil(pages_per_day * SCHEDULED_FRACTION)
-    unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, depth=reach)
+    unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, depth=depth)
     # Only `paced` checks use their user's share. Batch the checks by user and request options.
     batches = defaultdict[tuple[int, bool, bool], list[DueDomain]](list)
     for due in (*unpaced, *paced):
@@ -65,7 +65,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
             CheckReason.SCHEDULE,
             min(every or DAY, DAY),
             f"{CheckReason.SCHEDULE}:{user_id}",
-            reach,
+            depth,
             user_id,
             page_limit,
             uses_share,

@@ -51,7 +51,7 @@ class CommandServices:
     catalogue: Catalogue
     """Queries the stored ads."""
     users: Users
-    fetches: PostgresChecks
+    checks: PostgresChecks
     """Requests and looks up checks; `imports` requests them in bulk."""
     imports: BulkChecks
     lists: Lists
@@ -107,7 +107,7 @@ def command_services(
         writing=writing,
         catalogue=Catalogue(reading),
         users=Users(writing),
-        fetches=PostgresChecks(writing, settings.window),
+        checks=PostgresChecks(writing, settings.window),
         imports=BulkChecks(writing, settings.window),
         lists=Lists(reading, writing),
         publisher=RedisPublisher(redis, keys),

@@ -200,7 +200,7 @@ def make_alarm_sender(settings: Settings) -> AlarmSender | None:
 def pruner(engine: Engine, settings: Settings, *, skip: int = 0) -> Pruner:
     """Return a `Pruner` for expired records. It skips `skip` calls after finding nothing."""
     policy = RetentionPolicy(
-        fetches=timedelta(days=settings.keep_fetches_days),
+        checks=timedelta(days=settings.keep_fetches_days),
         jobs=timedelta(days=settings.keep_jobs_days),
         page_log=PAGE_LOG_KEPT,
         picture_bytes=settings.pictures_mb * 2**20,

@@ -84,7 +84,7 @@ class Services:
     second_factors: SecondFactors
     address_changes: AddressChanges
     # Requesting and tracking ads.
-    fetches: PostgresChecks
+    checks: PostgresChecks
     """Requests updates of one domain's ads; `imports` does so in bulk."""
     content: ContentRequests
     """Queues downloads of the previews and details of ads that a user is viewing."""
@@ -155,7 +155,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             read_own_data=partial(read_own_data, writing),
             send_mail=None if mail_server is None else partial(send, mail_server),
             # `window` limits how many queued jobs are kept ready for the workers.
-            fetches=PostgresChecks(writing, settings.window),
+            checks=PostgresChecks(writing, settings.window),
             content=ContentRequests(
                 writing, publisher, previews=settings.previews, window=settings.window
             ),

@@ -562,7 +562,7 @@ def _make_scheduler(
         imports=BulkChecks(engine, settings.window),
         publisher=RedisPublisher(redis.rest, Keys()),
         pauses=pauses,
-        reach=settings.reach,
+        depth=settings.depth,
         pages_per_day=settings.pages_per_day,
         is_paced=settings.schedule_hours is None,
     )

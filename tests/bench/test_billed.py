@@ -55,18 +55,18 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
             billing.put(Plan(per_hour=per_hour))
             emulator.calls.behave("searches", Behaviour(churn_per_page=moving))
             settings = settings_for(source, "http://127.0.0.1:1")
-            reach = worker.start(**settings, previews=0).read_account().settings.reach
-            fewest = sum(fewest_pages(emulator, one, marks, reach.overlap) for one in DOMAINS)
+            depth = worker.start(**settings, previews=0).read_account().settings.depth
+            fewest = sum(fewest_pages(emulator, one, marks, depth.overlap) for one in DOMAINS)
             listed = ads_in(emulator)
             with worker.engine.connect() as connection:
                 sizes = read_sizes(connection, DOMAINS)
-            prices = {domain: price_check(size, reach) for domain, size in sizes.items()}
+            prices = {domain: price_check(size, depth) for domain, size in sizes.items()}
 
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
                 asked = CheckRequest(
-                    DomainName(domain), CheckReason.IMPORT, force=True, reach=reach
+                    DomainName(domain), CheckReason.IMPORT, force=True, depth=depth
                 )
-                postgres.fetches.request(asked)
+                postgres.checks.request(asked)
             read_all(worker)
 
             billed = billing.state()["billed"]
@@ -82,8 +82,8 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
         with worker.engine.connect() as connection:
             sizes = read_sizes(connection, DOMAINS[::5])
         for domain in sizes:
-            asked = CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True, reach=FULL)
-            postgres.fetches.request(asked)
+            asked = CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True, depth=FULL)
+            postgres.checks.request(asked)
         read_all(worker)
         prices = {domain: price_check(size, FULL) for domain, size in sizes.items()}
         assert misestimated(postgres, prices) == {}
@@ -95,7 +95,7 @@ def read_all(worker):
     while rows := worker.postgres.run(ACTIVE):
         for domain in (row.subject for row in rows if row.needs_consent):
             agreed = CheckRequest(DomainName(domain), CheckReason.COMMAND, gives_consent=True)
-            worker.postgres.fetches.request(agreed)
+            worker.postgres.checks.request(agreed)
         worker.passes(min(max(worker.work() or timedelta(0), timedelta(0)), DAY / 24))
 
 

@@ -64,14 +64,14 @@ def test_requests_for_200_domains(database_url, redis_url, previews):
         for name, day in (("first check", archive_today() - DAY), ("refresh", archive_today())):
             worker.emulator = Undrawn(day)
             # Searches keep their pace on the virtual clock, since control queries depend on it.
-            reach = worker.start(previews=previews, previews_per_second=10_000).settings.reach
+            depth = worker.start(previews=previews, previews_per_second=10_000).settings.depth
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
-                postgres.fetches.request(
-                    CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True, reach=reach)
+                postgres.checks.request(
+                    CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True, depth=depth)
                 )
             worker.finish()
             assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]
-            pages = [fewest_pages(worker.emulator, one, marks, reach.overlap) for one in DOMAINS]
+            pages = [fewest_pages(worker.emulator, one, marks, depth.overlap) for one in DOMAINS]
             report(f"{name}, {previews} previews", worker, pages, seen)
             unread = {address_of(url) for (url,) in postgres.run(UNREAD_PREVIEWS)}
             print(f"  {len(unread)} of {len(seen):,} previews are missing or unreadable")

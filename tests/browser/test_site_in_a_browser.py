@@ -68,10 +68,10 @@ LOAD_FROM_ELSEWHERE = """() => {
 """What a page would do if somebody could put markup into it. The policy blocks all of it."""
 
 
-def store(site: Site, *fetches: Check, **changes: Any) -> None:
+def store(site: Site, *checks: Check, **changes: Any) -> None:
     """Store a domain with a year of ads, some of which can be seen."""
     usual: dict[str, Any] = {"ads": ADS, "total": TotalRange(200, 300), "count": 231}
-    site.store(*(fetches or (RUNNING, LONG_AGO)), **(usual | changes))
+    site.store(*(checks or (RUNNING, LONG_AGO)), **(usual | changes))
     site.say(ADS[0], headline="Tents That Stand in Four Minutes", description="From $89.")
     site.say(ADS[4], headline="Boots for Wide Feet", countries=["DE", "US"])
     site.say(ADS[1], PICTURE)

@@ -42,7 +42,7 @@ from tests.support.fakes.tables import LIMITS
 from tests.support.servers.embedded import empty_tables
 
 KEEPING = RetentionPolicy(
-    fetches=timedelta(days=60), jobs=timedelta(days=30), page_log=timedelta(days=7), batch=100
+    checks=timedelta(days=60), jobs=timedelta(days=30), page_log=timedelta(days=7), batch=100
 )
 LEASE = LIMITS.lease
 MOMENT = timedelta(seconds=10)
@@ -80,7 +80,7 @@ class _Ports(ABC):
     """The ports under test, and how to see what they store."""
 
     jobs: Jobs
-    fetches: Checks
+    checks: Checks
     due: SweepStore
     pages: Pages
     pauses: Pauses
@@ -107,7 +107,7 @@ class _Ports(ABC):
         request = CheckRequest(
             name, reason, asked_by=who, force=True, limit=limit, pages_per_day=pages_per_day
         )
-        return self.fetches.request(request)
+        return self.checks.request(request)
 
     def queued(self, domain: str = "shop.example") -> int:
         """Return the ID of a new interactive job."""
@@ -210,7 +210,7 @@ class RealRig(_Ports):
         self.engine = engine or make_engine(url, application="contract", pool_size=8, lease=LEASE)
         super().__init__(
             jobs=PostgresJobs(self.engine, LIMITS, JOB_HOOKS, runs={CHECK_JOB}),
-            fetches=PostgresChecks(self.engine),
+            checks=PostgresChecks(self.engine),
             due=PostgresSweepStore(self.engine, LIMITS, Pruner(self.engine, KEEPING).prune),
             pages=PostgresPages(self.engine),
             pauses=PostgresPauses(self.engine),
@@ -246,7 +246,7 @@ class RealRig(_Ports):
         return Freshness(row.checked_at, row.attempted_at)
 
     def let_in(self, *, window: int) -> None:
-        self.fetches = PostgresChecks(self.engine, window)
+        self.checks = PostgresChecks(self.engine, window)
         prune = Pruner(self.engine, KEEPING).prune
         self.due = PostgresSweepStore(self.engine, LIMITS, prune, window)
         self.dead = PostgresDeadJobs(self.engine, JOB_HOOKS, window)

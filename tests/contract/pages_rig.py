@@ -58,9 +58,9 @@ def page(*ads: Ad, cursor: str | None = "next", total: TotalRange | None = None)
 def lease_of(engine: Engine, domain: str = "shoes.example") -> Lease:
     """Return the lease of a full walk through a domain, which is requested unless it is active."""
     request = CheckRequest(
-        DomainName(domain), CheckReason.SCHEDULE, force=True, reach=CheckDepth(full=True)
+        DomainName(domain), CheckReason.SCHEDULE, force=True, depth=CheckDepth(full=True)
     )
-    job_id = PostgresChecks(engine).request(request).fetch.job_id or 0
+    job_id = PostgresChecks(engine).request(request).check.job_id or 0
     lease = PostgresJobs(engine, LIMITS, JOB_HOOKS, runs={CHECK_JOB}).take_lease(
         [LeaseRequest(job_id, f"r{job_id}")], holder=LeaseHolder("bulk.1", "p1"), pool=Pool.BULK
     )[job_id]

@@ -122,8 +122,8 @@ class Case:
 
     def _ask(self, site: Services) -> None:
         """Request one domain, and another one whose job has no message."""
-        request_check(_request(self.domain), fetches=site.fetches, publisher=site.publisher)
-        site.fetches.request(_request(self.due_without_message))
+        request_check(_request(self.domain), checks=site.checks, publisher=site.publisher)
+        site.checks.request(_request(self.due_without_message))
         setting = self.point.setting
         if setting == "exhausted":
             self._change("UPDATE jobs SET starts = %s WHERE id = 1", MAX_STARTS)

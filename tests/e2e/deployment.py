@@ -232,7 +232,7 @@ class Deployment:
         requests = [CheckRequest(DomainName(domain), reason, asked_by=who) for domain in domains]
         with open_site(settings, threads=1) as site:
             return [
-                request_check(one, fetches=site.fetches, publisher=site.publisher).fetch.id
+                request_check(one, checks=site.checks, publisher=site.publisher).check.id
                 for one in requests
             ]
 
@@ -391,10 +391,10 @@ class Deployment:
             rows = self.query(statement, domain)
             return rows[0] if rows and rows[0]["state"] != "active" else None
 
-        fetch = wait_until(ended, describe=f"the fetch of {domain} has ended")
-        assert fetch is not None
-        assert fetch["state"] == state, fetch
-        return fetch
+        check = wait_until(ended, describe=f"the fetch of {domain} has ended")
+        assert check is not None
+        assert check["state"] == state, check
+        return check
 
     def visitor(self, email: str = "ann@mail.example", *, address: str = "") -> Visitor:
         """Return a newly registered visitor; start the site if necessary."""

@@ -97,7 +97,7 @@ class Run:
         with suppress(Unavailable):
             request_check(
                 CheckRequest(DomainName(domain), CheckReason.COMMAND),
-                fetches=self.services.fetches,
+                checks=self.services.checks,
                 publisher=self.services.publisher,
             )
             self.checks += 1

@@ -43,10 +43,10 @@ def test_deploys_that_interrupt_a_running_job_lose_and_double_nothing(
         visitor.refresh(small)
         old = deploy(deployment, old, number)
     deployment.behave(latency_ms=0)
-    fetch = deployment.wait_for_end(LARGE)
+    check = deployment.wait_for_end(LARGE)
 
     pages = deployment.query("SELECT page, fence FROM page_log WHERE job_id = 1 ORDER BY page")
-    assert [row["page"] for row in pages] == list(range(1, fetch["pages"] + 1))
+    assert [row["page"] for row in pages] == list(range(1, check["pages"] + 1))
     assert [row["fence"] for row in pages] == sorted(row["fence"] for row in pages)
     assert pages[-1]["fence"] > DEPLOYS
     for domain in (LARGE, *SMALL):

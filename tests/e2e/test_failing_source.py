@@ -26,8 +26,8 @@ def test_setup_verify_doctor_and_a_check_agree(deployment, case):
     ask(f"{deployment.archive}/_emulator/{control}", method="PUT", json=change).raise_for_status()
     deployment.start_worker()
 
-    fetch = deployment.command("fetch", DOMAIN, "--wait")
-    wait_until(lambda: advice in fetch.log.read_text(), describe=f"{fetch.log} has the advice")
+    check = deployment.command("fetch", DOMAIN, "--wait")
+    wait_until(lambda: advice in check.log.read_text(), describe=f"{check.log} has the advice")
 
     for command in ("setup", "archive verify", "doctor", f"explain {DOMAIN}"):
         assert advice in deployment.run(*command.split())[1], command

@@ -25,10 +25,10 @@ def test_a_click_on_a_stale_page_ends_in_the_whole_truth(deployment: Deployment)
     deployment.start_worker()
 
     visitor.refresh(DOMAIN)
-    fetch = deployment.wait_for_end(DOMAIN)
+    check = deployment.wait_for_end(DOMAIN)
 
     assert (before.status_code, rows_before) == (404, 0)
-    assert (fetch["pages"], fetch["found"], fetch["new"]) == (PAGES + LAP, 2350, 2350)
+    assert (check["pages"], check["found"], check["new"]) == (PAGES + LAP, 2350, 2350)
     assert_truth(deployment, DOMAIN)
     page = visitor.get(f"/domains/{DOMAIN}").get_text(" ", strip=True)
     assert "2,350" in page
@@ -47,11 +47,11 @@ def test_kill_9_in_the_middle_repeats_at_most_one_page(deployment: Deployment) -
     holder.kill()
     deployment.behave(latency_ms=0)
     other = deployment.start_worker()
-    fetch = deployment.wait_for_end(DOMAIN)
+    check = deployment.wait_for_end(DOMAIN)
 
-    lost_leases = deployment.one("SELECT fence - 1 FROM jobs WHERE id = %s", fetch["job_id"])
+    lost_leases = deployment.one("SELECT fence - 1 FROM jobs WHERE id = %s", check["job_id"])
     assert other.events("lease.taken")[0]["page"] >= 2
-    assert fetch["pages"] == PAGES + LAP
+    assert check["pages"] == PAGES + LAP
     assert deployment.requests()["total"] <= PAGES + LAP + lost_leases
     assert_truth(deployment, DOMAIN)
 
@@ -69,12 +69,12 @@ def test_after_sigterm_another_worker_continues_at_once(deployment: Deployment) 
     wait_until(lambda: holder.events("job.handed_back"), describe="the job is handed back")
     deployment.behave(latency_ms=0)
     code = holder.wait()
-    fetch = deployment.wait_for_end(DOMAIN)
+    check = deployment.wait_for_end(DOMAIN)
 
     assert code == 0
     assert len(holder.events("job.handed_back")) == 1
     assert len(other.events("lease.taken")) == 1
-    assert deployment.requests()["total"] == PAGES + LAP == fetch["pages"]
+    assert deployment.requests()["total"] == PAGES + LAP == check["pages"]
     assert deployment.one("SELECT max(starts) FROM jobs") == 0
     assert_truth(deployment, DOMAIN)
 

@@ -10,9 +10,9 @@ def test_a_page_that_fails_once_is_read_again(deployment):
     deployment.start_worker()
 
     deployment.ask(DOMAIN)
-    fetch = deployment.wait_for_end(DOMAIN)
+    check = deployment.wait_for_end(DOMAIN)
 
     assert len(deployment.stored(DOMAIN)) == 250
     assert_truth(deployment, DOMAIN)  # every stored ad equals the emulator's
-    assert fetch["pages"] == 4  # 100 + 100 + 50 ads, and the first page again
+    assert check["pages"] == 4  # 100 + 100 + 50 ads, and the first page again
     assert len(deployment.requests(domain=DOMAIN)["searches"]) == 5  # those, and the failed one

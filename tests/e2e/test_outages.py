@@ -74,10 +74,10 @@ def test_a_worker_that_slept_past_its_lease_writes_nothing(deployment: Deploymen
     wait_until(lambda: rescuer.events("lease.taken"), describe="the job is rescued")
     sleeper.signal(signal.SIGCONT)
     deployment.behave(latency_ms=0)
-    fetch = deployment.wait_for_end(DOMAIN)
+    check = deployment.wait_for_end(DOMAIN)
 
     wait_until(lambda: sleeper.events("lease.lost", "name.lost"), describe="it has noticed")
-    assert fetch["pages"] == PAGES + LAP
+    assert check["pages"] == PAGES + LAP
     fences = deployment.query("SELECT page, fence FROM page_log WHERE job_id = 1 ORDER BY page")
     assert [row["fence"] for row in fences] == sorted(row["fence"] for row in fences)
     assert_truth(deployment, DOMAIN)

@@ -9,7 +9,7 @@ def test_ads_under_an_unknown_key_fail_the_check(deployment):
     deployment.start_worker()
 
     deployment.ask(domain)
-    fetch = deployment.wait_for_end(domain, "failed")
+    check = deployment.wait_for_end(domain, "failed")
 
-    assert fetch["error"] == "SerpApi's response has no ad_creatives"
+    assert check["error"] == "SerpApi's response has no ad_creatives"
     assert deployment.stored(domain) == {}

@@ -31,7 +31,7 @@ def test_a_fetch_continues_until_its_last_request_is_withdrawn(deployment: Deplo
     deployment.wait_for_pages(HUGE, deployment.pages(HUGE) + 2)
     stopped = text_of(bob.stop(HUGE))
     requested = deployment.requests(domain=HUGE)["total"]
-    fetch = deployment.wait_for_end(HUGE, "cancelled")
+    check = deployment.wait_for_end(HUGE, "cancelled")
     deployment.behave(latency_ms=0)
     bob.refresh(LISTED[0])
     deployment.wait_for_end(LISTED[0])
@@ -39,7 +39,7 @@ def test_a_fetch_continues_until_its_last_request_is_withdrawn(deployment: Deplo
     assert WITHDRAWN in withdrawn
     assert "Stopped." in stopped
     assert deployment.requests(domain=HUGE)["total"] <= requested + 1
-    assert fetch["found"] == len(deployment.stored(HUGE)) >= 400
+    assert check["found"] == len(deployment.stored(HUGE)) >= 400
 
 
 @pytest.mark.proof

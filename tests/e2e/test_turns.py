@@ -23,9 +23,9 @@ def test_one_domain_is_read_while_a_hundred_of_another_person_wait(deployment: D
     bob.refresh(SMALL)
     code, output = deployment.run("explain", domains[-1])
     deployment.start_worker("interactive")
-    fetch = deployment.wait_for_end(SMALL)
+    check = deployment.wait_for_end(SMALL)
 
-    assert deployment.one(STARTED_BEFORE, fetch["job_id"]) < MANY // 2
+    assert deployment.one(STARTED_BEFORE, check["job_id"]) < MANY // 2
     assert_truth(deployment, SMALL)
     assert code == 0
     assert "waits for its turn" in output

@@ -226,8 +226,8 @@ def test_it_ignores_variables_of_another_database_and_repeats_a_failed_restart(f
         obstacle.rmdir()
         wait_until(lambda: "Valkey is running again" in stack.text(), describe="one succeeds")
 
-        fetch = [sys.executable, "-m", "ppcfetch", "fetch", DOMAIN, "--wait"]
-        subprocess.run(fetch, cwd=folder, env=settings, check=True)
+        check = [sys.executable, "-m", "ppcfetch", "fetch", DOMAIN, "--wait"]
+        subprocess.run(check, cwd=folder, env=settings, check=True)
 
 
 @pytest.mark.proof

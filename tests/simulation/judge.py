@@ -96,7 +96,7 @@ class Judge:
         """I6, I12: what is neither ended nor cleared away."""
         database, redis = self.world.database, self.world.redis
         left = [f"{row.job}" for row in self._walks() if row.job.state in ACTIVE_JOB_STATES]
-        left += [f"{f}" for f in database.fetches.values() if f.state is CheckState.ACTIVE]
+        left += [f"{f}" for f in database.checks.values() if f.state is CheckState.ACTIVE]
         for pool, stream in redis.state.streams.items():
             pending = stream.group.pending if stream.group else {}
             if stream.entries or pending:
@@ -123,11 +123,11 @@ class Judge:
 
     def _requests(self) -> None:
         database = self.world.database
-        lost = self.world.ledger.acknowledged - database.fetches.keys()
+        lost = self.world.ledger.acknowledged - database.checks.keys()
         if lost:
             self._accuse(f"I1: acknowledged fetches {lost} have no row")
         jobs = Counter(database.check_of(row.job).id for row in self._walks())
-        if any(count != 1 for count in jobs.values()) or jobs.keys() != database.fetches.keys():
+        if any(count != 1 for count in jobs.values()) or jobs.keys() != database.checks.keys():
             self._accuse(f"I2: a request made more than one job, or none: {jobs}")
 
     def _ads(self) -> None:
@@ -143,18 +143,18 @@ class Judge:
         for domain, known in database.domains.items():
             if known.ads != counts[domain]:
                 self._accuse(f"I5: {domain} counts {known.ads} ads and holds {counts[domain]}")
-        for fetch in database.fetches.values():
-            found = ledger.found.get(fetch.id, set())
-            if (fetch.found, fetch.pages) != (len(found), ledger.fetch_pages[fetch.id]):
-                self._accuse(f"I5: fetch {fetch} was served {len(found)} ads")
-            if fetch.pages > MAX_PAGES_AGAIN * (ledger.useful[fetch.id] + MAX_BARREN_PAGES):
-                self._accuse(f"I6: fetch {fetch.id} read {fetch.pages} pages for nothing new")
-            whole = self.world.archive.creatives(fetch.domain.name)
-            if self.world.archive.is_still and fetch.state is CheckState.DONE and found != whole:
-                self._accuse(f"I4: fetch {fetch.id} is done without {whole ^ found}")
-            row = database.job_of(fetch)
-            if fetch.state is CheckState.DONE and (not row or row.job.state is not JobState.DONE):
-                self._accuse(f"I4: fetch {fetch.id} is done although its job is {row}")
+        for check in database.checks.values():
+            found = ledger.found.get(check.id, set())
+            if (check.found, check.pages) != (len(found), ledger.fetch_pages[check.id]):
+                self._accuse(f"I5: fetch {check} was served {len(found)} ads")
+            if check.pages > MAX_PAGES_AGAIN * (ledger.useful[check.id] + MAX_BARREN_PAGES):
+                self._accuse(f"I6: fetch {check.id} read {check.pages} pages for nothing new")
+            whole = self.world.archive.creatives(check.domain.name)
+            if self.world.archive.is_still and check.state is CheckState.DONE and found != whole:
+                self._accuse(f"I4: fetch {check.id} is done without {whole ^ found}")
+            row = database.job_of(check)
+            if check.state is CheckState.DONE and (not row or row.job.state is not JobState.DONE):
+                self._accuse(f"I4: fetch {check.id} is done although its job is {row}")
 
     def _work(self) -> None:
         """I7: each start has a cause, and each start asks for one page more than it stores."""

@@ -79,11 +79,11 @@ class Ledger:
         """Return what is true of the database as it is now."""
         return deepcopy({name: getattr(self, name) for name in FACTS})
 
-    def rewind(self, facts: Mapping[str, object], fetches: Collection[int]) -> None:
+    def rewind(self, facts: Mapping[str, object], checks: Collection[int]) -> None:
         """Forget what the database has forgotten, requests as well."""
         for name, value in facts.items():
             setattr(self, name, value)
-        self.acknowledged &= set(fetches)
+        self.acknowledged &= set(checks)
 
     def violation(self, what: str) -> None:
         """Note a broken promise; the run ends soon."""
@@ -218,12 +218,12 @@ class Ledger:
         if truth is None:
             return
         self.complete += 1
-        fetch = _fetch_of(lease)
-        if missed := self.first_looks[fetch] - held.keys():
-            self.violation(f"I4: fetch {fetch} is done without {sorted(missed)[:4]}")
+        check = _fetch_of(lease)
+        if missed := self.first_looks[check] - held.keys():
+            self.violation(f"I4: fetch {check} is done without {sorted(missed)[:4]}")
         if is_one_look and held != truth:
             wrong = sorted(held.items() ^ truth.items(), key=str)[:4]
-            self.violation(f"I4: fetch {fetch} is done and differs in {wrong}")
+            self.violation(f"I4: fetch {check} is done and differs in {wrong}")
 
     def answered_badly(self, job_id: int, error: Exception) -> None:
         """Note an error that the archive gave."""

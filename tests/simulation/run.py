@@ -82,11 +82,11 @@ class Summary:
 def walks_of(world: World, ledger: Ledger) -> Counter[str]:
     """Count the kinds of walks in a run, and the ends that were compared with the archive."""
     database = world.database
-    fetches, rows = database.fetches.values(), database.jobs.values()
+    checks, rows = database.checks.values(), database.jobs.values()
     return Counter(
         laps=sum("lap" in row.job.checkpoint for row in rows),
-        refreshes=sum(one.kind is CheckKind.SHORT for one in fetches),
-        out_of_order=sum(not one.in_order for one in fetches),
+        refreshes=sum(one.kind is CheckKind.SHORT for one in checks),
+        out_of_order=sum(not one.in_order for one in checks),
         complete=ledger.complete,
     )
 

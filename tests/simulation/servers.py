@@ -125,8 +125,8 @@ class WatchedDatabase(FakeDatabase):
             raise
         if len(self.page_log) > before:
             self.ledger.stored(lease, progress.job.pages, page)
-            fetch = self.check_of(lease.job)
-            if was is CheckState.ACTIVE and fetch.state is CheckState.DONE and fetch.in_order:
+            check = self.check_of(lease.job)
+            if was is CheckState.ACTIVE and check.state is CheckState.DONE and check.in_order:
                 self._completed(lease, checkpoint)
         return progress
 

@@ -203,7 +203,7 @@ def rewind_database(fates: "Fates", fault: Fault) -> None:
             return  # another standby was promoted meanwhile, which this one does not follow
         world.log("the standby is promoted")
         world.database.rewind(backup)
-        world.ledger.rewind(facts, world.database.fetches)
+        world.ledger.rewind(facts, world.database.checks)
 
     fates.lasts(fault.pick * MAX_LAG_SECONDS, promote)
 
@@ -257,8 +257,8 @@ def repeat_ads(fates: "Fates", fault: Fault) -> None:
 
 
 def cancel(fates: "Fates", fault: Fault) -> None:
-    fetches = fates.world.database.fetches.values()
-    active = [one.id for one in fetches if one.state is CheckState.ACTIVE]
+    checks = fates.world.database.checks.values()
+    active = [one.id for one in checks if one.state is CheckState.ACTIVE]
     if active:
         fetch_id = active[int(fault.pick * len(active))]
         fates.later(0, lambda: fates.world.site_database.cancel(fetch_id))

@@ -75,7 +75,7 @@ class World:
             max_attempts=8,
         )
         pages = self.dice.randint(1, 3)
-        self.reach = CheckDepth()
+        self.depth = CheckDepth()
         self.budgets = {
             Pool.INTERACTIVE: RunBudget(pages, timedelta(seconds=5)),
             Pool.BULK: RunBudget(pages + 1, timedelta(seconds=7)),
@@ -174,7 +174,7 @@ class World:
         if is_moving(self.seed):
             dice = random.Random(f"archive {self.seed}")
             self.archive = MovingArchive(self, dice)
-            self.reach = CheckDepth(overlap=timedelta(hours=1))
+            self.depth = CheckDepth(overlap=timedelta(hours=1))
         self.rate_limiter = FakeRateLimiter(self.rate, self.now, RULES, self.archive.ways)
 
     def _draw_archive(self) -> SimArchive:
@@ -212,7 +212,7 @@ class World:
             self._will_ask(6 * LEASE.total_seconds(), 0, CheckReason.SCHEDULE)
 
     def _will_ask(self, at: float, number: int, reason: CheckReason) -> None:
-        request = CheckRequest(a_domain(number), reason, asked_by=1, force=True, reach=self.reach)
+        request = CheckRequest(a_domain(number), reason, asked_by=1, force=True, depth=self.depth)
         self.asking += 1
         self.scheduler.spawn(partial(self._ask, at, request))
 
@@ -222,9 +222,7 @@ class World:
         while True:
             rewound = self.database.rewound
             try:
-                asked = request_check(
-                    request, fetches=self.site_database, publisher=self.site_redis
-                )
+                asked = request_check(request, checks=self.site_database, publisher=self.site_redis)
             except DatabaseUnavailable:
                 self.ledger.unclear += 1
                 self.scheduler.sleep(self.dice.uniform(0.1, 1) * LEASE.total_seconds())
@@ -235,7 +233,7 @@ class World:
                 break
             else:
                 if self.database.rewound == rewound:  # else it may be among what was lost
-                    self.ledger.acknowledged.add(asked.fetch.id)
+                    self.ledger.acknowledged.add(asked.check.id)
                 break
         self.asking -= 1
 

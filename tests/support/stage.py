@@ -194,7 +194,7 @@ class Stage:
     def request(self, reason: CheckReason = CheckReason.PERSON, *, who: int = 1) -> RequestedCheck:
         """Request a refresh of the domain, as the site does."""
         request = CheckRequest(BLUEBIRD, reason, asked_by=who, window=timedelta(days=1))
-        return request_check(request, fetches=self.database, publisher=self.redis)
+        return request_check(request, checks=self.database, publisher=self.redis)
 
     def worker(
         self,

@@ -23,7 +23,7 @@ def test_a_request_is_a_row_and_a_message() -> None:
     asked = stage.request()
 
     job = stage.database.jobs[1].job
-    assert asked.fetch.state is CheckState.ACTIVE
+    assert asked.check.state is CheckState.ACTIVE
     assert (job.state, job.pool) == (JobState.QUEUED, Pool.INTERACTIVE)
     assert stage.messages() == 1
 
@@ -38,7 +38,7 @@ def test_a_worker_walks_through_the_archive_and_stores_every_page() -> None:
     assert outcomes == [Done()]
     assert stage.archive.asked == [None, "1", "2", *LAP]
     assert stage.stored() == stage.archive.creatives()
-    assert stage.database.get(asked.fetch.id).state is CheckState.DONE
+    assert stage.database.get(asked.check.id).state is CheckState.DONE
     assert stage.messages() == 0
 
 
@@ -49,7 +49,7 @@ def test_two_people_who_open_the_same_page_share_one_fetch() -> None:
 
     second = stage.request(who=2)
 
-    assert (second.fetch.id, second.joined) == (first.fetch.id, True)
+    assert (second.check.id, second.joined) == (first.check.id, True)
     assert (len(stage.database.jobs), stage.messages()) == (1, 1)
 
 

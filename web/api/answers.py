@@ -448,7 +448,7 @@ def wording_of(same: SameAds) -> Wording:
 
 
 def serialise_check(
-    fetch: StoredCheck,
+    check: StoredCheck,
     *,
     is_asking: bool = False,
     is_unknown: bool = False,
@@ -457,28 +457,28 @@ def serialise_check(
 ) -> Check:
     """Return a check as the API shows it. `rest` is the cost to finish one that `is_asking`."""
     rest = (
-        (rest or price_check(DomainSize(fetch.asked_at), CheckDepth(), fetch))
+        (rest or price_check(DomainSize(check.asked_at), CheckDepth(), check))
         if is_asking
         else None
     )
     return Check(
-        id=fetch.id,
-        domain=fetch.domain.name,
-        state=CheckState.ASKING if is_asking else CheckState(fetch.state),
-        requested_at=fetch.asked_at,
-        started_at=fetch.started_at,
-        finished_at=fetch.finished_at,
-        found=fetch.found,
-        new=fetch.new,
-        changed=fetch.changed,
-        error=None if is_asking else public_error(fetch.error) or None,
+        id=check.id,
+        domain=check.domain.name,
+        state=CheckState.ASKING if is_asking else CheckState(check.state),
+        requested_at=check.asked_at,
+        started_at=check.started_at,
+        finished_at=check.finished_at,
+        found=check.found,
+        new=check.new,
+        changed=check.changed,
+        error=None if is_asking else public_error(check.error) or None,
         is_unknown=is_unknown,
         is_political=is_political,
-        searches_needed=rest.estimate if rest and rest.is_known and fetch.total else None,
+        searches_needed=rest.estimate if rest and rest.is_known and check.total else None,
         searches_at_most=rest.ceiling if rest else None,
-        is_partial=has_missed_ads(fetch),
-        archive_total_min=fetch.total.lower if fetch.total else None,
-        archive_total_max=fetch.total.upper if fetch.total else None,
+        is_partial=has_missed_ads(check),
+        archive_total_min=check.total.lower if check.total else None,
+        archive_total_max=check.total.upper if check.total else None,
     )
 
 

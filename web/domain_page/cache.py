@@ -122,7 +122,7 @@ def page_cache() -> PageCache:
 
 def data_version(page: DomainPage) -> object:
     """Return a value that changes whenever the data below the page's status bar changes."""
-    return page.revision, page.fetches, page.complete, page.now.date(), archive_day(page.now)
+    return page.revision, page.checks, page.complete, page.now.date(), archive_day(page.now)
 
 
 def _weight(page: DomainPage) -> int:

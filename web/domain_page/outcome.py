@@ -40,7 +40,7 @@ def describe_new_ads(check: Check, outcome: CheckOutcome, since: str) -> str:
 def link_to_outcome(page: DomainPage) -> Markup:
     """Return the latest check's result as a link to its page; empty if there is nothing to say."""
     check = page.latest
-    if check is None or check.state is CheckState.ACTIVE or len(page.fetches) == 1:
+    if check is None or check.state is CheckState.ACTIVE or len(page.checks) == 1:
         return EMPTY_HTML
     outcome = _cached_outcome(page, check)
     if outcome.before is None:
@@ -56,8 +56,8 @@ def link_to_outcome(page: DomainPage) -> Markup:
 def _cached_outcome(page: DomainPage, check: Check) -> CheckOutcome:
     """Return the check's outcome, cached because the bar is built for every request."""
     cache = page_cache().outcomes
-    outcome = cache.get(page.domain, page.fetches)
+    outcome = cache.get(page.domain, page.checks)
     if outcome is None:
         outcome = services().catalogue.read(read_outcome, check)
-        cache.put(page.domain, page.fetches, outcome, len(page.fetches))
+        cache.put(page.domain, page.checks, outcome, len(page.checks))
     return outcome

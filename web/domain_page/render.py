@@ -145,7 +145,7 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     if unfinished or not starts_billed_check:
         return bar
     # `reach` is how far back checks read, and `ordinary` the cost that needs no agreement.
-    price = services().catalogue.read(read_price, page.domain.name, site().reach)
+    price = services().catalogue.read(read_price, page.domain.name, site().depth)
     return with_price(bar, price, allowance_left(price.ordinary))
 
 
@@ -456,7 +456,7 @@ def _awaits_count(page: DomainPage) -> bool:
     running = page.as_of.running if page.as_of else None
     if not (running and running.fetch_id):
         return False
-    return any(check.id > running.fetch_id and check.found for check in page.fetches)
+    return any(check.id > running.fetch_id and check.found for check in page.checks)
 
 
 def _build_tabs(

@@ -19,11 +19,11 @@ def check_service() -> UserActions:
         catalogue=site_services.catalogue,
         lists=site_services.lists,
         watches=site_services.watches,
-        fetches=site_services.fetches,
+        checks=site_services.checks,
         imports=site_services.imports,
         publisher=site_services.publisher,
         window=config.stale_window,  # the age at which a domain needs a new check
-        reach=config.reach,  # how far back in the archive a check reads
+        depth=config.depth,  # how far back in the archive a check reads
         at_once=config.fetches_at_once,
         pages_per_day=config.pages_per_day,
         # A form states the highest cost, in paid searches, that the user was shown. An API client

@@ -68,12 +68,12 @@ def fetch(domain: str, fetch_id: int) -> str:
     """Show when and why a domain was checked, how that went, and what was new."""
     target = parse_path_target(domain)
     page = services().catalogue.read(read_check, target, min(fetch_id, MAX_CHECK_ID))
-    check, user = page.fetch, current_user()
+    check, user = page.check, current_user()
     is_requester = user is not None and check.is_requested_by(user.id)
     profile = services().catalogue.read(read_profiles, [target.name]).get(target.name)
     return render_template(
         "pages/fetch.html",
-        fetch=check,
+        check=check,
         page=page,
         domain=target.name,
         title=services().catalogue.read(read_titles, [target])[target],
@@ -92,37 +92,37 @@ def fetch(domain: str, fetch_id: int) -> str:
     )
 
 
-def _describe_outcome(fetch: Check, outcome: CheckOutcome) -> str:
+def _describe_outcome(check: Check, outcome: CheckOutcome) -> str:
     """Return the page's opening sentence: how the check ended and what it found."""
-    if fetch.state is not CheckState.DONE:
-        return OUTCOMES[fetch.state]
-    if fetch.shrunk:  # almost all known ads were missing
+    if check.state is not CheckState.DONE:
+        return OUTCOMES[check.state]
+    if check.shrunk:  # almost all known ads were missing
         return MISSING_ADS_NOTE
-    if fetch.lost:  # the number of ads whose removal this check confirmed
-        return describe_loss(fetch.lost)
+    if check.lost:  # the number of ads whose removal this check confirmed
+        return describe_loss(check.lost)
     if outcome.before is None:  # there is no earlier check that read all running ads
-        ads = count_ads(fetch.found)
-        if has_missed_ads(fetch) or fetch.is_short:
+        ads = count_ads(check.found)
+        if has_missed_ads(check) or check.is_short:
             return _("This check found {}.").format(ads)
         return _("This was the first complete check. It found {}.").format(ads)
     since = _("the previous check, on {} (Pacific time)").format(shown_day(outcome.before))
-    if phrase := describe_new_ads(fetch, outcome, since):
+    if phrase := describe_new_ads(check, outcome, since):
         return f"{phrase[0].upper()}{phrase[1:]}."
     return _("Only a part of the ads could be compared with {}.").format(since)
 
 
-def _describe_download(fetch: Check) -> str:
+def _describe_download(check: Check) -> str:
     """Say how many ads and pages were downloaded, how far back, and how long that took."""
-    if not fetch.pages:
+    if not check.pages:
         return _("nothing")
-    text = _("{} on {} of the archive").format(count_ads(fetch.found), count_pages(fetch.pages))
-    if fetch.is_short and fetch.in_order and not has_missed_ads(fetch):
+    text = _("{} on {} of the archive").format(count_ads(check.found), count_pages(check.pages))
+    if check.is_short and check.in_order and not has_missed_ads(check):
         text = _("{}, back to {}; older ones were already known").format(
-            text, shown_day(fetch.until)
+            text, shown_day(check.until)
         )
-    if fetch.started_at and fetch.finished_at:
-        elapsed = duration(fetch.finished_at - fetch.started_at)
+    if check.started_at and check.finished_at:
+        elapsed = duration(check.finished_at - check.started_at)
         text = _("{}, in {}").format(text, elapsed)
-    if fetch.is_out_of_order:
+    if check.is_out_of_order:
         text = _("{}; the list was out of order, so no short check was possible").format(text)
     return text

@@ -128,7 +128,7 @@ def estimate_check_cost(
     targets = [DomainName(domain) if isinstance(domain, str) else domain for domain in domains]
     max_age = site().stale_window if window is None else window
     # `reach` is the setting for how far back in time a check reads.
-    cost = read(read_cost, targets, max_age, site().reach)
+    cost = read(read_cost, targets, max_age, site().depth)
     if not cost.searches:
         return None
     default_ceiling = read(read_default_ceiling)
@@ -161,7 +161,7 @@ def cost_of_watch(domains: Collection[DomainName]) -> str:
     if user is None or interval is None or not site().source.is_billed:
         return ""
     read = services().catalogue.read
-    return read(describe_watch_cost, user.id, domains, every=interval, reach=site().reach)
+    return read(describe_watch_cost, user.id, domains, every=interval, depth=site().depth)
 
 
 def cost_of_watching_list(list_id: int) -> str:
@@ -181,7 +181,7 @@ def cost_of_alert(domain: DomainName) -> str:
         "Each day this costs {} for your domain, and at least one for each of up to {} suspects."
     )
     # Estimate a routine day, on which the check reads only the recently shown ads.
-    cost = read(read_cost, [domain], None, site().reach.without_full_checks)
+    cost = read(read_cost, [domain], None, site().depth.without_full_checks)
     searches = count_searches(cost.searches)
     if cost.unknown:
         searches = _("at least {}").format(searches)

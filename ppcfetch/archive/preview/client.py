@@ -55,7 +55,7 @@ class PreviewClient:
         connect: Callable[[Proxy | None], Transport] = Transport,
         deadline: timedelta = timedelta(seconds=30),
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
-        pictures: Callable[[str, Callable[[], Picture]], Picture] = lambda _url, fetch: fetch(),
+        pictures: Callable[[str, Callable[[], Picture]], Picture] = lambda _url, check: check(),
         on_extra: Callable[[str], None] = lambda _via: None,
         on_response: Callable[[str], None] = lambda _host: None,
         on_failure: Callable[[str], None] = lambda _host: None,
@@ -92,8 +92,8 @@ class PreviewClient:
             return AdContent()
         if preview.kind is PreviewKind.IMAGE:
             return AdContent(picture=self._fetch_picture(url, via, deadline, has_text=True))
-        fetch = self._fetch_page if preview.kind is PreviewKind.PAGE else self._fetch_script
-        ad = fetch(url, via, deadline)
+        check = self._fetch_page if preview.kind is PreviewKind.PAGE else self._fetch_script
+        ad = check(url, via, deadline)
         if ad.picture_url is None:
             return AdContent(ad.words)
         try:

@@ -107,7 +107,7 @@ class CheckAds:
 class CheckPage:
     """The data for a check's page."""
 
-    fetch: Check
+    check: Check
     before: datetime | None
     """End of the last complete check before it; None if there is nothing to compare with."""
     new: CheckAds = CheckAds()
@@ -134,7 +134,7 @@ def read_check(connection: Connection, domain: DomainName, check_id: int) -> Che
         "until": "infinity",
     }
     return CheckPage(
-        fetch=check,
+        check=check,
         before=previous.checked_at,
         new=_read_check_ads(connection, _SELECT_NEW, new_parameters),
         changed=_read_check_ads(connection, _SELECT_CHANGED, changed_parameters),

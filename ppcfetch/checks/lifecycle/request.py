@@ -41,7 +41,7 @@ class CheckRequest:
     """The user's limit of concurrent checks; None for no limit."""
     pages_per_day: int | None = None
     """The user's daily allowance of archive pages; None for no limit."""
-    reach: CheckDepth = field(default_factory=CheckDepth)
+    depth: CheckDepth = field(default_factory=CheckDepth)
     gives_consent: bool | None = None
     """Whether to continue a check stopped at its spending limit; None: only if that is free."""
     accepts: int | None = None
@@ -61,7 +61,7 @@ class CheckRequest:
 class RequestedCheck:
     """The requested check, and the (ID, pool) of all jobs to publish, including unrelated ones."""
 
-    fetch: Check
+    check: Check
     jobs: tuple[tuple[int, Pool], ...]
     joined: bool
     """Whether the check already existed."""
@@ -86,9 +86,7 @@ class Checks(Protocol):
         ...
 
 
-def request_check(
-    request: CheckRequest, *, fetches: Checks, publisher: Publisher
-) -> RequestedCheck:
+def request_check(request: CheckRequest, *, checks: Checks, publisher: Publisher) -> RequestedCheck:
     """Return the domain's new or active fetch, or a stopped one that needs consent to continue.
 
     Once this returns, the request is in the database and cannot be lost: while Redis is unavailable
@@ -96,9 +94,9 @@ def request_check(
     Raises: NotAllowedNow when the domain is fresh or the requester has too many active fetches;
     DatabaseUnavailable when nothing is known to be stored.
     """
-    result = fetches.request(request)
+    result = checks.request(request)
     log = structlog.get_logger().bind(
-        fetch=result.fetch.id, domain=str(request.domain), reason=str(request.reason)
+        fetch=result.check.id, domain=str(request.domain), reason=str(request.reason)
     )
     log.info("fetch.joined" if result.joined else "fetch.requested", asked_by=request.asked_by)
     publish_committed(publisher, result.jobs)

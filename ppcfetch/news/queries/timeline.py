@@ -196,5 +196,5 @@ def _history_rows(events: Sequence[Event]) -> list[Event]:
 
 def read_check_events(connection: Connection, page: DomainPage) -> Sequence[Event]:
     """Return the news since the oldest check listed on the domain's page was requested."""
-    since = min((check.asked_at for check in page.fetches), default=page.now)
+    since = min((check.asked_at for check in page.checks), default=page.now)
     return read_events(connection, [page.domain], EventFilter(known_after=since))

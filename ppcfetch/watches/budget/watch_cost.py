@@ -78,7 +78,7 @@ def describe_watch_cost(
     domains: Collection[DomainName],
     *,
     every: timedelta,
-    reach: CheckDepth,
+    depth: CheckDepth,
 ) -> str:
     """Describe the monthly cost of watching domains; empty unless one of them is large."""
     sizes_by_name = read_sizes(connection, list(map(str, domains)))
@@ -86,7 +86,7 @@ def describe_watch_cost(
     sizes = sizes_by_name.values()
     if quota is None or not any(price_check(size, _FULL_CHECK).needs_agreement for size in sizes):
         return ""
-    cost = sum(_searches_a_month(size, every, reach) for size in sizes)
+    cost = sum(_searches_a_month(size, every, depth) for size in sizes)
     share = _read_share(connection, user_id, every, quota)
     # If a first check has not yet counted the running ads, the estimate assumes that all run.
     if any(size.ads and size.checked_at is None and size.early_count is None for size in sizes):
@@ -101,7 +101,7 @@ def describe_watch_cost(
         return price
     watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
     others = {name: demand for name, demand in watched.items() if name not in sizes_by_name}
-    new = {name: _demand_of(size, every, reach) for name, size in sizes_by_name.items()}
+    new = {name: _demand_of(size, every, depth) for name, size in sizes_by_name.items()}
     ordinary = read_default_ceiling(connection)
     effect = _describe_effect(new, others, share, every=every, ordinary=ordinary)
     return f"{price} {effect}".strip()

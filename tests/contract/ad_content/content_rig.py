@@ -116,7 +116,7 @@ class Content:
 
     def walked(self, *ads: Ad, domain: str = DOMAIN) -> None:
         """Fetch a domain that has these ads, to its end."""
-        job_id = self.postgres.ask(domain).fetch.job_id or 0
+        job_id = self.postgres.ask(domain).check.job_id or 0
         rig_pages, self.postgres.pages = self.postgres.pages, self.pages
         self.postgres.write(self.postgres.lease(job_id), ads, last=True)
         self.postgres.pages = rig_pages

@@ -65,7 +65,7 @@ def test_every_ad_page_shows_what_it_showed_after_newer_ads_have_replaced_all(si
     before = shown()
     content.walked(*map(text_ad, (3, 4, 5)))
     content.read_all()
-    postgres.passes(10 * KEEPING.fetches)
+    postgres.passes(10 * KEEPING.checks)
     Pruner(postgres.engine, KEEPING).prune(timedelta(0))
 
     assert shown() == before

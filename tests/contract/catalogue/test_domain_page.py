@@ -34,7 +34,7 @@ def test_an_unknown_domain_has_an_empty_page(catalogue: Catalogue) -> None:
 
     assert not found.known
     assert (found.ads, found.figures, found.latest, found.payers) == (0, {}, None, ())
-    for read in (partial(catalogue.progress, SHOES), partial(catalogue.fetch, 7)):
+    for read in (partial(catalogue.progress, SHOES), partial(catalogue.check, 7)):
         with pytest.raises(NotFound):
             read()
 
@@ -60,7 +60,7 @@ def test_a_page_has_counters_and_advertisers(engine: Engine, catalogue: Catalogu
     ]
     assert found.payers[0].first_shown == NOON - 10 * DAY
     assert found.latest is not None
-    assert found.latest == found.complete == catalogue.fetch(lease.job.task["fetch"])
+    assert found.latest == found.complete == catalogue.check(lease.job.task["fetch"])
     assert found.freshness.checked_at == found.latest.finished_at
     assert not found.freshness.is_stale(found.now, DAY)
     summary = catalogue.summary(SHOES)
@@ -79,7 +79,7 @@ def test_a_page_lists_the_newest_fetches_and_the_last_complete_one(
 
     found = catalogue.domain_page(DomainQuery(SHOES))
 
-    ids = [fetch.id for fetch in found.fetches]
+    ids = [check.id for check in found.checks]
     assert ids == sorted(ids, reverse=True)
     assert len(ids) == 10
     assert complete not in ids

@@ -21,8 +21,8 @@ def test_a_running_check_keeps_its_page_and_saves_no_other_even_without_redis(co
     assert (result.exit_code, result.stdout) == (0, f"Job {job} was cancelled.\n")
     with pytest.raises(LeaseLost):
         rig.write(lease)
-    fetches = rig.run("SELECT job_id, state, pages FROM fetches ORDER BY id")
-    assert fetches == [(job, "cancelled", 1), (other, "active", 0)]
+    checks = rig.run("SELECT job_id, state, pages FROM fetches ORDER BY id")
+    assert checks == [(job, "cancelled", 1), (other, "active", 0)]
     audit = rig.run("SELECT action, target, reason FROM audit")
     assert audit == [("cancel", f"job {job}", "too large")]
 

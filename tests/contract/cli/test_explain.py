@@ -53,7 +53,7 @@ def test_a_running_job_says_who_runs_it(commands: Commands) -> None:
 
 def test_a_domain_means_the_job_of_its_active_or_else_newest_fetch(commands: Commands) -> None:
     old = commands.database.ask()
-    commands.database.fetches.cancel(old.fetch.id)
+    commands.database.checks.cancel(old.check.id)
     cancelled = explained(commands, "shop.example")
     new = commands.database.ask()
     active = explained(commands, "www.shop.example")
@@ -138,7 +138,7 @@ def test_an_unknown_job_or_domain_is_not_found(commands: Commands, what: str) ->
 
 def test_a_check_between_two_turns_is_not_called_running(commands: Commands) -> None:
     asked = commands.database.ask()
-    domain = str(asked.fetch.domain)
+    domain = str(asked.check.domain)
     assert ": queued; " in commands.run("explain", domain).stdout
     lease = commands.database.lease(asked.jobs[0][0])
     commands.database.step(lease, ArchivePage((an_ad(1),), "more", None))
@@ -165,10 +165,10 @@ def test_the_fetch_is_described_before_its_job(commands: Commands) -> None:
     commands.database.run("UPDATE fetches SET shrunk = true")
     commands.database.run("UPDATE jobs SET starts = 1, taken_at = '2020-01-02 03:04:05Z'")
 
-    lines = commands.run("explain", str(asked.fetch.domain)).stdout.splitlines()
+    lines = commands.run("explain", str(asked.check.domain)).stdout.splitlines()
     found = explained(commands, lease.job.id)
 
-    assert lines[0].startswith(f"Fetch {asked.fetch.id}: running; all ads; ")
+    assert lines[0].startswith(f"Fetch {asked.check.id}: running; all ads; ")
     assert lines[1].startswith("Almost none of the known ads")
     assert lines[2] == f"Job {lease.job.id}: running"
     assert lines[4].endswith(", current lease since 2020-01-02 03:04:05 UTC")

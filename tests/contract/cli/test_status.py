@@ -155,9 +155,9 @@ def test_active_fetches_and_those_with_problems_are_listed(commands: Commands) -
     rows = commands.json("status", "--fetches")
 
     assert [(one["fetch"], one["state"], one["kind"], one["problem"]) for one in rows] == [
-        (active.fetch.id, "active", "all ads", None),
-        (dead.fetch.id, "failed", "all ads", "400"),
-        (shrunk.fetch.id, "done", "all ads", "almost none of the known ads"),
+        (active.check.id, "active", "all ads", None),
+        (dead.check.id, "failed", "all ads", "400"),
+        (shrunk.check.id, "done", "all ads", "almost none of the known ads"),
     ]
     assert "No fetch is active" in empty
 

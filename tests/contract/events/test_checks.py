@@ -55,12 +55,12 @@ def test_every_new_ad_is_counted_and_belongs_to_the_next_complete_check(shop):
     shop.sweep()
     assert shop.news() == []
 
-    fetch = shop.check(0, old, *many)
+    check = shop.check(0, old, *many)
 
     assert shop.news(columns="kind, advertiser_id, ads, cardinality(creative_ids), fetch_id") == [
-        ("advertiser_active", "AR02", 1, 0, fetch),
-        ("new_ads", "AR02", 1, 1, fetch),
-        ("new_ads", "AR01", MAX_AD_IDS + 1, MAX_AD_IDS, fetch),
+        ("advertiser_active", "AR02", 1, 0, check),
+        ("new_ads", "AR02", 1, 1, check),
+        ("new_ads", "AR01", MAX_AD_IDS + 1, MAX_AD_IDS, check),
     ]
     shop.check(0, old, *many)
     shop.sweep()

@@ -40,7 +40,7 @@ def test_later_attempts_and_pruned_checks_change_no_content_and_no_time(
 ):
     content.walked(text_ad(1))
     content.read_all()
-    postgres.passes(KEEPING.fetches + timedelta(days=1))
+    postgres.passes(KEEPING.checks + timedelta(days=1))
     [before] = rows_in(download())
     lasting = ("headline", "picture", "captured_at", "first_found_at")
 

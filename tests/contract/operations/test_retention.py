@@ -18,7 +18,7 @@ def complete(postgres: RealRig, domain: str = "shop.example") -> tuple[int, int]
     asked = postgres.ask(domain)
     [(job_id, _)] = asked.jobs
     postgres.write(postgres.lease(job_id), [an_ad(1)], last=True)
-    return asked.fetch.id, job_id
+    return asked.check.id, job_id
 
 
 def failed(postgres: RealRig, domain: str = "shop.example") -> tuple[int, int]:
@@ -26,7 +26,7 @@ def failed(postgres: RealRig, domain: str = "shop.example") -> tuple[int, int]:
     asked = postgres.ask(domain)
     [(job_id, _)] = asked.jobs
     postgres.jobs.settle([(postgres.lease(job_id), Dead("no use"))])
-    return asked.fetch.id, job_id
+    return asked.check.id, job_id
 
 
 def kept(postgres: RealRig) -> list[int]:
@@ -67,7 +67,7 @@ def test_billed_searches_are_kept_for_a_hundred_days(postgres: RealRig) -> None:
 def test_dead_jobs_are_kept_as_long_as_their_fetch(postgres: RealRig) -> None:
     complete(postgres)
     _, job_id = failed(postgres)
-    postgres.passes(KEEPING.fetches * 2)
+    postgres.passes(KEEPING.checks * 2)
 
     postgres.due.prune()
 
@@ -77,7 +77,7 @@ def test_dead_jobs_are_kept_as_long_as_their_fetch(postgres: RealRig) -> None:
 def test_active_jobs_are_never_deleted(postgres: RealRig) -> None:
     queued = postgres.queued("one.example")
     running = postgres.lease(postgres.queued("two.example")).job.id
-    postgres.passes(KEEPING.fetches * 2)
+    postgres.passes(KEEPING.checks * 2)
 
     assert postgres.due.prune() == 0
     assert postgres.job(queued) is not None
@@ -87,24 +87,24 @@ def test_active_jobs_are_never_deleted(postgres: RealRig) -> None:
 def test_old_fetches_are_deleted_except_the_last_and_last_complete_one(
     postgres: RealRig,
 ) -> None:
-    fetches = [
+    checks = [
         complete(postgres)[0],
         failed(postgres)[0],
         complete(postgres)[0],
         failed(postgres)[0],
         failed(postgres)[0],
     ]
-    postgres.passes(KEEPING.fetches + MOMENT)
+    postgres.passes(KEEPING.checks + MOMENT)
 
     postgres.due.prune()
 
-    assert kept(postgres) == [fetches[2], fetches[4]]
+    assert kept(postgres) == [checks[2], checks[4]]
 
 
 def test_dead_jobs_are_deleted_with_their_fetch(postgres: RealRig) -> None:
     _, job_id = failed(postgres)
     complete(postgres)
-    postgres.passes(KEEPING.fetches + MOMENT)
+    postgres.passes(KEEPING.checks + MOMENT)
 
     postgres.due.prune()
 
@@ -113,8 +113,8 @@ def test_dead_jobs_are_deleted_with_their_fetch(postgres: RealRig) -> None:
 
 def test_a_reopened_fetch_is_kept(postgres: RealRig) -> None:
     fetch_id, job_id = failed(postgres)
-    postgres.fetches.cancel(postgres.ask().fetch.id)
-    postgres.passes(KEEPING.fetches + MOMENT)
+    postgres.checks.cancel(postgres.ask().check.id)
+    postgres.passes(KEEPING.checks + MOMENT)
     postgres.dead.retry(job_id)
 
     postgres.due.prune()
@@ -126,7 +126,7 @@ def test_an_active_job_of_an_old_fetch_is_kept(postgres: RealRig) -> None:
     """A retry may make it active while its fetch is being deleted."""
     fetch_id, job_id = failed(postgres)
     failed(postgres)
-    postgres.passes(KEEPING.fetches + MOMENT)
+    postgres.passes(KEEPING.checks + MOMENT)
     postgres.run("UPDATE jobs SET state = 'queued' WHERE id = :id", id=job_id)
 
     postgres.due.prune()
@@ -177,7 +177,7 @@ def test_an_unwatched_domain_without_ads_is_deleted_with_its_last_fetch(
     failed(postgres, "typo.example")
     failed(postgres, "watched.example")
     postgres.run("INSERT INTO watches VALUES (:user, 'watched.example')", user=postgres.person(1))
-    postgres.passes(KEEPING.fetches + MOMENT)
+    postgres.passes(KEEPING.checks + MOMENT)
     failed(postgres, "young.example")
 
     postgres.due.prune()
@@ -188,7 +188,7 @@ def test_an_unwatched_domain_without_ads_is_deleted_with_its_last_fetch(
 
 def test_old_entries_of_the_audit_log_are_deleted(postgres: RealRig) -> None:
     postgres.audit.note(OperatorAction("ann", AuditAction.RETRY), "job 1")
-    postgres.passes(KEEPING.fetches + MOMENT)
+    postgres.passes(KEEPING.checks + MOMENT)
     postgres.audit.note(OperatorAction("ann", AuditAction.RETRY), "job 2")
 
     pruned = postgres.due.prune()
@@ -224,8 +224,8 @@ def test_a_call_looks_at_one_batch_and_the_next_call_continues_after_it(postgres
         complete(postgres, f"stays-{number}.example")
     goes, _ = failed(postgres, "moves.example")
     complete(postgres, "moves.example")
-    postgres.passes(KEEPING.fetches + MOMENT)
-    batch = RetentionPolicy(KEEPING.fetches, KEEPING.fetches * 2, KEEPING.fetches * 2, batch=2)
+    postgres.passes(KEEPING.checks + MOMENT)
+    batch = RetentionPolicy(KEEPING.checks, KEEPING.checks * 2, KEEPING.checks * 2, batch=2)
     due = PostgresSweepStore(postgres.engine, LIMITS, Pruner(postgres.engine, batch).prune)
 
     first_round = [due.prune() for _ in range(4)]

@@ -83,7 +83,7 @@ def test_pictures_go_by_worth_and_those_of_this_hour_last(postgres):
 
 def test_the_details_of_an_ad_are_kept_for_good(postgres):
     postgres.run("INSERT INTO ad_details VALUES ('AR1', 'CR1', now(), '{}')")
-    postgres.passes(10 * KEEPING.fetches)
+    postgres.passes(10 * KEEPING.checks)
 
     postgres.due.prune()
 

@@ -102,7 +102,7 @@ class BilledSite:
             source=find_source(chosen),
             ask_above_pages=chosen.ask_above_pages,
             pages_per_day=chosen.pages_per_day,
-            reach=chosen.reach,
+            depth=chosen.depth,
         )
         for limiter in self.site.app.extensions["limiter"]:
             limiter.enabled = False  # they count real minutes
@@ -238,7 +238,7 @@ class BilledSite:
             imports=self.postgres.imports,
             publisher=self.worker,
             pauses=self.postgres.pauses,
-            reach=settings.reach,
+            depth=settings.depth,
             is_paced=settings.schedule_hours is None,
             pages_per_day=settings.pages_per_day,
         )

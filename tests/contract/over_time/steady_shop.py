@@ -135,10 +135,10 @@ class Checker:
         site, self.searches, self._pause = self.site, 0, pause
         site.emulator.calls.director.put(Behaviour(domain=self.target, **fault))
         site.read_account(force=True)
-        scope = CheckDepth(full=full, overlap=site.worker.settings.reach.overlap)
+        scope = CheckDepth(full=full, overlap=site.worker.settings.depth.overlap)
         target = DomainName(self.target)
-        request = CheckRequest(target, CheckReason.COMMAND, force=True, reach=scope)
-        site.postgres.fetches.request(request)
+        request = CheckRequest(target, CheckReason.COMMAND, force=True, depth=scope)
+        site.postgres.checks.request(request)
         for waits in range(10 * _MAX_WAITS):
             wait = site.worker.work()
             [check] = site.postgres.run("SELECT * FROM fetches ORDER BY id DESC LIMIT 1")
@@ -171,7 +171,7 @@ class Checker:
 
     def new_ads_of(self, check):
         """Return how many new ads the site announces for a check."""
-        fetch = self.site.postgres.fetches.get(check.id)
+        fetch = self.site.postgres.checks.get(check.id)
         return self.site.site.services.catalogue.read(read_outcome, fetch).new_ads
 
     @property

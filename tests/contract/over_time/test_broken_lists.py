@@ -55,8 +55,8 @@ def test_the_last_count_stays_with_its_date(start, source, fault, full_walk_days
     break_off(site, fault)
 
     site.worker.passes(2 * DAY)
-    request = CheckRequest(DomainName(SHOP), CheckReason.COMMAND, reach=site.worker.settings.reach)
-    site.postgres.fetches.request(request)
+    request = CheckRequest(DomainName(SHOP), CheckReason.COMMAND, depth=site.worker.settings.depth)
+    site.postgres.checks.request(request)
     while (wait := site.worker.work()) is not None:
         site.worker.passes(wait)
 

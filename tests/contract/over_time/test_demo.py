@@ -51,7 +51,7 @@ def check(agency, day):
     agency.set_clock(day, CHECK_HOUR)
     for rival in DEMO_RIVALS:
         request = CheckRequest(DomainName(rival), CheckReason.COMMAND)
-        request_check(request, fetches=services.fetches, publisher=services.publisher)
+        request_check(request, checks=services.checks, publisher=services.publisher)
     agency.work()
 
 

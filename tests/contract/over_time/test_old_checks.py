@@ -30,7 +30,7 @@ def allow(site, searches):
     """Give the plan some searches, spend them on the shop's check, and return how many it took."""
     set_plan(site.emulator, per_month=250, left=searches, renews=False)
     site.read_account(force=True)
-    site.postgres.fetches.request(CheckRequest(DomainName(SHOP), CheckReason.IMPORT))
+    site.postgres.checks.request(CheckRequest(DomainName(SHOP), CheckReason.IMPORT))
     site.passes(HOUR / 4)
     return site.billed
 
@@ -62,7 +62,7 @@ def test_a_first_check_that_has_read_the_running_ads_rereads_nothing(site, lengt
 @pytest.mark.parametrize("length", [2 * HOUR, 17 * DAY])
 def test_a_short_check_that_waits_among_the_running_ads_rereads_one_page(site, length):
     allow(site, 250)
-    site.postgres.fetches.request(CheckRequest(DomainName(SHOP), CheckReason.IMPORT, force=True))
+    site.postgres.checks.request(CheckRequest(DomainName(SHOP), CheckReason.IMPORT, force=True))
     allow(site, 1)
     wait(site, length)
 
@@ -134,9 +134,9 @@ def test_a_second_pass_over_ads_of_one_second_that_waits_for_weeks_reports_no_st
     site.shops[SHOP] = [Account(450, 150, spacing_us=1000)]
     allow(site, 250)
     full = CheckRequest(
-        DomainName(SHOP), CheckReason.IMPORT, force=True, reach=CheckDepth(full=True)
+        DomainName(SHOP), CheckReason.IMPORT, force=True, depth=CheckDepth(full=True)
     )
-    site.postgres.fetches.request(full)
+    site.postgres.checks.request(full)
     allow(site, 6)
     [(checkpoint,)] = site.postgres.run("SELECT checkpoint FROM jobs WHERE state = 'queued'")
     assert (checkpoint["lap"], checkpoint["lap_pages"]) == (1, 1)

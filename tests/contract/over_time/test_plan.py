@@ -349,7 +349,7 @@ def test_searches_that_the_provider_did_not_bill_return_to_the_automatic_share(s
     site.watch(["ads-7.example"])
     site.passes(5 * HOUR, step=4 * HOUR)
     assert "archive_away" in site.alarms()
-    site.postgres.fetches.cancel(site.postgres.run("SELECT id FROM fetches")[0].id)
+    site.postgres.checks.cancel(site.postgres.run("SELECT id FROM fetches")[0].id)
     site.worker.passes(10 * MINUTE)
     site.read_account()
 

@@ -111,7 +111,7 @@ class Months:
         site.shops[BUSY], self.largest[BUSY] = QUIET_DAY, 1500
         for _ in range(2):
             read_all = CheckRequest(DomainName(BUSY), CheckReason.COMMAND, gives_consent=True)
-            site.postgres.fetches.request(read_all)
+            site.postgres.checks.request(read_all)
             site.worker.work()
         self.watchers |= {name: Person(site.site, name, operator=False) for name in ("cleo", "dan")}
         self.watchers["cleo"].post(f"/domains/{BUSY}/watch")

@@ -45,7 +45,7 @@ def sweep(postgres, every=DAY, *, is_paced=True):
         imports=postgres.imports,
         publisher=FakeRedis(lambda: 0.0),
         pauses=postgres.pauses,
-        reach=CheckDepth(),
+        depth=CheckDepth(),
         is_paced=is_paced,
     )
 
@@ -201,10 +201,10 @@ def nearly_due(postgres):
 
 
 def stop(postgres, who):
-    fetch = postgres.ask(SHOP.name, CheckReason.IMPORT).fetch
-    postgres.run("UPDATE fetches SET asked_by = :who WHERE id = :id", who=who, id=fetch.id)
+    check = postgres.ask(SHOP.name, CheckReason.IMPORT).check
+    postgres.run("UPDATE fetches SET asked_by = :who WHERE id = :id", who=who, id=check.id)
     with postgres.engine.begin() as connection:
-        assert cancel_check(connection, fetch.id)
+        assert cancel_check(connection, check.id)
 
 
 @pytest.mark.usefixtures("nearly_due")

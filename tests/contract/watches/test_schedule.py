@@ -29,7 +29,7 @@ def once(postgres: RealRig, redis: FakeRedis) -> int:
         imports=postgres.imports,
         publisher=redis,
         pauses=postgres.pauses,
-        reach=CheckDepth(),
+        depth=CheckDepth(),
     )
 
 

@@ -19,8 +19,8 @@ NEW = "eleven quiet otters"
 @pytest.fixture
 def two_domains(site: Site) -> None:
     """Store two domains with the same advertiser."""
-    for domain, fetch in ((OTHER, 40), (DOMAIN, 41)):
-        site.store(a_fetch(id=fetch, domain=domain), ads=[an_ad(1), an_ad(2)])
+    for domain, check in ((OTHER, 40), (DOMAIN, 41)):
+        site.store(a_fetch(id=check, domain=domain), ads=[an_ad(1), an_ad(2)])
     site.say(an_ad(1), headline="Tents for two", search="'tents':1")
 
 

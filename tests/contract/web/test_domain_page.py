@@ -275,8 +275,8 @@ def test_lists_and_files_have_the_ads_that_were_chosen(site: Site) -> None:
 
 def test_a_company_that_pays_for_two_brands_may_own_both(site: Site) -> None:
     brand = DomainName("tern-shoes.example")
-    for fetch in (a_fetch(), a_fetch(id=42, domain=brand)):
-        site.store(fetch, ads=[an_ad(1)], count=1)
+    for check in (a_fetch(), a_fetch(id=42, domain=brand)):
+        site.store(check, ads=[an_ad(1)], count=1)
 
     page = site.signed_in().get(f"/domains/{brand}{TABLE}").text
 

@@ -20,8 +20,8 @@ DAY = timedelta(days=1)
 @pytest.fixture(autouse=True)
 def _stored(site: Site) -> None:
     """Store a domain with a first check, and two later ones that each found a new ad."""
-    fetches = [a_fetch(id=40 + n, new=1, finished_at=NOW - (6 - 2 * n) * DAY) for n in (2, 1, 0)]
-    site.store(*fetches, ads=[an_ad(20)], new=[an_ad(3), an_ad(5)], count=3)
+    checks = [a_fetch(id=40 + n, new=1, finished_at=NOW - (6 - 2 * n) * DAY) for n in (2, 1, 0)]
+    site.store(*checks, ads=[an_ad(20)], new=[an_ad(3), an_ad(5)], count=3)
     site.run("UPDATE ads SET first_fetch_id = 41 WHERE creative_id = :id", id=an_ad(5).creative_id)
     site.run(
         "UPDATE events SET fetch_id = 41, known_at = finished_at FROM fetches"

@@ -44,9 +44,9 @@ STORED = {
 def listed(site: Site) -> None:
     """Store Ada's list: a domain of each kind, and one that nobody has asked for."""
     for number, (name, (state, shown)) in enumerate(STORED.items(), 1):
-        fetch = a_fetch(state, id=number, domain=DomainName(f"{name}.example"))
+        check = a_fetch(state, id=number, domain=DomainName(f"{name}.example"))
         ads = [] if shown is None else [an_ad(shown, creative_id=f"CR{number}")]
-        site.store(fetch, ads=ads, count=len(ads))
+        site.store(check, ads=ads, count=len(ads))
     site.run(
         """
         INSERT INTO verdicts (domain, advertiser_id, verdict, set_by)

@@ -30,7 +30,7 @@ def test_every_change_shows_at_the_next_view(site):
         "<bdi>AR01": lambda: site.run("UPDATE advertisers SET name = NULL, hidden = true"),
         "Somebody else": lambda: verdicts.set(DOMAIN, "AR01", Verdict.OTHER, OPERATOR.id),
         '<td class="dim"></td>': lambda: verdicts.remove(DOMAIN, "AR01", OPERATOR.id),
-        "was stopped": lambda: site.services.fetches.cancel(lease.job.task["fetch"]),
+        "was stopped": lambda: site.services.checks.cancel(lease.job.task["fetch"]),
         "7 ads are still": lambda: site.run(
             "INSERT INTO preview_backlog VALUES (:domain, 7, 7, 0, 2)", domain=DOMAIN.name
         ),
@@ -61,8 +61,8 @@ def test_a_page_is_rendered_again_only_when_it_would_differ(site):
 
 def test_nobody_gets_the_view_of_another(site):
     site = site.variant(public=False)
-    for fetch in (HOURS_AGO, a_fetch(id=42, domain=OTHER)):
-        site.store(fetch, ads=[an_ad(1)], count=1)
+    for check in (HOURS_AGO, a_fetch(id=42, domain=OTHER)):
+        site.store(check, ads=[an_ad(1)], count=1)
     site.services.verdicts.set(DOMAIN, ADVERTISER, Verdict.PARTNER, ADA.id)
     dark = site.visitor()
     dark.set_cookie("theme", "dark")

@@ -192,7 +192,7 @@ def test_calling_off_a_repeated_import_spares_what_others_want(site):
     visit(site, domain=opened)
     site.services.lists.create(BOB.id, "Shops", [listed])
     site.services.watches.add(BOB.id, watched)
-    site.services.fetches.request(CheckRequest(fetched, CheckReason.COMMAND))
+    site.services.checks.request(CheckRequest(fetched, CheckReason.COMMAND))
     visit(site, domain=left)
     post(site, domain=left, form="stop")
 

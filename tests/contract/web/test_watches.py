@@ -109,8 +109,8 @@ def test_domains_without_news_share_a_line_with_the_reason(site: Site) -> None:
             a_fetch(id=70, finished_at=days_ago),
         ],
     }
-    for name, fetches in stored.items():
-        named = [replace(fetch, domain=DomainName(name)) for fetch in fetches]
+    for name, checks in stored.items():
+        named = [replace(check, domain=DomainName(name)) for check in checks]
         site.store(*named, count=1, ads=[an_ad(60)])
     watched(site, *stored, "never.example")
 

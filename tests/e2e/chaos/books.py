@@ -136,16 +136,14 @@ def wait_for_ends(stage: Stage) -> None:
 def check(stage: Stage, figures: Figures, domains: list[str]) -> None:
     """Compare everything. Raises: AssertionError with everything that is wrong."""
     deployment, wrong = stage.deployment, list[str]()
-    fetches = deployment.query("SELECT id, domain, state, error FROM fetches ORDER BY id")
-    held = {row["domain"] for row in fetches}
+    checks = deployment.query("SELECT id, domain, state, error FROM fetches ORDER BY id")
+    held = {row["domain"] for row in checks}
     figures.lost += len(set(domains) - held - stage.forgotten)
     for domain in sorted(held):
         wrong += _compare(deployment.truth(domain), deployment.stored(domain), figures)
-    wrong += wrong_events(
-        deployment, sorted({r["domain"] for r in fetches if r["state"] == "done"})
-    )
+    wrong += wrong_events(deployment, sorted({r["domain"] for r in checks if r["state"] == "done"}))
     wrong += _check_audit(stage, figures)
-    wrong += [f"a fetch did not end as done: {row}" for row in fetches if row["state"] != "done"]
+    wrong += [f"a fetch did not end as done: {row}" for row in checks if row["state"] != "done"]
     wrong += [f"a job of an unknown kind was touched: {row}" for row in deployment.query(TOUCHED)]
     engine = create_engine(deployment.database)
     try:

@@ -87,7 +87,7 @@ class Player:
         with suppress(Unavailable):
             request_check(
                 CheckRequest(DomainName.parse(domain), CheckReason.COMMAND),
-                fetches=self.site.fetches,
+                checks=self.site.checks,
                 publisher=self.site.publisher,
             )
             self.answered.append(domain)

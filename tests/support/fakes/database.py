@@ -46,13 +46,13 @@ class FakeDatabase(FakeDue):
                     raise DatabaseFull("the database has no room")
                 logged = self._write(lease, page, checkpoint)
             job = lease.job.advanced(checkpoint.to_json(), ended=checkpoint.ended)
-            fetch = self.check_of(job)
+            check = self.check_of(job)
             return Progress(
                 job,
                 new=logged.new,
                 changed=logged.changed,
-                found=fetch.found,
-                barren=self.barren[fetch.id],
+                found=check.found,
+                barren=self.barren[check.id],
             )
 
     def _written_before(self, lease: Lease) -> LoggedPage | None:
@@ -93,25 +93,25 @@ class FakeDatabase(FakeDue):
         return stored
 
     def _mark(self, lease: Lease, checkpoint: Checkpoint) -> None:
-        fetch = self.check_of(lease.job)
-        if fetch.pages == 1:
-            self.start_marks[fetch.id] = checkpoint.newest
+        check = self.check_of(lease.job)
+        if check.pages == 1:
+            self.start_marks[check.id] = checkpoint.newest
         if checkpoint.whole or checkpoint.dirty:
-            in_order = fetch.in_order and not checkpoint.dirty
-            self.fetches[fetch.id] = replace(fetch, kind=CheckKind.FULL, in_order=in_order)
+            in_order = check.in_order and not checkpoint.dirty
+            self.checks[check.id] = replace(check, kind=CheckKind.FULL, in_order=in_order)
 
     def _count(self, lease: Lease, page: ArchivePage, stored: PageChanges) -> None:
-        fetch = self.check_of(lease.job)
-        self.fetches[fetch.id] = replace(
-            fetch,
-            total=max(filter(None, (page.total, fetch.total)), key=astuple, default=None),
-            pages=fetch.pages + 1,
-            found=fetch.found + stored.found,
-            new=fetch.new + stored.new,
-            changed=fetch.changed + stored.changed,
-            warnings=fetch.warnings + len(page.warnings),
-            started_at=fetch.started_at or self.jobs[lease.job.id].taken_at,
+        check = self.check_of(lease.job)
+        self.checks[check.id] = replace(
+            check,
+            total=max(filter(None, (page.total, check.total)), key=astuple, default=None),
+            pages=check.pages + 1,
+            found=check.found + stored.found,
+            new=check.new + stored.new,
+            changed=check.changed + stored.changed,
+            warnings=check.warnings + len(page.warnings),
+            started_at=check.started_at or self.jobs[lease.job.id].taken_at,
         )
-        self.barren[fetch.id] = 0 if stored.found else self.barren[fetch.id] + 1
-        domain = self.domains[fetch.domain.name]
+        self.barren[check.id] = 0 if stored.found else self.barren[check.id] + 1
+        domain = self.domains[check.domain.name]
         domain.total = page.total or domain.total

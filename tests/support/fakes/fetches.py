@@ -46,29 +46,29 @@ class FakeFetches(FakeJobs):
                     )
             else:
                 self._refuse_if_needless(request)
-            fetch = active or self._make(request)
-            jobs = {*self.let_in(), *self.ready([fetch.job_id or 0])}
-            return RequestedCheck(self.get(fetch.id), tuple(sorted(jobs)), active is not None)
+            check = active or self._make(request)
+            jobs = {*self.let_in(), *self.ready([check.job_id or 0])}
+            return RequestedCheck(self.get(check.id), tuple(sorted(jobs)), active is not None)
 
     def get(self, fetch_id: int) -> Check:
         with self.call(writes=False):
-            fetch = self.fetches.get(fetch_id)
-            if fetch is None:
+            check = self.checks.get(fetch_id)
+            if check is None:
                 raise NotFound(f"there is no fetch {fetch_id}")
-            row = self.job_of(fetch)
-            started = fetch.started_at or (row.taken_at if row else None)
-            return replace(fetch, started_at=started)
+            row = self.job_of(check)
+            started = check.started_at or (row.taken_at if row else None)
+            return replace(check, started_at=started)
 
     def cancel(self, fetch_id: int) -> bool:
         with self.call():
-            fetch = self.fetches.get(fetch_id)
-            if fetch is None or fetch.state is not CheckState.ACTIVE:
+            check = self.checks.get(fetch_id)
+            if check is None or check.state is not CheckState.ACTIVE:
                 return False
-            row = self.job_of(fetch)
+            row = self.job_of(check)
             if row is not None and row.job.state in ACTIVE_JOB_STATES:
                 row.change(state=JobState.CANCELLED, fence=row.job.fence + 1)
                 row.request, row.finished_at = None, self.moment()
-            return bool(self.close([fetch.job_id or 0]))
+            return bool(self.close([check.job_id or 0]))
 
     def retry(
         self, job_id: int, _action: OperatorAction | None = None, *, from_start: bool = False
@@ -77,17 +77,17 @@ class FakeFetches(FakeJobs):
             row = self.jobs.get(job_id)
             if row is None or row.job.state is not JobState.DEAD:
                 raise NotFound(f"there is no dead job {job_id}")
-            fetch = self.check_of(row.job)
-            newer = [f.id for f in self.fetches.values() if _supersedes(f, fetch)]
+            check = self.check_of(row.job)
+            newer = [f.id for f in self.checks.values() if _supersedes(f, check)]
             if newer:
                 raise NotAllowedNow(f"superseded by fetch {max(newer)}")
             checkpoint = {} if from_start else row.job.checkpoint
             row.change(state=JobState.QUEUED, starts=0, attempts=0, checkpoint=checkpoint)
             row.due_at, row.finished_at, row.discarded = self.moment(), None, False
             self.line_up(row)
-            if fetch.state is not CheckState.ACTIVE:
-                self.fetches[fetch.id] = replace(
-                    fetch, state=CheckState.ACTIVE, finished_at=None, error=None, unseen=None
+            if check.state is not CheckState.ACTIVE:
+                self.checks[check.id] = replace(
+                    check, state=CheckState.ACTIVE, finished_at=None, error=None, unseen=None
                 )
             return RetryResult(row.job.pool, tuple(self.let_in()))
 
@@ -100,8 +100,8 @@ class FakeFetches(FakeJobs):
             return not was_discarded
 
     def _active(self, domain: DomainName) -> Check | None:
-        active = (f for f in self.fetches.values() if f.state is CheckState.ACTIVE)
-        return next((fetch for fetch in active if fetch.domain == domain), None)
+        active = (f for f in self.checks.values() if f.state is CheckState.ACTIVE)
+        return next((check for check in active if check.domain == domain), None)
 
     def _promote(self, row: JobRow, request: CheckRequest) -> None:
         if row.job.state is not JobState.QUEUED:
@@ -112,14 +112,14 @@ class FakeFetches(FakeJobs):
             row.requester = request.requester
             self.line_up(row)
 
-    def _add_command(self, row: JobRow, fetch: Check, *, has_promoted: bool) -> None:
+    def _add_command(self, row: JobRow, check: Check, *, has_promoted: bool) -> None:
         """Record that a command wants the check, after the list, watch or import that queued it."""
-        if fetch.reason is CheckReason.COMMAND or "wanted_by" in row.job.task:
+        if check.reason is CheckReason.COMMAND or "wanted_by" in row.job.task:
             return
         parties = ["command"]
-        if fetch.reason is not CheckReason.PERSON:
-            kind = "lists" if fetch.reason is CheckReason.IMPORT else "schedule"
-            parties.insert(0, f"{kind}:{fetch.asked_by}" if fetch.asked_by else "import")
+        if check.reason is not CheckReason.PERSON:
+            kind = "lists" if check.reason is CheckReason.IMPORT else "schedule"
+            parties.insert(0, f"{kind}:{check.asked_by}" if check.asked_by else "import")
         if has_promoted and parties[0] == "import":
             parties.insert(1, "unknown")  # The promotion looks like that of an older release.
         row.change(task={**row.job.task, "wanted_by": parties})
@@ -132,27 +132,27 @@ class FakeFetches(FakeJobs):
                 raise AlreadyFresh(f"{request.domain} is fresh")
         if request.limit is None or request.asked_by is None:
             return
-        active = (f for f in self.fetches.values() if f.state is CheckState.ACTIVE)
-        if sum(fetch.asked_by == request.asked_by for fetch in active) >= request.limit:
+        active = (f for f in self.checks.values() if f.state is CheckState.ACTIVE)
+        if sum(check.asked_by == request.asked_by for check in active) >= request.limit:
             raise NotAllowedNow(f"the limit is {request.limit} active fetches")
 
     def _make(self, request: CheckRequest) -> Check:
         self.domains.setdefault(request.domain.name, DomainRow())
-        fetch = _new_fetch(self.next("fetches"), self.next("jobs"), request, self)
-        self.fetches[fetch.id] = fetch
+        check = _new_fetch(self.next("fetches"), self.next("jobs"), request, self)
+        self.checks[check.id] = check
         is_first = self.domains[request.domain.name].checked_at is None
         self.put(
             NewJob(
-                id=fetch.job_id,
+                id=check.job_id,
                 kind=CHECK_JOB,
                 pool=POOLS[request.reason],
                 subject=request.domain.name,
                 requester=request.requester,
-                task=CheckTask(fetch.id, request.domain, is_first).to_json(),
-                checkpoint=Checkpoint(until=fetch.until).to_json(),
+                task=CheckTask(check.id, request.domain, is_first).to_json(),
+                checkpoint=Checkpoint(until=check.until).to_json(),
             )
         )
-        return fetch
+        return check
 
     def put(self, new: NewJob) -> None:
         """Queue a job at the end of its requester's line."""
@@ -174,10 +174,10 @@ class FakeFetches(FakeJobs):
 
 
 def _new_fetch(fetch_id: int, job_id: int, request: CheckRequest, tables: FakeJobs) -> Check:
-    domain, reach, now = tables.domains[request.domain.name], request.reach, tables.moment()
+    domain, depth, now = tables.domains[request.domain.name], request.depth, tables.moment()
     mark = domain.mark
     kind = choose_check_kind(
-        mark, domain.walked_at, now=now, full_every=reach.full_every, full=reach.full
+        mark, domain.walked_at, now=now, full_every=depth.full_every, full=depth.full
     )
     return Check(
         id=fetch_id,
@@ -198,7 +198,7 @@ def _new_fetch(fetch_id: int, job_id: int, request: CheckRequest, tables: FakeJo
         warnings=0,
         error=None,
         kind=kind,
-        until=None if kind is CheckKind.FULL or mark is None else mark - reach.overlap,
+        until=None if kind is CheckKind.FULL or mark is None else mark - depth.overlap,
     )
 
 
@@ -251,8 +251,8 @@ class FakeDue(FakeFetches):
         return row.job.state is JobState.RUNNING and not self.is_held(row)
 
 
-def _supersedes(other: Check, fetch: Check) -> bool:
+def _supersedes(other: Check, check: Check) -> bool:
     """Return whether another fetch of the domain is active, or has read it since."""
-    if other.domain != fetch.domain or other.id == fetch.id:
+    if other.domain != check.domain or other.id == check.id:
         return False
-    return other.state is CheckState.ACTIVE or (other.id > fetch.id and other.pages > 0)
+    return other.state is CheckState.ACTIVE or (other.id > check.id and other.pages > 0)

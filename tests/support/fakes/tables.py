@@ -87,7 +87,7 @@ class LoggedPage:
 
 
 STORED = (
-    "jobs", "fetches", "barren", "start_marks", "domains", "ads", "page_log", "turn", "errors",
+    "jobs", "checks", "barren", "start_marks", "domains", "ads", "page_log", "turn", "errors",
     "numbers",
 )  # fmt: skip
 """What a backup holds; pauses are left out, since an operator repeats what was lost of them."""
@@ -107,7 +107,7 @@ class Tables:
     """Whether there is no room for pages; everything else still fits."""
     lose_next_reply: bool = False
     jobs: dict[int, JobRow] = field(default_factory=dict)
-    fetches: dict[int, Check] = field(default_factory=dict)
+    checks: dict[int, Check] = field(default_factory=dict)
     barren: Counter[int] = field(default_factory=Counter)
     """By fetch, the pages since the last one with an ad that was new to it."""
     start_marks: dict[int, datetime | None] = field(default_factory=dict)
@@ -166,23 +166,23 @@ class Tables:
 
     def check_of(self, job: Job) -> Check:
         """Return the fetch that a job belongs to."""
-        return self.fetches[CheckTask.from_json(job.task).fetch_id]
+        return self.checks[CheckTask.from_json(job.task).fetch_id]
 
-    def job_of(self, fetch: Check) -> JobRow | None:
+    def job_of(self, check: Check) -> JobRow | None:
         """Return the job of a fetch, None when it was deleted."""
-        return self.jobs.get(fetch.job_id or 0)
+        return self.jobs.get(check.job_id or 0)
 
     def close(self, job_ids: Collection[int], *, saw_all: bool = False) -> int:
         """End the active fetches whose jobs have ended; return how many."""
         over = [
-            fetch
-            for fetch in self.fetches.values()
-            if fetch.job_id in job_ids
-            and fetch.state is CheckState.ACTIVE
-            and not ((row := self.job_of(fetch)) and row.job.state in ACTIVE_JOB_STATES)
+            check
+            for check in self.checks.values()
+            if check.job_id in job_ids
+            and check.state is CheckState.ACTIVE
+            and not ((row := self.job_of(check)) and row.job.state in ACTIVE_JOB_STATES)
         ]
-        for fetch in over:
-            self._note_end(fetch, saw_all=saw_all)
+        for check in over:
+            self._note_end(check, saw_all=saw_all)
         return len(over)
 
     def _note_end(self, fetch: Check, *, saw_all: bool) -> None:
@@ -206,7 +206,7 @@ class Tables:
         domain = self.domains[fetch.domain.name]
         complete = ending.state is CheckState.DONE
         unseen = max(domain.ads - fetch.found, 0) if saw_all and complete else None
-        self.fetches[fetch.id] = replace(
+        self.checks[fetch.id] = replace(
             fetch,
             state=ending.state,
             finished_at=moment,

@@ -28,25 +28,25 @@ def done(age: timedelta, **changes: Any) -> Check:
 
 
 def bar(
-    *fetches: Check,
+    *checks: Check,
     user: User | None = None,
     requested: bool = False,
     tried: timedelta | None = None,
     **page: Any,
 ) -> FreshnessBar:
     """Return the bar of a domain with these fetches, newest first."""
-    complete = next((fetch for fetch in fetches if fetch.state is CheckState.DONE), None)
+    complete = next((check for check in checks if check.state is CheckState.DONE), None)
     checked = complete.finished_at if complete else None
     facts: dict[str, Any] = {
         "ads": 231 if complete else 0,
         "freshness": Freshness(checked, NOW - tried if tried is not None else checked),
     }
-    shown = DomainPage(DOMAIN, NOW, fetches=fetches, complete=complete, **(facts | page))
+    shown = DomainPage(DOMAIN, NOW, checks=checks, complete=complete, **(facts | page))
     return bar_for(shown, DAY, user, requested=requested)
 
 
 @pytest.mark.parametrize(
-    ("fetches", "page", "sentence"),
+    ("checks", "page", "sentence"),
     [
         ([], {}, "Not checked yet."),
         (
@@ -85,9 +85,9 @@ def bar(
     ],
 )
 def test_a_page_says_how_old_and_how_complete_it_is(
-    fetches: list[Check], page: dict[str, Any], sentence: str
+    checks: list[Check], page: dict[str, Any], sentence: str
 ) -> None:
-    shown = bar(*fetches, **page)
+    shown = bar(*checks, **page)
 
     assert f"{shown.spoken} {shown.note.striptags()}".strip() == sentence
     assert "checked again" not in shown.spoken
@@ -290,15 +290,15 @@ def test_a_first_check_names_the_archives_total_unless_it_has_found_more(
 )
 def test_estimates_are_rounded_up(ads: int, words: str) -> None:
     begun = NOW - timedelta(seconds=2 * 100)
-    fetch = a_fetch(ACTIVE, started_at=begun, pages=100, total=TotalRange(ads, ads * 3 // 2))
+    check = a_fetch(ACTIVE, started_at=begun, pages=100, total=TotalRange(ads, ads * 3 // 2))
 
-    assert bar(fetch).spoken.endswith(words)
+    assert bar(check).spoken.endswith(words)
 
 
 def test_a_refresh_is_not_estimated_by_the_total() -> None:
-    fetch = a_fetch(ACTIVE, kind=CheckKind.SHORT, until=NOW - DAY, pages=2, total=TOTAL)
+    check = a_fetch(ACTIVE, kind=CheckKind.SHORT, until=NOW - DAY, pages=2, total=TOTAL)
 
-    shown = bar(fetch, done(2 * DAY))
+    shown = bar(check, done(2 * DAY))
 
     assert shown.spoken == "Checking again. 14 new ads so far."
     assert shown.progress is None
@@ -313,12 +313,12 @@ def test_the_bar_stays_live_while_previews_are_read() -> None:
 
 def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
     """The pace is that of the pages so far, without the time that it has waited since."""
-    fetch = a_fetch(
+    check = a_fetch(
         ACTIVE, pages=200, found=20_000, started_at=NOW - DAY, total=TotalRange(900_000, 10**6)
     )
     waiting = WaitStatus(for_consent=True, stored_at=NOW - DAY + timedelta(minutes=4))
 
-    visitor, ada = (bar(fetch, user=user, ads=20_000, waiting=waiting) for user in (None, ADA))
+    visitor, ada = (bar(check, user=user, ads=20_000, waiting=waiting) for user in (None, ADA))
 
     assert ada.spoken == (
         "The newest 20,000 ads have been found. The check has stopped."

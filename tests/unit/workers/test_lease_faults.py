@@ -21,7 +21,7 @@ def request(stage: Stage, count: int) -> None:
     """Request this many domains."""
     for number in range(count):
         wanted = CheckRequest(DomainName(f"shop-{number}.example"), CheckReason.PERSON)
-        request_check(wanted, fetches=stage.database, publisher=stage.redis)
+        request_check(wanted, checks=stage.database, publisher=stage.redis)
 
 
 def test_a_lease_runs_though_redis_refuses_to_answer_what_came_with_it() -> None:

@@ -216,7 +216,7 @@ def test_a_poison_job_is_dead_after_its_starts_and_holds_nobody_up() -> None:
 
     assert not held
     assert stage.database.jobs[1].job.state is JobState.DEAD
-    assert stage.database.get(asked.fetch.id).state is CheckState.FAILED
+    assert stage.database.get(asked.check.id).state is CheckState.FAILED
     assert (len(stage.redis.state.dead), stage.messages()) == (1, 0)
 
 

@@ -17,7 +17,7 @@ def ask_for(stage: Stage, count: int) -> None:
     """Request this many domains."""
     for number in range(count):
         request = CheckRequest(DomainName(f"shop-{number}.example"), CheckReason.PERSON)
-        request_check(request, fetches=stage.database, publisher=stage.redis)
+        request_check(request, checks=stage.database, publisher=stage.redis)
 
 
 def beat_without_redis(stage: Stage, *, leases: int = 1) -> None:

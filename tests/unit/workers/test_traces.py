@@ -59,7 +59,7 @@ def test_a_cancelled_job_stores_nothing_more() -> None:
     asked = stage.request()
     worker = stage.worker()
     (held,) = worker.lease()
-    stage.database.cancel(asked.fetch.id)
+    stage.database.cancel(asked.check.id)
 
     outcome = worker.finish(held)
 

@@ -20,8 +20,8 @@ SHORT = RunBudget(pages=2, time=timedelta(hours=1))
 def ask(stage: Stage, domain: str, reason: CheckReason = CheckReason.IMPORT) -> int:
     """Request a domain; return the fetch."""
     request = CheckRequest(DomainName(domain), reason, force=True)
-    asked = request_check(request, fetches=stage.database, publisher=stage.redis)
-    return asked.fetch.id
+    asked = request_check(request, checks=stage.database, publisher=stage.redis)
+    return asked.check.id
 
 
 def bulk_worker(stage: Stage) -> Seat:
@@ -34,12 +34,12 @@ def published(stage: Stage) -> set[int]:
 
 def test_a_bulk_job_gives_way_when_its_turn_is_over_and_continues_later() -> None:
     stage = Stage(pages=5)
-    fetch = ask(stage, "giant.example")
+    check = ask(stage, "giant.example")
 
     outcomes = bulk_worker(stage).work()
 
     assert outcomes[:3] == [Spill(), Spill(), Done()]
-    assert stage.database.fetches[fetch].state is CheckState.DONE
+    assert stage.database.checks[check].state is CheckState.DONE
     assert stage.messages() == 0
 
 
@@ -58,8 +58,8 @@ def test_one_thread_reads_a_small_domain_while_a_giant_is_half_read() -> None:
     worker.finish(next_one)
 
     assert stage.database.check_of(next_one.lease.job).id == small
-    assert stage.database.fetches[small].state is CheckState.DONE
-    assert stage.database.fetches[giant].state is CheckState.ACTIVE
+    assert stage.database.checks[small].state is CheckState.DONE
+    assert stage.database.checks[giant].state is CheckState.ACTIVE
 
 
 def test_the_end_of_a_job_lets_the_next_one_in() -> None:
@@ -164,6 +164,6 @@ def test_a_request_is_answered_although_nobody_could_be_let_in() -> None:
     stage = Stage()
     stage.redis.down = True
 
-    fetch = ask(stage, "shop.example")
+    check = ask(stage, "shop.example")
 
-    assert stage.database.fetches[fetch].state is CheckState.ACTIVE
+    assert stage.database.checks[check].state is CheckState.ACTIVE

@@ -144,7 +144,7 @@ class BulkRequest:
     """A domain counts as fresh if its last complete check is younger than this."""
     requester: str
     """The name under which the jobs are queued, such as `lists:7` or `import:3fa9`."""
-    reach: CheckDepth = field(default_factory=CheckDepth)  # How far back the checks read.
+    depth: CheckDepth = field(default_factory=CheckDepth)  # How far back the checks read.
     asked_by: int | None = None
     """The ID of the requesting user."""
     pages_per_day: int | None = None
@@ -284,7 +284,7 @@ def _create_checks(connection: Connection, domains: Sequence[str], options: Bulk
         connection.execute(_ADD_DOMAINS, domain_rows)
     sizes = read_sizes(connection, domains)
     price_of = price_short_check if options.postpones_full else price_check
-    prices = {domain: price_of(size, options.reach) for domain, size in sizes.items()}
+    prices = {domain: price_of(size, options.depth) for domain, size in sizes.items()}
     parameters = {
         "domains": list(prices),
         "rivals": [domain for domain in prices if DomainName(domain) in options.rivals],

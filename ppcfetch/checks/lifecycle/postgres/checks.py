@@ -271,7 +271,7 @@ def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | N
     if domain is None:
         return None
     size = read_sizes(connection, [request.domain.name])[request.domain.name]
-    price = price_check(size, request.reach)
+    price = price_check(size, request.depth)
     parameters = {
         "domain": request.domain.name,
         "reason": str(request.reason),

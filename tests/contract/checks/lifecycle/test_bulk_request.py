@@ -70,8 +70,8 @@ def test_each_requested_domain_gets_a_fetch_with_a_bulk_job(
     jobs = [postgres.row(job_id) for job_id, _ in answer.jobs]
     assert {DomainName(job.subject) for job in jobs} == {NEW, STALE}
     assert {(job.pool, job.state, job.fence) for job in jobs} == {(Pool.BULK, JobState.QUEUED, 0)}
-    fetches = [postgres.fetches.get(postgres.fetch_id(job.id)) for job in jobs]
-    assert {(one.state, one.reason, one.asked_by) for one in fetches} == {
+    checks = [postgres.checks.get(postgres.fetch_id(job.id)) for job in jobs]
+    assert {(one.state, one.reason, one.asked_by) for one in checks} == {
         (CheckState.ACTIVE, reason, None)
     }
 
@@ -84,7 +84,7 @@ def test_a_repeated_import_finds_its_own_fetches_and_adds_none(postgres: RealRig
     assert (len(first.jobs), again) == (2, BulkResult(fresh=0, active=2))
     last = max(postgres.fetch_id(job_id) for job_id, _ in first.jobs)
     with pytest.raises(NotFound):
-        postgres.fetches.get(last + 1)
+        postgres.checks.get(last + 1)
 
 
 def test_jobs_that_are_not_admitted_wait_without_a_message(postgres: RealRig) -> None:

@@ -61,7 +61,7 @@ def test_a_failed_check_is_repeated_after_its_backoff_at_the_latest(postgres, is
 def test_a_person_may_check_again_and_has_their_budget_back_after_a_day(postgres):
     [(job, _)] = postgres.ask("shop.example", who=postgres.person(7)).jobs
     postgres.write(postgres.lease(job))
-    postgres.fetches.cancel(1)
+    postgres.checks.cancel(1)
     postgres.run("UPDATE domains SET checked_at = now()")
 
     set_back(postgres)
@@ -70,7 +70,7 @@ def test_a_person_may_check_again_and_has_their_budget_back_after_a_day(postgres
     with postgres.engine.connect() as connection:
         assert pages_read(connection, 7) == 0
     wish = CheckRequest(DomainName("shop.example"), CheckReason.PERSON, 7, window=DAY)
-    assert not postgres.fetches.request(wish).joined
+    assert not postgres.checks.request(wish).joined
 
 
 def test_jobs_and_rests_keep_their_length(postgres):

@@ -21,26 +21,26 @@ def died(database: Rig, domain: str = "shop.example") -> tuple[int, int]:
     database.jobs.settle([(database.lease(job_id), RetryLater(LEASE, "cut body"))])
     database.passes(LEASE)
     database.jobs.settle([(database.lease(job_id), Dead("wrong shape"))])
-    return asked.fetch.id, job_id
+    return asked.check.id, job_id
 
 
 def test_cancelling_ends_the_job_under_a_new_fence_and_then_the_fetch(database: Rig) -> None:
     asked = database.ask()
     lease = database.lease(asked.jobs[0][0])
 
-    cancelled = database.fetches.cancel(asked.fetch.id)
+    cancelled = database.checks.cancel(asked.check.id)
 
-    job, fetch = database.row(lease.job.id), database.fetches.get(asked.fetch.id)
+    job, check = database.row(lease.job.id), database.checks.get(asked.check.id)
     assert cancelled
     assert (job.state, job.fence) == (JobState.CANCELLED, lease.fence + 1)
-    assert (fetch.state, fetch.error) == (CheckState.CANCELLED, None)
-    assert fetch.finished_at is not None
+    assert (check.state, check.error) == (CheckState.CANCELLED, None)
+    assert check.finished_at is not None
 
 
 def test_the_holder_of_a_cancelled_job_can_write_no_more(database: Rig) -> None:
     asked = database.ask()
     lease = database.lease(asked.jobs[0][0])
-    database.fetches.cancel(asked.fetch.id)
+    database.checks.cancel(asked.check.id)
 
     with pytest.raises(LeaseLost):
         database.write(lease, [an_ad(1)])
@@ -50,14 +50,14 @@ def test_after_a_complete_fetch_the_domain_is_checked(database: Rig) -> None:
     asked = database.ask()
     database.write(database.lease(asked.jobs[0][0]), last=True)
 
-    fetch = database.fetches.get(asked.fetch.id)
-    assert fetch.state is CheckState.DONE
-    assert database.freshness("shop.example") == Freshness(fetch.finished_at, fetch.finished_at)
+    check = database.checks.get(asked.check.id)
+    assert check.state is CheckState.DONE
+    assert database.freshness("shop.example") == Freshness(check.finished_at, check.finished_at)
 
 
 def test_failed_and_cancelled_fetches_only_count_as_attempts(database: Rig) -> None:
     died(database, "failed.example")
-    database.fetches.cancel(database.ask("cancelled.example").fetch.id)
+    database.checks.cancel(database.ask("cancelled.example").check.id)
 
     marks = [database.freshness(f"{how}.example") for how in ("failed", "cancelled")]
 
@@ -70,7 +70,7 @@ def test_an_attempt_does_not_change_the_time_of_the_last_check(database: Rig) ->
     database.write(database.lease(asked.jobs[0][0]), last=True)
     checked = database.freshness("shop.example").checked_at
 
-    database.fetches.cancel(database.ask().fetch.id)
+    database.checks.cancel(database.ask().check.id)
 
     now = database.freshness("shop.example")
     assert now.checked_at == checked
@@ -88,9 +88,9 @@ def test_unseen_counts_stored_ads_that_a_complete_fetch_did_not_find(database: R
     seen_again = [*ads[:2], an_ad(9), ads[0]]
     database.write(database.lease(second.jobs[0][0]), seen_again, last=True)
 
-    assert database.fetches.get(first.fetch.id).unseen == 0
-    fetch = database.fetches.get(second.fetch.id)
-    assert (fetch.found, fetch.new, fetch.unseen) == (3, 1, 3)
+    assert database.checks.get(first.check.id).unseen == 0
+    check = database.checks.get(second.check.id)
+    assert (check.found, check.new, check.unseen) == (3, 1, 3)
 
 
 def test_a_retried_job_continues_at_its_checkpoint_and_reopens_its_fetch(database: Rig) -> None:
@@ -98,12 +98,12 @@ def test_a_retried_job_continues_at_its_checkpoint_and_reopens_its_fetch(databas
 
     retried = database.dead.retry(job_id)
 
-    job, fetch = database.row(job_id), database.fetches.get(fetch_id)
+    job, check = database.row(job_id), database.checks.get(fetch_id)
     assert retried == RetryResult(Pool.INTERACTIVE, ((job_id, Pool.INTERACTIVE),))
     assert (job.state, job.starts, job.attempts) == (JobState.QUEUED, 0, 0)
-    assert (fetch.state, fetch.finished_at, fetch.error) == (CheckState.ACTIVE, None, None)
+    assert (check.state, check.finished_at, check.error) == (CheckState.ACTIVE, None, None)
     database.write(database.lease(job_id), last=True)
-    assert database.fetches.get(fetch_id).state is CheckState.DONE
+    assert database.checks.get(fetch_id).state is CheckState.DONE
 
 
 def test_a_retry_is_refused_when_a_newer_fetch_is_active(database: Rig) -> None:
@@ -111,7 +111,7 @@ def test_a_retry_is_refused_when_a_newer_fetch_is_active(database: Rig) -> None:
     newer = database.ask(reason=CheckReason.SCHEDULE)
     before = database.row(job_id)
 
-    with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.fetch.id}"):
+    with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.check.id}"):
         database.dead.retry(job_id)
 
     assert database.row(job_id) == before
@@ -123,7 +123,7 @@ def test_a_retry_is_refused_when_a_newer_fetch_has_read_the_domain(database: Rig
     newer = database.ask(reason=CheckReason.SCHEDULE)
     database.write(database.lease(newer.jobs[0][0], pool=Pool.BULK), last=True)
 
-    with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.fetch.id}"):
+    with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.check.id}"):
         database.dead.retry(job_id)
 
     assert database.row(job_id).state is JobState.DEAD
@@ -132,8 +132,8 @@ def test_a_retry_is_refused_when_a_newer_fetch_has_read_the_domain(database: Rig
 def test_a_newer_fetch_that_read_nothing_does_not_prevent_a_retry(database: Rig) -> None:
     fetch_id, job_id = died(database)
     newer = database.ask(reason=CheckReason.SCHEDULE)
-    database.fetches.cancel(newer.fetch.id)
+    database.checks.cancel(newer.check.id)
 
     database.dead.retry(job_id)
 
-    assert database.fetches.get(fetch_id).state is CheckState.ACTIVE
+    assert database.checks.get(fetch_id).state is CheckState.ACTIVE

@@ -25,7 +25,7 @@ def read_to_its_end(database: Rig) -> int:
     """Return the ID of a complete fetch of the shop."""
     asked = database.ask()
     database.jobs.settle([(database.lease(asked.jobs[0][0]), Done())])
-    return asked.fetch.id
+    return asked.check.id
 
 
 @pytest.mark.parametrize(
@@ -40,20 +40,20 @@ def read_to_its_end(database: Rig) -> int:
 def test_a_request_creates_a_fetch_with_a_job_in_the_pool_for_its_reason(
     database: Rig, reason: CheckReason, pool: Pool
 ) -> None:
-    asked = database.fetches.request(CheckRequest(SHOP, reason, asked_by=7))
+    asked = database.checks.request(CheckRequest(SHOP, reason, asked_by=7))
 
     [(job_id, named_pool)] = asked.jobs
-    job, fetch = database.row(job_id), asked.fetch
+    job, check = database.row(job_id), asked.check
     assert (asked.joined, named_pool, job.pool) == (False, pool, pool)
     assert (database.fetch_id(job_id), job.kind, job.state) == (
-        fetch.id,
+        check.id,
         CHECK_JOB,
         JobState.QUEUED,
     )
     assert (job.subject, job.fence, job.starts, job.pages) == (SHOP.name, 0, 0, 0)
-    assert (fetch.domain, fetch.state, fetch.reason) == (SHOP, CheckState.ACTIVE, reason)
-    assert (fetch.asked_by, fetch.started_at, fetch.finished_at) == (7, None, None)
-    assert database.fetches.get(fetch.id) == fetch
+    assert (check.domain, check.state, check.reason) == (SHOP, CheckState.ACTIVE, reason)
+    assert (check.asked_by, check.started_at, check.finished_at) == (7, None, None)
+    assert database.checks.get(check.id) == check
 
 
 def test_a_second_request_joins_the_active_fetch(database: Rig) -> None:
@@ -61,7 +61,7 @@ def test_a_second_request_joins_the_active_fetch(database: Rig) -> None:
 
     second = database.ask()
 
-    assert second == RequestedCheck(first.fetch, first.jobs, joined=True)
+    assert second == RequestedCheck(first.check, first.jobs, joined=True)
 
 
 def test_a_waiting_bulk_fetch_becomes_interactive_when_a_person_joins_it(
@@ -93,21 +93,21 @@ def test_a_fresh_domain_is_refused_until_the_window_is_over(database: Rig) -> No
     database.passes(DAY - MOMENT)
 
     with pytest.raises(AlreadyFresh, match=r"shop\.example is fresh"):
-        database.fetches.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY))
+        database.checks.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY))
 
     with pytest.raises(NotFound):
-        database.fetches.get(done + 1)
+        database.checks.get(done + 1)
     database.passes(MOMENT)
-    assert not database.fetches.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY)).joined
+    assert not database.checks.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY)).joined
 
 
 def test_a_failed_fetch_does_not_make_a_domain_fresh(database: Rig) -> None:
     asked = database.ask()
     database.jobs.settle([(database.lease(asked.jobs[0][0]), Dead("no use"))])
 
-    again = database.fetches.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY))
+    again = database.checks.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY))
 
-    assert again.fetch.id != asked.fetch.id
+    assert again.check.id != asked.check.id
 
 
 def test_nobody_can_have_more_active_fetches_than_the_limit(database: Rig) -> None:
@@ -128,7 +128,7 @@ def test_joining_and_ended_fetches_do_not_count_towards_the_limit(database: Rig)
     database.ask("three.example")
 
     joined = database.ask("three.example", who=7, limit=2)
-    database.fetches.cancel(first.fetch.id)
+    database.checks.cancel(first.check.id)
 
     assert joined.joined
     assert not database.ask("four.example", who=7, limit=2).joined

@@ -34,7 +34,7 @@ def ask_as(
     postgres: RealRig, user: int, domain: str = SHOP, *, limit: int | None = None
 ) -> RequestedCheck:
     request = CheckRequest(DomainName(domain), CheckReason.PERSON, asked_by=user, limit=limit)
-    return postgres.fetches.request(request)
+    return postgres.checks.request(request)
 
 
 @pytest.mark.parametrize(
@@ -49,36 +49,36 @@ def ask_as(
 def test_a_fetch_ends_with_its_last_request(
     postgres: RealRig, requested: Sequence[int], withdrawn: Sequence[int], continues: Sequence[bool]
 ) -> None:
-    [fetch] = {ask_as(postgres, user).fetch.id for user in requested}
+    [check] = {ask_as(postgres, user).check.id for user in requested}
 
     for user, expected in zip(withdrawn, continues, strict=True):
-        assert postgres.requesters.include(fetch, user)
-        assert postgres.requesters.withdraw(fetch, user) is expected
-        assert (postgres.fetches.get(fetch).state is CheckState.ACTIVE) is expected
+        assert postgres.requesters.include(check, user)
+        assert postgres.requesters.withdraw(check, user) is expected
+        assert (postgres.checks.get(check).state is CheckState.ACTIVE) is expected
 
 
 @pytest.mark.parametrize("reason", [CheckReason.COMMAND, CheckReason.IMPORT, CheckReason.SCHEDULE])
 def test_what_no_person_requested_first_continues_without_people(
     postgres: RealRig, reason: CheckReason
 ) -> None:
-    fetch = postgres.ask(reason=reason).fetch.id
+    check = postgres.ask(reason=reason).check.id
     ask_as(postgres, ANN)
 
-    assert postgres.requesters.withdraw(fetch, ANN)
-    assert not postgres.requesters.include(fetch, ANN)
-    assert postgres.fetches.get(fetch).state is CheckState.ACTIVE
+    assert postgres.requesters.withdraw(check, ANN)
+    assert not postgres.requesters.include(check, ANN)
+    assert postgres.checks.get(check).state is CheckState.ACTIVE
 
 
 def test_what_a_command_also_requested_continues_without_people(postgres: RealRig) -> None:
-    fetch = ask_as(postgres, ANN).fetch.id
+    check = ask_as(postgres, ANN).check.id
     postgres.ask(reason=CheckReason.COMMAND)
 
-    assert postgres.requesters.withdraw(fetch, ANN)
-    assert postgres.fetches.get(fetch).state is CheckState.ACTIVE
+    assert postgres.requesters.withdraw(check, ANN)
+    assert postgres.checks.get(check).state is CheckState.ACTIVE
 
 
 def test_a_request_takes_a_turn_among_interactive_jobs(postgres: RealRig) -> None:
-    job_id = postgres.ask(reason=CheckReason.IMPORT).fetch.job_id
+    job_id = postgres.ask(reason=CheckReason.IMPORT).check.job_id
     postgres.run("UPDATE jobs SET turn = 5000")
 
     ask_as(postgres, ANN)
@@ -105,20 +105,20 @@ def test_a_domain_that_is_pruned_while_it_is_requested_is_added_again(
         pruner.commit()
 
     assert asked.result()
-    [fetch] = postgres.run("SELECT domain, state FROM fetches")
-    assert (fetch.domain, fetch.state) == (SHOP, "active")
+    [check] = postgres.run("SELECT domain, state FROM fetches")
+    assert (check.domain, check.state) == (SHOP, "active")
 
 
 def test_withdrawing_makes_room_for_another_fetch_but_not_for_more_pages(
     postgres: RealRig,
 ) -> None:
-    fetch = ask_as(postgres, ANN).fetch.id
+    check = ask_as(postgres, ANN).check.id
     ask_as(postgres, BEN)
     with pytest.raises(NotAllowedNow):
         ask_as(postgres, ANN, "other.example", limit=1)
     postgres.run("UPDATE fetches SET pages = 5")
 
-    postgres.requesters.withdraw(fetch, ANN)
+    postgres.requesters.withdraw(check, ANN)
 
     with pytest.raises(BudgetUsed):
         postgres.ask("third.example", who=ANN, pages_per_day=1)
@@ -126,19 +126,19 @@ def test_withdrawing_makes_room_for_another_fetch_but_not_for_more_pages(
 
 
 def test_a_person_who_requested_nothing_ends_nothing(postgres: RealRig) -> None:
-    fetch = ask_as(postgres, ANN).fetch.id
+    check = ask_as(postgres, ANN).check.id
 
-    assert [postgres.requesters.withdraw(one, BEN) for one in (fetch, 999_999)] == [False, False]
-    assert not postgres.requesters.include(fetch, BEN)
-    assert postgres.fetches.get(fetch).state is CheckState.ACTIVE
+    assert [postgres.requesters.withdraw(one, BEN) for one in (check, 999_999)] == [False, False]
+    assert not postgres.requesters.include(check, BEN)
+    assert postgres.checks.get(check).state is CheckState.ACTIVE
 
 
 def test_a_fetch_that_has_ended_stays_as_it_is(postgres: RealRig) -> None:
     asked = ask_as(postgres, ANN)
     postgres.jobs.settle([(postgres.lease(asked.jobs[0][0]), Done())])
 
-    assert not postgres.requesters.withdraw(asked.fetch.id, ANN)
-    assert postgres.fetches.get(asked.fetch.id).state is CheckState.DONE
+    assert not postgres.requesters.withdraw(asked.check.id, ANN)
+    assert postgres.checks.get(asked.check.id).state is CheckState.DONE
 
 
 def test_the_worker_loses_its_lease_only_if_the_fetch_ends(postgres: RealRig) -> None:
@@ -146,10 +146,10 @@ def test_the_worker_loses_its_lease_only_if_the_fetch_ends(postgres: RealRig) ->
     ask_as(postgres, BEN)
     lease = postgres.lease(asked.jobs[0][0])
 
-    postgres.requesters.withdraw(asked.fetch.id, ANN)
+    postgres.requesters.withdraw(asked.check.id, ANN)
     assert postgres.jobs.beat([lease])
 
-    postgres.requesters.withdraw(asked.fetch.id, BEN)
+    postgres.requesters.withdraw(asked.check.id, BEN)
     job = postgres.row(lease.job.id)
     assert (job.state, job.fence) == (JobState.CANCELLED, lease.fence + 1)
     assert postgres.jobs.beat([lease]) == frozenset()

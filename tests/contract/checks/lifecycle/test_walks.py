@@ -34,16 +34,16 @@ def page(*ads: Ad, more: bool = False) -> ArchivePage:
 
 
 def begin(
-    database: Rig, *, pool: Pool = Pool.INTERACTIVE, reach: CheckDepth | None = None
+    database: Rig, *, pool: Pool = Pool.INTERACTIVE, depth: CheckDepth | None = None
 ) -> Lease:
     """Request the shop's domain and lease its job."""
-    request = CheckRequest(SHOP, CheckReason.COMMAND, force=True, reach=reach or CheckDepth())
-    [(job_id, _)] = database.fetches.request(request).jobs
+    request = CheckRequest(SHOP, CheckReason.COMMAND, force=True, depth=depth or CheckDepth())
+    [(job_id, _)] = database.checks.request(request).jobs
     return database.lease(job_id, pool=pool)
 
 
 def check_of(database: Rig, lease: Lease) -> Check:
-    return database.fetches.get(database.fetch_id(lease.job.id))
+    return database.checks.get(database.fetch_id(lease.job.id))
 
 
 def read_whole(database: Rig, *ads: Ad) -> Check:
@@ -58,7 +58,7 @@ def checkpoint_of(database: Rig, lease: Lease) -> Checkpoint:
 def test_a_complete_domain_is_read_again_down_to_its_mark_minus_an_overlap(database: Rig) -> None:
     read_whole(database, shown(1, 1), shown(2, 2))
 
-    refresh = begin(database, reach=CheckDepth(overlap=2 * HOUR))
+    refresh = begin(database, depth=CheckDepth(overlap=2 * HOUR))
 
     asked = check_of(database, refresh)
     assert (asked.kind, asked.until) == (CheckKind.SHORT, NOON - 3 * HOUR)
@@ -67,7 +67,7 @@ def test_a_complete_domain_is_read_again_down_to_its_mark_minus_an_overlap(datab
 
 def test_a_refresh_ends_at_the_first_ad_older_than_its_mark(database: Rig) -> None:
     read_whole(database, *(shown(n, n) for n in range(1, MANY)))
-    refresh = begin(database, reach=CheckDepth(overlap=2 * HOUR))
+    refresh = begin(database, depth=CheckDepth(overlap=2 * HOUR))
 
     refresh = database.step(refresh, page(shown(90, 0), shown(1, 1), shown(4, 4), more=True))
 
@@ -97,11 +97,11 @@ def test_everything_is_read_again_after_a_while_and_on_request(database: Rig) ->
     read_whole(database, shown(1, 1))
     database.passes(10 * DAY)
 
-    old = check_of(database, begin(database, reach=CheckDepth(full_every=10 * DAY)))
-    database.fetches.cancel(old.id)
-    asked = check_of(database, begin(database, reach=CheckDepth(full=True)))
-    database.fetches.cancel(asked.id)
-    young = check_of(database, begin(database, reach=CheckDepth(full_every=11 * DAY)))
+    old = check_of(database, begin(database, depth=CheckDepth(full_every=10 * DAY)))
+    database.checks.cancel(old.id)
+    asked = check_of(database, begin(database, depth=CheckDepth(full=True)))
+    database.checks.cancel(asked.id)
+    young = check_of(database, begin(database, depth=CheckDepth(full_every=11 * DAY)))
 
     assert (old.kind, asked.kind, young.kind) == (
         CheckKind.FULL, CheckKind.FULL, CheckKind.SHORT,
@@ -110,7 +110,7 @@ def test_everything_is_read_again_after_a_while_and_on_request(database: Rig) ->
 
 def refresh(database: Rig, *pages: ArchivePage) -> Check:
     """Refresh the shop's domain."""
-    lease = begin(database, reach=CLOSE)
+    lease = begin(database, depth=CLOSE)
     assert check_of(database, lease).kind is CheckKind.SHORT
     for each in pages:
         lease = database.step(lease, each)
@@ -126,7 +126,7 @@ def test_a_refresh_that_reaches_the_end_counts_as_a_full_walk(
     done = refresh(database, page(shown(1, 0), shown(2, 0.5)))
 
     assert (done.state, done.kind, done.unseen) == (CheckState.DONE, CheckKind.FULL, MANY - 3)
-    later = begin(database, reach=CheckDepth(full_every=5 * DAY))
+    later = begin(database, depth=CheckDepth(full_every=5 * DAY))
     assert check_of(database, later).kind is CheckKind.SHORT
 
 
@@ -158,7 +158,7 @@ def test_after_several_pages_a_refresh_reads_the_top_again(
     database: Rig,
 ) -> None:
     read_whole(database, *(shown(n, n) for n in range(1, MANY)))
-    walk = begin(database, reach=CLOSE)
+    walk = begin(database, depth=CLOSE)
     walk = database.step(walk, page(shown(4, 0.1), shown(5, 0.2), more=True))
     walk = database.step(walk, page(shown(1, 1), shown(3, 3), more=True))
     until = checkpoint_of(database, walk).until
@@ -170,17 +170,17 @@ def test_after_several_pages_a_refresh_reads_the_top_again(
     assert (done.state, done.kind, done.pages, done.found) == (
         CheckState.DONE, CheckKind.SHORT, 3, 5,
     )  # fmt: skip
-    assert check_of(database, begin(database, reach=CLOSE)).until == NOON - 1.1 * HOUR
+    assert check_of(database, begin(database, depth=CLOSE)).until == NOON - 1.1 * HOUR
 
 
 def test_a_failed_fetch_does_not_move_the_mark(database: Rig) -> None:
     read_whole(database, *(shown(n, n) for n in range(1, MANY)))
-    walk = begin(database, reach=CLOSE)
+    walk = begin(database, depth=CLOSE)
     walk = database.step(walk, page(shown(4, 0.1), more=True))
 
     database.jobs.settle([(walk, Dead("400"))])
 
-    assert check_of(database, begin(database, reach=CLOSE)).until == NOON - 2 * HOUR
+    assert check_of(database, begin(database, depth=CLOSE)).until == NOON - 2 * HOUR
 
 
 @pytest.mark.parametrize(
@@ -196,7 +196,7 @@ def test_nothing_is_concluded_from_an_answer_with_almost_no_ads(
 ) -> None:
     read_whole(postgres, *(shown(n, n) for n in range(before)))
 
-    walk = begin(postgres, reach=CheckDepth(full=True))
+    walk = begin(postgres, depth=CheckDepth(full=True))
     walk = postgres.step(walk, page(*(shown(n, n) for n in range(found))))
 
     done = check_of(postgres, walk)
@@ -246,8 +246,8 @@ def test_a_takedown_is_confirmed_against_the_ads_that_raised_the_doubt(
     read_whole(postgres, *(shown(n, n * apart) for n in range(30)), *staying)
 
     def check(*, full=False):
-        reach = CheckDepth(full=full, overlap=overlap_hours * HOUR)
-        return check_of(postgres, postgres.step(begin(postgres, reach=reach), page(*staying)))
+        depth = CheckDepth(full=full, overlap=overlap_hours * HOUR)
+        return check_of(postgres, postgres.step(begin(postgres, depth=depth), page(*staying)))
 
     doubted, confirmed, later = check(full=is_full_first), check(), check(full=True)
 
@@ -260,11 +260,11 @@ def test_a_short_check_lifts_a_doubt_but_confirms_none(postgres: Rig) -> None:
     running, staying = [shown(n, n) for n in range(30)], [shown(100 + n, 500) for n in range(5)]
     read_whole(postgres, *running, *staying)
 
-    def check(*ads, reach=CheckDepth().without_full_checks):  # noqa: B008 - frozen
-        return check_of(postgres, postgres.step(begin(postgres, reach=reach), page(*ads)))
+    def check(*ads, depth=CheckDepth().without_full_checks):  # noqa: B008 - frozen
+        return check_of(postgres, postgres.step(begin(postgres, depth=depth), page(*ads)))
 
     checks = [check(*staying), check(*staying), check(*running, *staying)]
-    checks.append(check(*running, *staying, reach=CheckDepth()))
+    checks.append(check(*running, *staying, depth=CheckDepth()))
 
     assert [one.shrunk for one in checks] == [True, True, False, False]
     assert {(one.kind, one.lost) for one in checks} == {(CheckKind.SHORT, 0)}

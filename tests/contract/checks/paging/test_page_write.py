@@ -62,8 +62,8 @@ def test_the_next_check_never_begins_in_the_future(engine: Engine, *, ahead: boo
 
     PostgresPages(engine).write_page(lease, page(ad(1)), checkpoint)
 
-    fetch = row(engine, "SELECT start_mark, asked_at FROM fetches")
-    assert fetch["start_mark"] == (fetch["asked_at"] if ahead else NOON)
+    check = row(engine, "SELECT start_mark, asked_at FROM fetches")
+    assert check["start_mark"] == (check["asked_at"] if ahead else NOON)
 
 
 def test_a_stale_consumer_cannot_write_a_page(engine: Engine) -> None:
@@ -165,8 +165,8 @@ def test_the_last_page_ends_the_job_and_its_fetch(engine: Engine) -> None:
     walk(engine, lease, [page(ad(1)), page(ad(2), cursor=None)])
 
     assert row(engine, "SELECT state, pages FROM jobs") == {"state": "done", "pages": 2}
-    fetch = row(engine, "SELECT state, pages, found, unseen FROM fetches")
-    assert fetch == {"state": "done", "pages": 2, "found": 2, "unseen": 0}
+    check = row(engine, "SELECT state, pages, found, unseen FROM fetches")
+    assert check == {"state": "done", "pages": 2, "found": 2, "unseen": 0}
     assert row(engine, "SELECT checked_at FROM domains")["checked_at"] is not None
 
 
@@ -210,8 +210,8 @@ def test_an_ad_that_appears_twice_in_a_fetch_is_counted_once(engine: Engine) -> 
 
     walk(engine, lease, [page(ad(1), ad(2)), page(ad(2, format=AdFormat.IMAGE), ad(3))])
 
-    fetch = row(engine, "SELECT found, new, changed FROM fetches")
-    assert fetch == {"found": 3, "new": 3, "changed": 0}
+    check = row(engine, "SELECT found, new, changed FROM fetches")
+    assert check == {"found": 3, "new": 3, "changed": 0}
     assert row(engine, "SELECT image_ads FROM domains")["image_ads"] == 1
     assert drift(engine) == {}
 
@@ -223,8 +223,8 @@ def test_totals_are_kept_and_warnings_are_counted(engine: Engine) -> None:
 
     totals = {"total_lower": 200, "total_upper": 300}
     assert row(engine, "SELECT total_lower, total_upper FROM domains") == totals
-    fetch = row(engine, "SELECT total_lower, total_upper, warnings FROM fetches")
-    assert fetch == totals | {"warnings": 2}
+    check = row(engine, "SELECT total_lower, total_upper, warnings FROM fetches")
+    assert check == totals | {"warnings": 2}
 
 
 def test_each_page_is_recorded_in_the_page_log(engine: Engine) -> None:

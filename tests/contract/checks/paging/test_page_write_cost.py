@@ -66,9 +66,9 @@ def test_plans_made_for_small_tables_do_not_read_large_ones(engine: Engine) -> N
     known = [ad(n, advertiser_id=f"AR{n % 500}", creative_id=f"CR{n}") for n in PICKED]
     before = blocks(engine)
 
-    fetch = fetched(engine, *known, domain="huge.example")
+    check = fetched(engine, *known, domain="huge.example")
 
-    assert row(engine, "SELECT found, new FROM fetches WHERE id = :id", id=fetch) == {
+    assert row(engine, "SELECT found, new FROM fetches WHERE id = :id", id=check) == {
         "found": PAGE_SIZE,
         "new": 0,
     }

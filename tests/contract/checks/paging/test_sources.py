@@ -64,9 +64,9 @@ def request(worker, domain=DOMAIN, *, full=False):
     worker.passes(timedelta(minutes=5))
     worker.emulator.providers.clear_cache()
     asked = CheckRequest(
-        DomainName(domain), CheckReason.IMPORT, force=True, reach=CheckDepth(full=full)
+        DomainName(domain), CheckReason.IMPORT, force=True, depth=CheckDepth(full=full)
     )
-    worker.postgres.fetches.request(asked)
+    worker.postgres.checks.request(asked)
 
 
 def check(worker, domain=DOMAIN, *, full=False):
@@ -114,9 +114,7 @@ def test_a_refresh_looks_again_only_if_an_ad_could_be_missed_twice(worker, movin
     worker.emulator.calls.behave_well()
 
     # At once, while the provider still has the first check's pages.
-    worker.postgres.fetches.request(
-        CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True)
-    )
+    worker.postgres.checks.request(CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True))
     worker.finish()
 
     [(last,)] = worker.postgres.run("SELECT checkpoint FROM jobs ORDER BY id DESC LIMIT 1")

@@ -279,11 +279,11 @@ class PacedSite(Scheduler):
             catalogue=Catalogue(postgres.engine),
             lists=postgres.lists,
             watches=postgres.watches,
-            fetches=postgres.fetches,
+            checks=postgres.checks,
             imports=postgres.imports,
             publisher=self,
             window=settings.stale_after,
-            reach=settings.reach,
+            depth=settings.depth,
             at_once=settings.fetches_at_once,
             pages_per_day=None,
         )
@@ -332,6 +332,6 @@ class PacedSite(Scheduler):
             imports=postgres.imports,
             publisher=self,
             pauses=postgres.pauses,
-            reach=self.settings.reach,
+            depth=self.settings.depth,
         ):
             pass

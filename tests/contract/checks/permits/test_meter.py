@@ -10,7 +10,7 @@ from tests.support.waiting import wait_until
 
 def test_two_checks_cannot_both_take_a_person_s_last_search(postgres, threads):
     person = postgres.person(7)
-    checks = [postgres.ask(domain, who=person).fetch for domain in ("oak.example", "elm.example")]
+    checks = [postgres.ask(domain, who=person).check for domain in ("oak.example", "elm.example")]
     jobs = [postgres.lease(check.job_id).job for check in checks]
     postgres.run(
         "INSERT INTO quota (source, searches_left, ends_at) VALUES ('serpapi', 9, now() + '1 day')"

@@ -210,13 +210,13 @@ def test_a_request_is_stored_although_the_answer_to_its_commit_was_lost(
 ) -> None:
     shop = CheckRequest(DomainName("shop.example"), CheckReason.PERSON)
     with engine_over_link(postgres.engine) as (engine, link):
-        fetches = PostgresChecks(engine)
+        checks = PostgresChecks(engine)
         link.spoil("cut", after=b"COMMIT\0")
 
         with pytest.raises(DatabaseUnavailable) as caught:
-            fetches.request(shop)
+            checks.request(shop)
         link.heal(drop=False)
-        again = fetches.request(shop)
+        again = checks.request(shop)
 
     lost = caught.value.__cause__
     assert isinstance(lost, exc.OperationalError)

@@ -130,18 +130,18 @@ def test_every_fetch_continues_with_one_job_to_its_end(upgraded: RealRig) -> Non
         if unfinished.state == "dead":
             upgraded.dead.retry(job_id)
 
-        while upgraded.fetches.get(fetch_id).state is CheckState.ACTIVE:
+        while upgraded.checks.get(fetch_id).state is CheckState.ACTIVE:
             upgraded.passes(timedelta(minutes=5))
             lease = upgraded.lease(job_id, pool=upgraded.row(job_id).pool)
             upgraded.step(lease, ArchivePage(tuple(ads), None, None))
 
-        assert upgraded.fetches.get(fetch_id).state is CheckState.DONE
+        assert upgraded.checks.get(fetch_id).state is CheckState.DONE
     assert upgraded.run("SELECT DISTINCT ads FROM domains") == [(3,)]
 
 
 def job_of(rig: RealRig, fetch_id: int) -> int:
     """Return the job of a fetch, which must have one."""
-    job_id = rig.fetches.get(fetch_id).job_id
+    job_id = rig.checks.get(fetch_id).job_id
     assert job_id is not None
     return job_id
 
@@ -152,4 +152,4 @@ def read_to_its_end(rig: RealRig, fetch_id: int) -> None:
     job = rig.row(job_id)
     assert rig.fetch_id(job_id) == fetch_id
     rig.step(rig.lease(job_id, pool=job.pool), ArchivePage((an_ad(1),), None, None))
-    assert rig.fetches.get(fetch_id).state is CheckState.DONE
+    assert rig.checks.get(fetch_id).state is CheckState.DONE

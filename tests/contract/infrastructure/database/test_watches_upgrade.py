@@ -50,7 +50,7 @@ def test_a_waiting_check_ends_and_its_watch_resumes_from_the_same_page(empty_dat
             imports=postgres.imports,
             publisher=SimpleNamespace(publish=len),
             pauses=postgres.pauses,
-            reach=CheckDepth(),
+            depth=CheckDepth(),
         )
 
         resumed = "SELECT pages, checkpoint FROM jobs WHERE subject = :d AND state = 'queued'"

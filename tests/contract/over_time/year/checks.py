@@ -119,19 +119,19 @@ class Checks(Stage):
 
     @rule(fates=fates)
     def checks_run(self, fates):
-        for name, fetch in self.product.running().items():
+        for name, check in self.product.running().items():
             if (outcome := fates[TARGETS.index(name) % len(fates)]) != "waits":
-                self._check(name, fetch, outcome)
+                self._check(name, check, outcome)
 
-    def _check(self, name, fetch, outcome):
-        model, job_id = self.model, fetch.job_id
+    def _check(self, name, check, outcome):
+        model, job_id = self.model, check.job_id
         domain, ads = model.domains[name], self.archive.listed(name, model.today)
         lease = self.leases.pop(job_id, None) or self.product.lease(job_id)
         if outcome == "fails":
             self.product.fail(lease)
             domain.failing = domain.failing or model.moment()
             return
-        until = _first_day_from(fetch.until) if fetch.kind == "refresh" else None
+        until = _first_day_from(check.until) if check.kind == "refresh" else None
         is_short = outcome == "finishes" and until is not None and ads and ads[-1].last < until
         if is_short:
             ads = ads[: sum(ad.last >= until for ad in ads) + 1]
@@ -142,16 +142,16 @@ class Checks(Stage):
         )
         for ad in ads:
             found.add(ad.number)
-            here = fetch.id, name, began
+            here = check.id, name, began
             model.found[ad.number] = min(model.found.get(ad.number, here), here)
         model.note_ads_of_others(name, ads)
         model.see(name, ads)
         if outcome != "finishes":
             self.leases[job_id] = replace(lease, job=job)
             return
-        [(mark,)] = self.product.run("SELECT start_mark FROM fetches WHERE id = :id", id=fetch.id)
-        reach = until if is_short else None, mark and _first_day_from(mark - DAY)
-        walk = Walk(fetch.id, _first_day_from(fetch.asked_at) - 1, found, stored, *reach)
+        [(mark,)] = self.product.run("SELECT start_mark FROM fetches WHERE id = :id", id=check.id)
+        depth = until if is_short else None, mark and _first_day_from(mark - DAY)
+        walk = Walk(check.id, _first_day_from(check.asked_at) - 1, found, stored, *depth)
         domain.complete(model.moment(), model.today, walk)
         active = domain.active(model.today)
         window = sorted(active, key=lambda ad: (-ad.last, -ad.first))[: model.most_read]

@@ -89,9 +89,9 @@ class Corrections(Stage):
         self._list(LARCH, *steady, (SALE, 8, -10, 0), (BEDS, 4, -10, 0))
         author.post("/lists", name="Sent", domains=CLIENT, rivals=f"{LARCH}\n{ELM}")
         sent.list_id = self.product.postgres.lists.named(author.id, "Sent")
-        for name, fetch in self.product.running().items():
+        for name, check in self.product.running().items():
             if name in {CLIENT, LARCH, ELM}:
-                lease = self.product.lease(fetch.job_id)
+                lease = self.product.lease(check.job_id)
                 self.product.write(lease, sent.ads.get(name, ()), is_last=True, is_daily=True)
         self._update_alerts()
         form = f"/lists/{sent.list_id}/report"

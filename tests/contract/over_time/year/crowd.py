@@ -94,10 +94,10 @@ class Crowd:
     def run_checks(self):
         """Let all checks that are under way end; return their domains."""
         running = self.product.running()
-        for domain, fetch in running.items():
+        for domain, check in running.items():
             ads = [replace(ad, last=min(ad.last, self.today)) for ad in self.ads[domain]]
             ads.sort(key=lambda ad: -ad.last)
-            lease = self.product.lease(fetch.job_id)
+            lease = self.product.lease(check.job_id)
             for start in range(0, len(ads) or 1, _PAGE):
                 is_last = start + _PAGE >= len(ads)
                 job = self.product.write(lease, ads[start : start + _PAGE], is_last=is_last)

@@ -277,7 +277,7 @@ class Installation:
             imports=self.worker.imports,
             publisher=self.site.services.publisher,
             pauses=self.worker.pauses,
-            reach=self.site.config.reach,
+            depth=self.site.config.depth,
             pages_per_day=self.settings.pages_per_day,
             is_paced=self.settings.schedule_hours is None,
         )

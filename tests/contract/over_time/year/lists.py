@@ -87,10 +87,10 @@ class Lists(Stage):
         self.model.delete_list(list_id)
         own = {
             name
-            for name, fetch in before.items()
+            for name, check in before.items()
             if name in kept.domains
-            and fetch.asked_by == self.people[who].id
-            and not fetch.also_wanted
+            and check.asked_by == self.people[who].id
+            and not check.also_wanted
         }
         others = [other.domains for other in self.model.lists.values() if other.owner == who]
         ended = before.keys() - self.product.running().keys()

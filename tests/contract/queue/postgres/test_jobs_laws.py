@@ -46,7 +46,7 @@ class Story:
     """Draws random calls about the jobs, fetches and leases seen so far."""
 
     dice: random.Random
-    fetches: set[int] = field(default_factory=set)
+    checks: set[int] = field(default_factory=set)
     jobs: set[int] = field(default_factory=set)
     leases: list[Lease] = field(default_factory=list)
 
@@ -62,7 +62,7 @@ class Story:
     def learn(self, reply: object) -> None:
         """Remember the IDs and leases in a reply."""
         if isinstance(reply, RequestedCheck):
-            self.fetches.add(reply.fetch.id)
+            self.checks.add(reply.check.id)
             self.jobs.update(job_id for job_id, _ in reply.jobs)
         if isinstance(reply, dict):
             self.leases += [answer for answer in reply.values() if isinstance(answer, Lease)]
@@ -76,7 +76,7 @@ class Story:
             window=STEP * 4,
             limit=2,
         )
-        return lambda rig: rig.fetches.request(request)
+        return lambda rig: rig.checks.request(request)
 
     def _take(self) -> Call:
         newest = [*sorted(self.jobs)[-4:], 999]
@@ -122,8 +122,8 @@ class Story:
         return lambda rig: rig.jobs.refund_starts(leases)
 
     def _cancel(self) -> Call:
-        fetch_id = self._one(self.fetches)
-        return lambda rig: rig.fetches.cancel(fetch_id)
+        fetch_id = self._one(self.checks)
+        return lambda rig: rig.checks.cancel(fetch_id)
 
     def _retry(self) -> Call:
         job_id = self._one(self.jobs)
@@ -183,7 +183,7 @@ def reply(rig: Rig, call: Call) -> object:
 def timeless(value: object) -> object:
     """Return a reply without the times, because the clocks differ."""
     if isinstance(value, RequestedCheck):
-        return timeless(value.fetch), value.jobs, value.joined
+        return timeless(value.check), value.jobs, value.joined
     if isinstance(value, Check):
         ended, started = value.finished_at is not None, value.started_at is not None
         bare = replace(value, asked_at=ZERO, started_at=None, finished_at=None)
@@ -195,5 +195,5 @@ def everything(rig: Rig, story: Story) -> tuple[list[Job | None], list[object]]:
     """Return all rows that the story knows."""
     return (
         [rig.job(job_id) for job_id in sorted(story.jobs)],
-        [timeless(rig.fetches.get(fetch_id)) for fetch_id in sorted(story.fetches)],
+        [timeless(rig.checks.get(fetch_id)) for fetch_id in sorted(story.checks)],
     )

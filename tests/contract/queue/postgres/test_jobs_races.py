@@ -114,7 +114,7 @@ def test_concurrent_requests_make_one_fetch(postgres: RealRig, threads: ThreadPo
         assert errors == []
         asked = [answer for answer in answers if not isinstance(answer, Exception)]
         assert sorted(answer.joined for answer in asked) == [False, *[True] * 5]
-        assert len({answer.fetch.id for answer in asked}) == 1
+        assert len({answer.check.id for answer in asked}) == 1
 
 
 def test_concurrent_requests_cannot_exceed_the_limit(
@@ -126,9 +126,7 @@ def test_concurrent_requests_cannot_exceed_the_limit(
         for n in range(6)
     ]
 
-    answers = at_once(
-        threads, *[partial(postgres.fetches.request, request) for request in requests]
-    )
+    answers = at_once(threads, *[partial(postgres.checks.request, request) for request in requests])
 
     refused = [answer for answer in answers if isinstance(answer, NotAllowedNow)]
     assert len(refused) == 4, answers
@@ -176,7 +174,7 @@ def test_everybody_locks_in_one_order_so_nobody_waits_for_ever(
 ) -> None:
     asked = [postgres.ask(f"shop-{number}.example") for number in range(8)]
     job_ids = [one.jobs[0][0] for one in asked]
-    fetch_ids = [one.fetch.id for one in asked]
+    fetch_ids = [one.check.id for one in asked]
     # A deadlock or a lock that is never given up would be an error of one of the threads.
     work = [
         partial(
@@ -190,7 +188,7 @@ def test_everybody_locks_in_one_order_so_nobody_waits_for_ever(
     )
 
     assert answers == [None] * 6
-    ends = {postgres.fetches.get(fetch_id).state for fetch_id in fetch_ids}
+    ends = {postgres.checks.get(fetch_id).state for fetch_id in fetch_ids}
     assert CheckState.ACTIVE not in ends
 
 
@@ -214,8 +212,8 @@ def one_worker(postgres: RealRig, holder: LeaseHolder, job_ids: list[int], *, se
 def one_person(postgres: RealRig, fetch_ids: list[int]) -> None:
     for fetch_id in reversed(fetch_ids):
         for _ in range(4):
-            postgres.ask(postgres.fetches.get(fetch_id).domain.name)
-        postgres.fetches.cancel(fetch_id)
+            postgres.ask(postgres.checks.get(fetch_id).domain.name)
+        postgres.checks.cancel(fetch_id)
 
 
 def one_sweeper(postgres: RealRig) -> None:

@@ -130,6 +130,6 @@ def test_the_end_of_the_last_job_ends_the_fetch(
 
     database.jobs.settle([(lease, outcome)])
 
-    fetch = database.fetches.get(asked.fetch.id)
-    assert (fetch.state, fetch.error) == (state, error)
-    assert fetch.finished_at is not None
+    check = database.checks.get(asked.check.id)
+    assert (check.state, check.error) == (state, error)
+    assert check.finished_at is not None

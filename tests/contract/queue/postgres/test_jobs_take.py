@@ -27,14 +27,14 @@ def test_a_fetch_has_started_since_the_lease_that_stored_its_first_page(database
     asked = database.ask()
     [(job_id, _)] = asked.jobs
     lease = database.lease(job_id)
-    leased = database.fetches.get(asked.fetch.id).started_at
+    leased = database.checks.get(asked.check.id).started_at
     database.write(lease)
     database.passes(LEASE)
     database.lease(job_id, BERT)
 
-    assert asked.fetch.started_at is None
+    assert asked.check.started_at is None
     assert leased is not None
-    later = database.fetches.get(asked.fetch.id).started_at
+    later = database.checks.get(asked.check.id).started_at
     assert later is not None
     assert later <= leased
 
@@ -132,7 +132,7 @@ def test_an_ended_job_is_refused_as_settled(database: Rig, end: Done | Dead | No
     asked = database.ask()
     [(job_id, _)] = asked.jobs
     if end is None:
-        database.fetches.cancel(asked.fetch.id)
+        database.checks.cancel(asked.check.id)
     else:
         database.jobs.settle([(database.lease(job_id), end)])
 
@@ -182,12 +182,12 @@ def test_a_job_whose_starts_are_used_up_dies_in_the_taking(database: Rig) -> Non
 
     answer = database.take(job_id)
 
-    job, fetch = database.row(job_id), database.fetches.get(asked.fetch.id)
+    job, check = database.row(job_id), database.checks.get(asked.check.id)
     assert answer == LeaseRefusal(job_id, RefusalReason.EXHAUSTED, Pool.INTERACTIVE)
     assert (job.state, job.starts) == (JobState.DEAD, LIMITS.max_starts)
     assert job.fence == LIMITS.max_starts + 1
     assert job.error == "started 3 times without storing anything"
-    assert (fetch.state, fetch.error) == (CheckState.FAILED, job.error)
+    assert (check.state, check.error) == (CheckState.FAILED, job.error)
 
 
 def test_a_repeated_request_learns_again_that_the_job_is_dead(

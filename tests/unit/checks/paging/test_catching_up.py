@@ -35,9 +35,9 @@ class BusyArchive:
 
 def check(stage):
     stage.pass_time(timedelta(days=2))
-    fetch = stage.request().fetch
+    check = stage.request().check
     stage.worker().work()
-    return stage.database.get(fetch.id)
+    return stage.database.get(check.id)
 
 
 @pytest.mark.proof

@@ -58,6 +58,6 @@ def test_the_default_overlap_finds_ads_that_were_listed_72_hours_late():
     mark = max(filter(None, known.values()))
 
     short, _ = walk(mark - timedelta(days=1))
-    default, _ = walk(mark - Settings().reach.overlap)
+    default, _ = walk(mark - Settings().depth.overlap)
 
     assert len(known | short) < len(known | default) == 3000

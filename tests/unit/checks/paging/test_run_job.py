@@ -54,7 +54,7 @@ def test_attempts_are_used_up_only_without_progress() -> None:
         stage.sweep(worker)
 
     assert [type(outcome) for outcome in outcomes] == [RetryLater] * 7 + [Dead]
-    assert stage.database.get(asked.fetch.id).state is CheckState.FAILED
+    assert stage.database.get(asked.check.id).state is CheckState.FAILED
     assert len(stage.redis.state.dead) == 1
     assert stage.messages() == 0
 
@@ -107,10 +107,10 @@ def test_the_first_read_of_a_large_domain_ends_as_partial() -> None:
     stage.pass_time(timedelta(days=365))
     stage.sweep(worker)
 
-    [fetch] = stage.database.fetches.values()
+    [check] = stage.database.checks.values()
     assert isinstance(stopped, Stopped)
-    assert (fetch.state, fetch.needs_consent, worker.work()) == (CheckState.PARTIAL, True, [])
-    assert stage.archive.asked == [None, "1", "2"][: fetch.pages]
+    assert (check.state, check.needs_consent, worker.work()) == (CheckState.PARTIAL, True, [])
+    assert stage.archive.asked == [None, "1", "2"][: check.pages]
 
 
 def test_a_full_disk_rests_the_job_and_counts_nothing() -> None:
@@ -216,7 +216,7 @@ def test_an_answer_that_cannot_be_read_kills_the_job_when_it_comes_twice_for_one
     stage.archive.answers = [odd, a_page(an_ad(1), next_cursor="1"), odd, odd]
 
     outcomes = []
-    while stage.database.get(asked.fetch.id).state is CheckState.ACTIVE:
+    while stage.database.get(asked.check.id).state is CheckState.ACTIVE:
         outcomes += worker.work()
         stage.pass_time(timedelta(minutes=20))
         stage.sweep(worker)
@@ -234,13 +234,13 @@ def test_nothing_behind_a_cursor_is_a_gap_when_it_is_said_three_times() -> None:
     stage.archive.answers = [first, a_page(), ArchiveUnavailable("503"), a_page(), a_page(), top]
 
     outcomes = []
-    while stage.database.get(asked.fetch.id).state is CheckState.ACTIVE:
+    while stage.database.get(asked.check.id).state is CheckState.ACTIVE:
         outcomes += worker.work()
         stage.pass_time(timedelta(minutes=20))
         stage.sweep(worker)
 
     assert [type(outcome) for outcome in outcomes] == [RetryLater] * 3 + [Done]
-    assert stage.database.get(asked.fetch.id).state is CheckState.PARTIAL
+    assert stage.database.get(asked.check.id).state is CheckState.PARTIAL
     assert stage.archive.asked == [None, "1", "1", "1", "1", None]
 
 
@@ -255,9 +255,9 @@ def test_a_walk_in_a_circle_ends_with_a_gap_and_keeps_what_the_last_page_brought
     (outcome,) = stage.worker().work()
 
     assert isinstance(outcome, Done)
-    assert "gap" in stage.database.get(asked.fetch.id).error
+    assert "gap" in stage.database.get(asked.check.id).error
     assert len(stage.database.ads) == 4
-    assert stage.database.get(asked.fetch.id).state is CheckState.PARTIAL
+    assert stage.database.get(asked.check.id).state is CheckState.PARTIAL
 
 
 def test_a_page_out_of_order_is_stored_and_counted_as_a_warning() -> None:
@@ -269,7 +269,7 @@ def test_a_page_out_of_order_is_stored_and_counted_as_a_warning() -> None:
     outcomes = stage.worker().work()
 
     assert outcomes == [Done()]
-    assert stage.database.get(asked.fetch.id).warnings == 1
+    assert stage.database.get(asked.check.id).warnings == 1
 
 
 def test_a_write_without_an_answer_is_repeated_and_stores_nothing_twice() -> None:
@@ -282,9 +282,9 @@ def test_a_write_without_an_answer_is_repeated_and_stores_nothing_twice() -> Non
 
     outcome = worker.finish(held)
 
-    fetch = stage.database.get(asked.fetch.id)
+    check = stage.database.get(asked.check.id)
     assert outcome == Done()
-    assert (fetch.pages, fetch.found, fetch.new) == (3, 4, 4)
+    assert (check.pages, check.found, check.new) == (3, 4, 4)
 
 
 def test_a_page_is_kept_while_the_database_is_unavailable() -> None:

@@ -103,13 +103,13 @@ def test_a_walk_ends_soon_after_the_last_new_ad(
         stage.pass_time(stage.limits.lease * 20)
         stage.sweep(worker)
 
-    job, fetch = stage.database.jobs[1].job, stage.database.get(asked.fetch.id)
+    job, check = stage.database.jobs[1].job, stage.database.get(asked.check.id)
     assert job.state in {JobState.DONE, JobState.DEAD}
-    if fetch.state is CheckState.DONE:
-        assert (archive.has_ended, fetch.error) == (True, None)
+    if check.state is CheckState.DONE:
+        assert (archive.has_ended, check.error) == (True, None)
     else:
-        assert fetch.state is (CheckState.PARTIAL if fetch.pages else CheckState.FAILED)
-        assert fetch.error
+        assert check.state is (CheckState.PARTIAL if check.pages else CheckState.FAILED)
+        assert check.error
     # An empty end is asked for up to three times before it is believed: it is no barren page.
     pages = [page for page in archive.pages if page.ads or page.next_cursor]
     brought = [{ad.creative_id for ad in page.ads} for page in pages]
