@@ -1,7 +1,7 @@
 """The site's configuration, derived from the operator's settings at start-up.
 
 Views read it through `web.http.visitor.site()`. The archive is Google's ad archive, which an
-emulator replaces in demos and tests. A check (or fetch) is one update of a domain's ads from it.
+emulator replaces in demos and tests. A check is one update of a domain's ads from it.
 """
 
 from dataclasses import dataclass, field, replace
@@ -13,6 +13,7 @@ from ppcfetch.accounts.registration import Registration
 from ppcfetch.archive.sources import GOOGLE
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.checks.lifecycle.check import CheckDepth
+from ppcfetch.checks.lifecycle.request import CheckLimits
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import (
     EXAMPLE_DOMAINS,
@@ -62,7 +63,7 @@ class SiteConfig:
     """Whether the ads are sample data from the emulator."""
     examples: tuple[str, ...] = ()
     """Domains that the demo suggests looking up."""
-    fetches_at_once: int = 20
+    checks_at_once: int = 20
     """The maximum number of concurrent interactive checks per user."""
     pages_per_day: int | None = None
     """How many archive pages a user's requests may use per day; None for no limit."""
@@ -100,6 +101,11 @@ class SiteConfig:
         return replace(self, **self.access_to_real_ads) if self.access_to_real_ads else self
 
     @property
+    def check_limits(self) -> CheckLimits:
+        """The limits on the checks that users request."""
+        return CheckLimits(self.stale_window, self.depth, self.checks_at_once, self.pages_per_day)
+
+    @property
     def prefix(self) -> str:
         """The path that a proxy serves the site under, such as `/ads`; usually empty."""
         return urlsplit(self.address).path.rstrip("/")
@@ -135,7 +141,7 @@ def build_site_config(settings: Settings, limiter_storage: str) -> SiteConfig:
         archive_site=None if invented else PUBLIC_ARCHIVE,
         invented=invented,
         examples=EXAMPLE_DOMAINS if invented else (),
-        fetches_at_once=settings.fetches_at_once,
+        checks_at_once=settings.fetches_at_once,
         pages_per_day=settings.pages_per_day,
         contact=settings.contact,
         sends_mail=settings.mail_server is not None,

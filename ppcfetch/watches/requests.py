@@ -1,8 +1,8 @@
-"""User actions that start checks: look up a domain, watch it, or create and refresh a list.
+"""User actions that start checks: watch domains, or create, extend and check a list.
 
-A check updates a domain's ads from Google's ad archive. The site and the API both call this module,
-so they enforce the same limits. If a provider bills each request (a *search*), a check has a
-*ceiling*, the most searches that it may use, and the user must accept a high ceiling first.
+The site and the API both call this module, so they enforce the same limits. If a provider bills
+each request (a *search*), a check has a *ceiling*, the most searches that it may use, and the user
+must accept a high ceiling first.
 """
 
 from collections.abc import Iterable, Sequence
@@ -13,11 +13,17 @@ from datetime import timedelta
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
-from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckReason
+from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.import_domains import request_domains
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, describe_next_check
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
-from ppcfetch.checks.lifecycle.request import AlreadyFresh, CheckRequest, Checks, request_check
+from ppcfetch.checks.lifecycle.request import (
+    AlreadyFresh,
+    CheckLimits,
+    CheckRequest,
+    Checks,
+    request_check,
+)
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
 from ppcfetch.lists.cancelling import list_requester
@@ -44,62 +50,33 @@ class UserActions:
     checks: Checks
     imports: BulkChecks
     publisher: Publisher
-    window: timedelta
-    """The age at which a domain is outdated."""
-    depth: CheckDepth
-    """How far back checks read."""
-    at_once: int
-    """The maximum number of concurrent look-ups per user."""
-    pages_per_day: int | None
+    limits: CheckLimits
     accepts: int | None = None
     """The ceiling in searches that the user has been shown for this action."""
     is_unattended: bool = True
     """Whether the caller is a program such as an API client, which cannot be shown a cost."""
 
-    def check(
-        self,
-        domain: DomainName,
-        user_id: int,
-        *,
-        force: bool = False,
-        gives_consent: bool | None = None,
-        is_visit: bool = False,
-    ) -> Check:
-        """Start a check, or join the running one. Raises: AlreadyFresh, TooManyActive, BudgetUsed.
-
-        `gives_consent` lets a check that awaits consent continue; None does so only if it is free.
-        `is_visit` means that opening a page made the request, without a click.
-        """
-        request = CheckRequest(
-            domain=domain,
-            reason=CheckReason.PERSON,
-            asked_by=user_id,
-            force=force,
-            window=self.window,
-            depth=self.depth,
-            limit=self.at_once,
-            pages_per_day=self.pages_per_day,
-            gives_consent=gives_consent,
-            accepts=self.accepts,
-            is_unattended=self.is_unattended,
-            is_visit=is_visit,
-        )
-        return request_check(request, checks=self.checks, publisher=self.publisher).check
-
     def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
         """Start an interactive check of each outdated domain. Raises: TooManyActive, BudgetUsed."""
         targets = list(domains)
+        max_age, depth = self.limits.max_age, self.limits.depth
         # If the user has accepted the total, each check gets its own ceiling, not the default.
-        is_accepted = self._is_cost_accepted(targets, self.window)
+        is_accepted = self._is_cost_accepted(targets, max_age)
         for domain in targets:
-            cost = (
-                self.catalogue.read(read_cost, [domain], self.window, self.depth)
-                if is_accepted
-                else None
+            ceiling = None
+            if is_accepted:
+                ceiling = self.catalogue.read(read_cost, [domain], max_age, depth).ceiling or None
+            request = CheckRequest(
+                domain,
+                CheckReason.PERSON,
+                asked_by=user_id,
+                limits=self.limits,
+                gives_consent=False,
+                accepts=ceiling,
+                is_unattended=self.is_unattended,
             )
             with suppress(AlreadyFresh):
-                with_ceiling = replace(self, accepts=(cost and cost.ceiling) or None)
-                with_ceiling.check(domain, user_id, gives_consent=False)
+                request_check(request, checks=self.checks, publisher=self.publisher)
 
     def watch(self, domains: Sequence[DomainName], user_id: int, role: Role | None = None) -> str:
         """Watch a few domains and check the outdated ones; return the refusal, if any."""
@@ -141,20 +118,22 @@ class UserActions:
         """Queue background checks of the outdated domains; return the refusal, if any."""
         try:
             targets = list(domains)
-            self._request(targets, self._with_consent(targets, self.wish(user_id), user_id))
+            self._request(
+                targets, self._with_agreement(targets, self.bulk_request(user_id), user_id)
+            )
         except BudgetUsed as error:
             return str(error)
         return ""
 
-    def wish(self, user_id: int, window: timedelta | None = None) -> BulkRequest:
-        """Build the bulk request for a user's domains. `window` overrides the default max age."""
+    def bulk_request(self, user_id: int, max_age: timedelta | None = None) -> BulkRequest:
+        """Build the bulk request for a user's domains. `max_age` overrides the site's."""
         return BulkRequest(
             CheckReason.IMPORT,
-            self.window if window is None else window,
+            self.limits.max_age if max_age is None else max_age,
             list_requester(user_id),
-            self.depth,
+            self.limits.depth,
             asked_by=user_id,
-            pages_per_day=self.pages_per_day,
+            pages_per_day=self.limits.pages_per_day,
             is_unattended=self.is_unattended,
         )
 
@@ -170,12 +149,12 @@ class UserActions:
         list_id: int,
         user_id: int,
         domains: Iterable[DomainName],
-        window: timedelta | None = None,
+        max_age: timedelta | None = None,
     ) -> None:
         """Request checks, charged to the list's owner. Large checks are charged to `user_id`."""
         owner_id = self.lists.get(list_id, user_id).user_id
         targets = list(domains)
-        request = self._with_consent(targets, self.wish(owner_id, window), user_id)
+        request = self._with_agreement(targets, self.bulk_request(owner_id, max_age), user_id)
         rivals = frozenset(self.catalogue.read(read_roles, list_id).rivals)
         try:
             self._request(targets, replace(request, rivals=rivals))
@@ -183,20 +162,22 @@ class UserActions:
             if owner_id == user_id:
                 raise
             reason = _("This list’s checks count against its owner’s allowance, which is used up.")
-            next_check = self.catalogue.read(describe_next_check, owner_id, self.pages_per_day)
+            next_check = self.catalogue.read(
+                describe_next_check, owner_id, self.limits.pages_per_day
+            )
             raise BudgetUsed(f"{reason} {next_check}".rstrip()) from None
 
     def _request(self, domains: Sequence[DomainName], request: BulkRequest) -> None:
         request_domains(domains, request, imports=self.imports, publisher=self.publisher)
 
-    def _with_consent(
+    def _with_agreement(
         self, domains: Sequence[DomainName], request: BulkRequest, user_id: int
     ) -> BulkRequest:
         return replace(
             request, is_accepted=self._is_cost_accepted(domains, request.window), payer=user_id
         )
 
-    def _is_cost_accepted(self, domains: Sequence[DomainName], window: timedelta) -> bool:
+    def _is_cost_accepted(self, domains: Sequence[DomainName], max_age: timedelta) -> bool:
         """Return whether the ceiling that was shown still covers the checks of the domains.
 
         Raises: BudgetUsed if it does not, and they cost more than an ordinary look-up.
@@ -204,7 +185,7 @@ class UserActions:
         read = self.catalogue.read
         if self.is_unattended or read(read_quota) is None:
             return False
-        cost = read(read_cost, domains, window, self.depth)
+        cost = read(read_cost, domains, max_age, self.limits.depth)
         is_covered = cost.ceiling <= (self.accepts or 0)
         if not is_covered and cost.searches > read(read_default_ceiling):
             template = _(

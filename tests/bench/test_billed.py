@@ -11,7 +11,7 @@ from fixtures.emulator.providers.billing import Plan
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.checks.lifecycle.price import price_check
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from tests.bench.test_requests import DOMAINS, fewest_pages
@@ -64,7 +64,10 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
 
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
                 asked = CheckRequest(
-                    DomainName(domain), CheckReason.IMPORT, force=True, depth=depth
+                    DomainName(domain),
+                    CheckReason.IMPORT,
+                    force=True,
+                    limits=CheckLimits(depth=depth),
                 )
                 postgres.checks.request(asked)
             read_all(worker)
@@ -82,7 +85,9 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
         with worker.engine.connect() as connection:
             sizes = read_sizes(connection, DOMAINS[::5])
         for domain in sizes:
-            asked = CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True, depth=FULL)
+            asked = CheckRequest(
+                DomainName(domain), CheckReason.IMPORT, force=True, limits=CheckLimits(depth=FULL)
+            )
             postgres.checks.request(asked)
         read_all(worker)
         prices = {domain: price_check(size, FULL) for domain, size in sizes.items()}

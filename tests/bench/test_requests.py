@@ -23,7 +23,7 @@ from PIL import Image
 from fixtures.emulator.faults import Reply
 from ppcfetch.archive.pace import Lane
 from ppcfetch.checks.lifecycle.check import CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.settings import Settings
@@ -67,7 +67,12 @@ def test_requests_for_200_domains(database_url, redis_url, previews):
             depth = worker.start(previews=previews, previews_per_second=10_000).settings.depth
             for domain in Random(1).sample(DOMAINS, len(DOMAINS)):
                 postgres.checks.request(
-                    CheckRequest(DomainName(domain), CheckReason.IMPORT, force=True, depth=depth)
+                    CheckRequest(
+                        DomainName(domain),
+                        CheckReason.IMPORT,
+                        force=True,
+                        limits=CheckLimits(depth=depth),
+                    )
                 )
             worker.finish()
             assert postgres.run("SELECT DISTINCT state FROM jobs") == [("done",)]

@@ -15,7 +15,7 @@ from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks
 from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
 from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS, stop_check
 from ppcfetch.checks.lifecycle.postgres.requesters import PostgresRequesters
-from ppcfetch.checks.lifecycle.request import CheckRequest, Checks, RequestedCheck
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest, Checks, RequestedCheck
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.passes import checkpoint_after
 from ppcfetch.checks.paging.postgres.page_write import PostgresPages
@@ -105,7 +105,11 @@ class _Ports(ABC):
         """Request a fetch, also of a fresh domain."""
         name = DomainName(domain)
         request = CheckRequest(
-            name, reason, asked_by=who, force=True, limit=limit, pages_per_day=pages_per_day
+            name,
+            reason,
+            asked_by=who,
+            force=True,
+            limits=CheckLimits(at_once=limit, pages_per_day=pages_per_day),
         )
         return self.checks.request(request)
 

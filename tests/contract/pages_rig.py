@@ -12,7 +12,7 @@ from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind,
 from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckDepth, CheckReason, CheckTask
 from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
 from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.postgres.page_write import PostgresPages
 from ppcfetch.checks.paging.run_job import Progress
@@ -58,7 +58,10 @@ def page(*ads: Ad, cursor: str | None = "next", total: TotalRange | None = None)
 def lease_of(engine: Engine, domain: str = "shoes.example") -> Lease:
     """Return the lease of a full walk through a domain, which is requested unless it is active."""
     request = CheckRequest(
-        DomainName(domain), CheckReason.SCHEDULE, force=True, depth=CheckDepth(full=True)
+        DomainName(domain),
+        CheckReason.SCHEDULE,
+        force=True,
+        limits=CheckLimits(depth=CheckDepth(full=True)),
     )
     job_id = PostgresChecks(engine).request(request).check.job_id or 0
     lease = PostgresJobs(engine, LIMITS, JOB_HOOKS, runs={CHECK_JOB}).take_lease(

@@ -9,7 +9,7 @@ from typing import Any
 
 from ppcfetch.archive.rate_limit.shared import RateRules
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest, request_check
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow, StreamUnavailable
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseLimits, RunBudget
@@ -212,7 +212,9 @@ class World:
             self._will_ask(6 * LEASE.total_seconds(), 0, CheckReason.SCHEDULE)
 
     def _will_ask(self, at: float, number: int, reason: CheckReason) -> None:
-        request = CheckRequest(a_domain(number), reason, asked_by=1, force=True, depth=self.depth)
+        request = CheckRequest(
+            a_domain(number), reason, asked_by=1, force=True, limits=CheckLimits(depth=self.depth)
+        )
         self.asking += 1
         self.scheduler.spawn(partial(self._ask, at, request))
 

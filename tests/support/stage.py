@@ -13,7 +13,12 @@ from ppcfetch.archive.ad import Ad, ArchivePage, Query
 from ppcfetch.archive.egress import DIRECT, Permit
 from ppcfetch.archive.ports import Archive
 from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest, RequestedCheck, request_check
+from ppcfetch.checks.lifecycle.request import (
+    CheckLimits,
+    CheckRequest,
+    RequestedCheck,
+    request_check,
+)
 from ppcfetch.checks.paging.billing import CheckHistory
 from ppcfetch.checks.paging.run_job import Progress, run_job
 from ppcfetch.errors import ArchiveUnreadable, Retryable
@@ -193,7 +198,9 @@ class Stage:
 
     def request(self, reason: CheckReason = CheckReason.PERSON, *, who: int = 1) -> RequestedCheck:
         """Request a refresh of the domain, as the site does."""
-        request = CheckRequest(BLUEBIRD, reason, asked_by=who, window=timedelta(days=1))
+        request = CheckRequest(
+            BLUEBIRD, reason, asked_by=who, limits=CheckLimits(max_age=timedelta(days=1))
+        )
         return request_check(request, checks=self.database, publisher=self.redis)
 
     def worker(

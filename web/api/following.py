@@ -22,7 +22,7 @@ from web.api.answers import Answer, RunningAds, WithExtent, day_of
 from web.api.operations import ApiResponse
 from web.api.questions import Question
 from web.http.problems import InvalidApiRequest, WrongValue
-from web.http.requests import check_service
+from web.http.requests import user_actions
 from web.http.visitor import require_user, require_write_key, services
 
 MAX_DIGITS = 18
@@ -130,7 +130,7 @@ def create_list(question: NewList) -> ApiResponse:
         raise InvalidApiRequest(WrongValue(name="read_all", problem="needs `watch`"))
     clients = set(domains)
     rivals = [rival for rival in _parse_domains(question.rivals, "rivals") if rival not in clients]
-    list_id, warning = check_service().create_list(question.name, domains, user.id, rivals)
+    list_id, warning = user_actions().create_list(question.name, domains, user.id, rivals)
     if question.watch:
         services().lists.watch(list_id, user.id)
     if question.read_all:

@@ -39,7 +39,7 @@ def within_limits(bar: FreshnessBar, page: DomainPage) -> FreshnessBar:
         # At a paid provider, "Read all" is limited by billed requests, which `bar_for` has tested.
         is_billed_read_all = bar.state is BarState.ASKING and site().source.is_billed
         max_pages = None if is_billed_read_all else daily_pages
-        refusal = read(limit_reached, user.id, site().fetches_at_once, max_pages)
+        refusal = read(limit_reached, user.id, site().checks_at_once, max_pages)
         return with_refusal(bar, describe_refusal(refusal))
     if bar.action is BarAction.CHECK and not site().source.is_billed:
         # Joining would not keep the check running for a user who has no pages left.

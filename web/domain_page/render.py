@@ -161,7 +161,7 @@ def _read_remaining_cost(unfinished: Check | None, user: User | None) -> Remaini
 
 def _read_promotion_refusal(check: Check, user: User) -> NotAllowedNow | None:
     """Return the error for a limit that keeps the user from promoting or taking over a check."""
-    limits = {"at_once": site().fetches_at_once, "per_day": site().pages_per_day}
+    limits = {"at_once": site().checks_at_once, "per_day": site().pages_per_day}
     return services().catalogue.read(promotion_refusal, check.id, user.id, **limits)
 
 

@@ -1,20 +1,48 @@
 """Let views request work from Google's ad archive, within the site's configured limits.
 
-The work is queued for the workers: a check (an update of a domain's ads) or a search by name.
+The work is queued for the workers: a check, or a search by name.
 """
 
 from flask import request
 
 from ppcfetch.archive.sources.source import Feature
+from ppcfetch.checks.lifecycle.check import Check, CheckReason
+from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.watches.requests import UserActions
 from web.http.visitor import services, site
 
 
-def check_service() -> UserActions:
-    """Return the service that starts checks, configured for the current form or API request."""
-    site_services, config = services(), site()
-    is_api = request.blueprint == "api"
+def request_look_up(
+    domain: DomainName,
+    user_id: int,
+    *,
+    force: bool = False,
+    gives_consent: bool | None = None,
+    is_visit: bool = False,
+) -> Check:
+    """Start a check, or join the running one. `CheckRequest` explains the options.
+
+    Raises: AlreadyFresh, TooManyActive, BudgetUsed.
+    """
+    wanted = CheckRequest(
+        domain,
+        CheckReason.PERSON,
+        asked_by=user_id,
+        force=force,
+        limits=site().check_limits,
+        gives_consent=gives_consent,
+        accepts=_accepted_searches(),
+        is_unattended=_is_api_request(),
+        is_visit=is_visit,
+    )
+    return request_check(wanted, checks=services().checks, publisher=services().publisher).check
+
+
+def user_actions() -> UserActions:
+    """Return the actions on watches and lists, configured for the current form or API request."""
+    site_services = services()
     return UserActions(
         catalogue=site_services.catalogue,
         lists=site_services.lists,
@@ -22,15 +50,19 @@ def check_service() -> UserActions:
         checks=site_services.checks,
         imports=site_services.imports,
         publisher=site_services.publisher,
-        window=config.stale_window,  # the age at which a domain needs a new check
-        depth=config.depth,  # how far back in the archive a check reads
-        at_once=config.fetches_at_once,
-        pages_per_day=config.pages_per_day,
-        # A form states the highest cost, in paid searches, that the user was shown. An API client
-        # is unattended: it cannot be shown a cost.
-        accepts=None if is_api else request.form.get("max_searches", type=int),
-        is_unattended=is_api,
+        limits=site().check_limits,
+        accepts=_accepted_searches(),
+        is_unattended=_is_api_request(),
     )
+
+
+def _is_api_request() -> bool:
+    return request.blueprint == "api"
+
+
+def _accepted_searches() -> int | None:
+    """Return the highest cost that the form has shown the user. An API client is shown none."""
+    return None if _is_api_request() else request.form.get("max_searches", type=int)
 
 
 def require_feature(feature: Feature) -> None:

@@ -23,7 +23,7 @@ from ppcfetch.formatting import _, number
 from ppcfetch.inbox.watched import WatchedDomainNews, read_news_page
 from web.domain_page.download import BYTE_ORDER_MARK
 from web.http.flash import FlashMessage, set_flash
-from web.http.requests import check_service
+from web.http.requests import user_actions
 from web.http.targets import submitted_role
 from web.http.visitor import require_user, services
 from web.inbox import page as inbox
@@ -72,7 +72,7 @@ def add() -> BaseResponse:
     domains = _domains_in_form()
     role = submitted_role() if "role" in request.form else None
     cost = cost_of_watch(domains)
-    refusal = check_service().watch(domains, require_user().id, role)
+    refusal = user_actions().watch(domains, require_user().id, role)
     outcome = refusal or _("Added. Checks of the outdated ones have been requested.")
     set_flash(response, FlashMessage(f"{outcome} {cost}".strip()))
     return response
@@ -109,7 +109,7 @@ def mark_read() -> BaseResponse:
 @blueprint.post("/watch/checks")
 def check() -> BaseResponse:
     """Request checks of the submitted domains that are outdated."""
-    check_service().check_outdated(_domains_in_form(), require_user().id)
+    user_actions().check_outdated(_domains_in_form(), require_user().id)
     response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     set_flash(response, FlashMessage(_("Their checks will run ahead of background work.")))
     return response

@@ -13,7 +13,7 @@ from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.formatting import _, plural
 from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.flash import FlashMessage, set_flash
-from web.http.requests import check_service
+from web.http.requests import user_actions
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 from web.lists.draft import submitted_draft
@@ -28,7 +28,7 @@ SHARED_MESSAGE = _("Everybody who signs in here can see this list now, but canno
 @blueprint.post("/lists/<int:list_id>/check")
 def check(list_id: int) -> Response:
     """Request checks of a list's outdated domains, or with `what=failed` retry the failed ones."""
-    check_service().check_list(
+    user_actions().check_list(
         list_id, require_user().id, failed=request.form.get("what") == "failed"
     )
     return _redirect_to_list(list_id)

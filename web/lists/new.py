@@ -18,7 +18,7 @@ from ppcfetch.formatting import plural
 from ppcfetch.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
 from ppcfetch.lists.roles import read_roles
 from web.http.flash import FlashMessage, set_flash
-from web.http.requests import check_service
+from web.http.requests import user_actions
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.draft import (
@@ -64,7 +64,7 @@ def create() -> Response:
     """Create a list, and request checks of its outdated domains."""
     user, draft = require_user(), submitted_draft()
     try:
-        list_id, refusal = check_service().create_list(
+        list_id, refusal = user_actions().create_list(
             request.form.get("name", ""), draft.domains, user.id, draft.rivals
         )
     except NotAllowedNow as error:
@@ -83,7 +83,7 @@ def create() -> Response:
 def add(list_id: int) -> Response:
     """Add domains to a list, and request checks of those that are outdated."""
     user, draft = require_user(), submitted_draft()
-    added, refusal = check_service().add_to_list(list_id, draft.domains, user.id, draft.rivals)
+    added, refusal = user_actions().add_to_list(list_id, draft.domains, user.id, draft.rivals)
     response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
     message = plural(added, "{} domain was added.", "{} domains were added.")
     set_flash(response, FlashMessage(f"{message} {_describe_invalid(draft)}{refusal}".strip()))
@@ -142,7 +142,9 @@ def _render_preview(
     offers_columns = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
     # Count, without requesting anything, the domains that were checked recently (`fresh`) or have
     # an unfinished check (`active`). The latter include the stopped checks in `asking`.
-    check_counts = services().imports.look(draft.domains, check_service().wish(require_user().id))
+    check_counts = services().imports.look(
+        draft.domains, user_actions().bulk_request(require_user().id)
+    )
     page = render_template(
         "lists/preview.html",
         kept=domain_list,

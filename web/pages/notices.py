@@ -66,4 +66,4 @@ def removal() -> str:
 @blueprint.get("/terms")
 def terms() -> str:
     """Say what people can expect of this site, and what it expects of them."""
-    return render_template("pages/terms.html", most=site().fetches_at_once)
+    return render_template("pages/terms.html", most=site().checks_at_once)

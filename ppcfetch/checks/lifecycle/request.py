@@ -1,4 +1,4 @@
-"""Request a check (a `Check`): one update of a domain's ads. Used by the site, API and commands.
+"""Request a check of a domain, for the site, the API and the commands.
 
 The request is committed to PostgreSQL first, and only then is its job published to Redis.
 """
@@ -26,22 +26,29 @@ class TooManyActive(NotAllowedNow):
 
 
 @dataclass(frozen=True, slots=True)
+class CheckLimits:
+    """The settings that limit how often, how far back and how many domains a user can check."""
+
+    max_age: timedelta = timedelta(0)
+    """A domain counts as fresh if its last complete check is younger than this."""
+    depth: CheckDepth = field(default_factory=CheckDepth)
+    at_once: int | None = None
+    """The user's limit of concurrent checks; None for no limit."""
+    pages_per_day: int | None = None
+    """The user's daily allowance of archive pages; None for no limit."""
+
+
+@dataclass(frozen=True, slots=True)
 class CheckRequest:
-    """A request to refresh a domain."""
+    """A request to check a domain."""
 
     domain: DomainName
     reason: CheckReason
     asked_by: int | None = None
     """The ID of the requesting user."""
     force: bool = False
-    """Whether to fetch the domain even if it is fresh."""
-    window: timedelta = timedelta(0)
-    """The domain counts as fresh if its last complete check is younger than this."""
-    limit: int | None = None
-    """The user's limit of concurrent checks; None for no limit."""
-    pages_per_day: int | None = None
-    """The user's daily allowance of archive pages; None for no limit."""
-    depth: CheckDepth = field(default_factory=CheckDepth)
+    """Whether to check the domain even if it is fresh."""
+    limits: CheckLimits = field(default_factory=CheckLimits)
     gives_consent: bool | None = None
     """Whether to continue a check stopped at its spending limit; None: only if that is free."""
     accepts: int | None = None
@@ -71,27 +78,27 @@ class Checks(Protocol):
     """Durable storage for checks: a request that has been acknowledged is never lost."""
 
     def request(self, request: CheckRequest) -> RequestedCheck:
-        """Store a request with its job in one transaction, or add it to the active fetch.
+        """Store a request with its job in one transaction, or add it to the active check.
 
         Raises: AlreadyFresh unless force is on; TooManyActive when the limit is reached.
         """
         ...
 
     def get(self, fetch_id: int) -> Check:
-        """Return a fetch. Raises: NotFound."""
+        """Return a check. Raises: NotFound."""
         ...
 
     def cancel(self, fetch_id: int) -> bool:
-        """End an active fetch now, and keep what was read; return False if it was not active."""
+        """End an active check now, and keep what was read; return False if it was not active."""
         ...
 
 
 def request_check(request: CheckRequest, *, checks: Checks, publisher: Publisher) -> RequestedCheck:
-    """Return the domain's new or active fetch, or a stopped one that needs consent to continue.
+    """Return the domain's new or active check, or a stopped one that needs agreement to continue.
 
     Once this returns, the request is in the database and cannot be lost: while Redis is unavailable
     no message is published, and the sweeper does it later.
-    Raises: NotAllowedNow when the domain is fresh or the requester has too many active fetches;
+    Raises: NotAllowedNow when the domain is fresh or the requester has too many active checks;
     DatabaseUnavailable when nothing is known to be stored.
     """
     result = checks.request(request)

@@ -15,7 +15,7 @@ from fixtures.emulator.listings import DomainListing, ListedAd, _row
 from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.catalogue.pages.check import read_outcome
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.days import ARCHIVE_LAG, archive_day, end_of
 from ppcfetch.domains.domain_name import DomainName
 from tests.contract.over_time.billed_rig import DAY, HOUR, START
@@ -137,7 +137,9 @@ class Checker:
         site.read_account(force=True)
         scope = CheckDepth(full=full, overlap=site.worker.settings.depth.overlap)
         target = DomainName(self.target)
-        request = CheckRequest(target, CheckReason.COMMAND, force=True, depth=scope)
+        request = CheckRequest(
+            target, CheckReason.COMMAND, force=True, limits=CheckLimits(depth=scope)
+        )
         site.postgres.checks.request(request)
         for waits in range(10 * _MAX_WAITS):
             wait = site.worker.work()

@@ -7,7 +7,7 @@ from lxml import html
 
 from fixtures.emulator.behaviour import Behaviour
 from ppcfetch.checks.lifecycle.check import CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
@@ -55,7 +55,9 @@ def test_the_last_count_stays_with_its_date(start, source, fault, full_walk_days
     break_off(site, fault)
 
     site.worker.passes(2 * DAY)
-    request = CheckRequest(DomainName(SHOP), CheckReason.COMMAND, depth=site.worker.settings.depth)
+    request = CheckRequest(
+        DomainName(SHOP), CheckReason.COMMAND, limits=CheckLimits(depth=site.worker.settings.depth)
+    )
     site.postgres.checks.request(request)
     while (wait := site.worker.work()) is not None:
         site.worker.passes(wait)

@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.activity import count_queued
 from tests.contract.over_time.billed_rig import DAY, HOUR
@@ -134,7 +134,10 @@ def test_a_second_pass_over_ads_of_one_second_that_waits_for_weeks_reports_no_st
     site.shops[SHOP] = [Account(450, 150, spacing_us=1000)]
     allow(site, 250)
     full = CheckRequest(
-        DomainName(SHOP), CheckReason.IMPORT, force=True, depth=CheckDepth(full=True)
+        DomainName(SHOP),
+        CheckReason.IMPORT,
+        force=True,
+        limits=CheckLimits(depth=CheckDepth(full=True)),
     )
     site.postgres.checks.request(full)
     allow(site, 6)

@@ -188,7 +188,7 @@ def test_a_wrong_key_is_refused_even_where_none_is_needed(site: Site, sent: str)
 
 
 def test_the_limit_of_active_checks_is_that_of_the_page(site: Site) -> None:
-    script = Script(site.variant(fetches_at_once=1))
+    script = Script(site.variant(checks_at_once=1))
 
     answer = script.post("/domains/new.example/checks")
 

@@ -155,7 +155,7 @@ def test_the_pages_of_a_person_s_own_list_count_once_if_they_promote_its_check(s
 
 @pytest.mark.proof
 @pytest.mark.parametrize("press", [visit, post])
-@pytest.mark.parametrize("limit", ["fetches_at_once", "pages_per_day"])
+@pytest.mark.parametrize("limit", ["checks_at_once", "pages_per_day"])
 def test_beyond_a_limit_a_check_stays_in_bulk_and_its_page_says_why(site, limit, press):
     limited = site.variant(**{limit: 2})
     queue(site, SHOPS[:3])

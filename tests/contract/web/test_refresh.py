@@ -51,7 +51,7 @@ def test_only_operators_have_a_fresh_domain_checked(site: Site, user: User) -> N
 
 
 def test_a_refusal_gives_the_reason_and_a_link_back(site: Site) -> None:
-    limited = site.variant(fetches_at_once=0)
+    limited = site.variant(checks_at_once=0)
 
     answer = send(limited.signed_in(), f"{ADDRESS}/refresh", "/account")
 

@@ -86,7 +86,7 @@ def test_a_button_pressed_after_the_session_ended_leads_back_after_signing_in(si
 def test_a_refused_form_leads_back_to_its_page_which_says_why_once(
     site: Site, sender: str, leads_to: str | None
 ) -> None:
-    limited = site.variant(fetches_at_once=0)
+    limited = site.variant(checks_at_once=0)
     browser = limited.signed_in()
     token = token_in(browser.get(STALE).text)
 

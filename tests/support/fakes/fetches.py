@@ -128,13 +128,13 @@ class FakeFetches(FakeJobs):
         domain = self.domains.get(request.domain.name)
         if domain is not None and not request.force:
             freshness = Freshness(domain.checked_at, domain.attempted_at)
-            if not freshness.is_stale(self.moment(), request.window):
+            if not freshness.is_stale(self.moment(), request.limits.max_age):
                 raise AlreadyFresh(f"{request.domain} is fresh")
-        if request.limit is None or request.asked_by is None:
+        if request.limits.at_once is None or request.asked_by is None:
             return
         active = (f for f in self.checks.values() if f.state is CheckState.ACTIVE)
-        if sum(check.asked_by == request.asked_by for check in active) >= request.limit:
-            raise NotAllowedNow(f"the limit is {request.limit} active fetches")
+        if sum(check.asked_by == request.asked_by for check in active) >= request.limits.at_once:
+            raise NotAllowedNow(f"the limit is {request.limits.at_once} active fetches")
 
     def _make(self, request: CheckRequest) -> Check:
         self.domains.setdefault(request.domain.name, DomainRow())
@@ -174,7 +174,7 @@ class FakeFetches(FakeJobs):
 
 
 def _new_fetch(fetch_id: int, job_id: int, request: CheckRequest, tables: FakeJobs) -> Check:
-    domain, depth, now = tables.domains[request.domain.name], request.depth, tables.moment()
+    domain, depth, now = tables.domains[request.domain.name], request.limits.depth, tables.moment()
     mark = domain.mark
     kind = choose_check_kind(
         mark, domain.walked_at, now=now, full_every=depth.full_every, full=depth.full

@@ -87,7 +87,7 @@ def join_billed(connection: Connection, quota: Quota, request: CheckRequest, che
     """
     connection.execute(_LOCK_JOB, {"job": check.job_id})
     cost = read_remaining_cost(
-        connection, quota, check, user_id=request.asked_by, per_day=request.pages_per_day
+        connection, quota, check, user_id=request.asked_by, per_day=request.limits.pages_per_day
     )
     if cost is None or not cost.can_take_over:
         if request.gives_consent and check.job_id:
@@ -135,7 +135,7 @@ def continue_for_user(
 
     Raises: BudgetUsed.
     """
-    user_id, per_day = request.asked_by, request.pages_per_day
+    user_id, per_day = request.asked_by, request.limits.pages_per_day
     searches = pages = None
     if quota is None:  # No provider bills us, so only the user's daily pages limit the check.
         require_allowance(connection, user_id, per_day)
@@ -158,5 +158,5 @@ def continue_for_user(
 
 def _allowance_error(connection: Connection, request: CheckRequest, allowance: int) -> BudgetUsed:
     template = _("Your allowance has {} searches left, too few for this check.")
-    next_check = describe_next_check(connection, request.asked_by, request.pages_per_day)
+    next_check = describe_next_check(connection, request.asked_by, request.limits.pages_per_day)
     return BudgetUsed(f"{template.format(number(allowance))} {next_check}".rstrip())

@@ -150,7 +150,7 @@ def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[An
     the request consents to continuing it.
     Raises: NotAllowedNow if the domain is fresh, or the user has reached a limit.
     """
-    if request.limit is not None and request.asked_by is not None:
+    if request.limits.at_once is not None and request.asked_by is not None:
         connection.execute(_LOCK_USER, {"user": request.asked_by})
     parameters = {"domain": request.domain.name}
     # Retry if a concurrent transaction ends or creates a check, or deletes the domain.
@@ -213,7 +213,7 @@ def _join_check(connection: Connection, request: CheckRequest, active: Row[Any])
         if not quota and request.gives_consent is not False:
             add_consent(connection, active.job_id, request.asked_by)
         promote_on_request(connection, request, check)
-    record_allowance(connection, [active.id], request.pages_per_day)
+    record_allowance(connection, [active.id], request.limits.pages_per_day)
     add_requester(connection, active.id, request.asked_by)
 
 
@@ -231,15 +231,17 @@ def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[A
     # Unless the request says otherwise, continue only if no provider bills the searches.
     consents = quota is None if request.gives_consent is None else request.gives_consent
     if not consents or POOLS[request.reason] is not Pool.INTERACTIVE:
-        return stopped if is_recently_stopped(connection, stopped.id, request.window) else None
-    if refusal := limit_reached(connection, request.asked_by, request.limit, None):
+        return (
+            stopped if is_recently_stopped(connection, stopped.id, request.limits.max_age) else None
+        )
+    if refusal := limit_reached(connection, request.asked_by, request.limits.at_once, None):
         raise refusal
     check = check_from_row(stopped)
     if not continue_for_user(connection, quota, request, check):
         return None
     add_requester(connection, check.id, request.asked_by)
     promote_on_request(connection, request, check)
-    record_allowance(connection, [check.id], request.pages_per_day)
+    record_allowance(connection, [check.id], request.limits.pages_per_day)
     charge_remaining_pages(connection, check.id, request.asked_by)
     return connection.execute(_SELECT_ACTIVE, parameters).one()
 
@@ -249,19 +251,23 @@ def _refuse_if_tried_lately(connection: Connection, request: CheckRequest) -> No
     row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if row is None:
         return
-    if not Freshness(row.checked_at, row.attempted_at).is_checked_on_visit(row.now, request.window):
+    if not Freshness(row.checked_at, row.attempted_at).is_checked_on_visit(
+        row.now, request.limits.max_age
+    ):
         raise AlreadyFresh(_("A check of {} has ended recently.").format(request.domain))
 
 
 def _refuse_if_fresh_or_at_limit(connection: Connection, request: CheckRequest) -> None:
-    """Raise if the domain was checked within `request.window`, or the user is at a limit."""
+    """Raise if the domain was checked within its maximum age, or the user is at a limit."""
     row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if row is not None and not request.force:
         freshness = Freshness(row.checked_at, row.attempted_at)
-        if not freshness.is_stale(row.now, request.window):
+        if not freshness.is_stale(row.now, request.limits.max_age):
             template = _("{} is fresh: it was last checked on {}")
             raise AlreadyFresh(template.format(request.domain, format_moment(row.checked_at)))
-    if refusal := limit_reached(connection, request.asked_by, request.limit, request.pages_per_day):
+    if refusal := limit_reached(
+        connection, request.asked_by, request.limits.at_once, request.limits.pages_per_day
+    ):
         raise refusal
 
 
@@ -271,7 +277,7 @@ def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | N
     if domain is None:
         return None
     size = read_sizes(connection, [request.domain.name])[request.domain.name]
-    price = price_check(size, request.depth)
+    price = price_check(size, request.limits.depth)
     parameters = {
         "domain": request.domain.name,
         "reason": str(request.reason),

@@ -133,5 +133,5 @@ def promote_on_request(connection: Connection, request: CheckRequest, check: Che
 def _limit_error(
     connection: Connection, request: CheckRequest, check: Check
 ) -> NotAllowedNow | None:
-    limits = {"at_once": request.limit, "per_day": request.pages_per_day}
+    limits = {"at_once": request.limits.at_once, "per_day": request.limits.pages_per_day}
     return promotion_refusal(connection, check.id, request.asked_by, **limits)

@@ -8,7 +8,7 @@ from ppcfetch.archive.postgres.blocks import read_block_statuses, record_block
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.budget import pages_read
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.queue.outcome import Dead, Postpone
@@ -69,7 +69,9 @@ def test_a_person_may_check_again_and_has_their_budget_back_after_a_day(postgres
 
     with postgres.engine.connect() as connection:
         assert pages_read(connection, 7) == 0
-    wish = CheckRequest(DomainName("shop.example"), CheckReason.PERSON, 7, window=DAY)
+    wish = CheckRequest(
+        DomainName("shop.example"), CheckReason.PERSON, 7, limits=CheckLimits(max_age=DAY)
+    )
     assert not postgres.checks.request(wish).joined
 
 

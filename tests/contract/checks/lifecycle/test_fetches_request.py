@@ -8,7 +8,12 @@ from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason, CheckState
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
-from ppcfetch.checks.lifecycle.request import AlreadyFresh, CheckRequest, RequestedCheck
+from ppcfetch.checks.lifecycle.request import (
+    AlreadyFresh,
+    CheckLimits,
+    CheckRequest,
+    RequestedCheck,
+)
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.pool import Pool
@@ -93,19 +98,25 @@ def test_a_fresh_domain_is_refused_until_the_window_is_over(database: Rig) -> No
     database.passes(DAY - MOMENT)
 
     with pytest.raises(AlreadyFresh, match=r"shop\.example is fresh"):
-        database.checks.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY))
+        database.checks.request(
+            CheckRequest(SHOP, CheckReason.PERSON, limits=CheckLimits(max_age=DAY))
+        )
 
     with pytest.raises(NotFound):
         database.checks.get(done + 1)
     database.passes(MOMENT)
-    assert not database.checks.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY)).joined
+    assert not database.checks.request(
+        CheckRequest(SHOP, CheckReason.PERSON, limits=CheckLimits(max_age=DAY))
+    ).joined
 
 
 def test_a_failed_fetch_does_not_make_a_domain_fresh(database: Rig) -> None:
     asked = database.ask()
     database.jobs.settle([(database.lease(asked.jobs[0][0]), Dead("no use"))])
 
-    again = database.checks.request(CheckRequest(SHOP, CheckReason.PERSON, window=DAY))
+    again = database.checks.request(
+        CheckRequest(SHOP, CheckReason.PERSON, limits=CheckLimits(max_age=DAY))
+    )
 
     assert again.check.id != asked.check.id
 

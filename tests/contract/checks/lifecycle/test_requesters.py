@@ -10,7 +10,7 @@ from sqlalchemy import text
 from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
-from ppcfetch.checks.lifecycle.request import CheckRequest, RequestedCheck
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest, RequestedCheck
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.queue.job import JobState
@@ -33,7 +33,9 @@ def _people(postgres: RealRig) -> None:
 def ask_as(
     postgres: RealRig, user: int, domain: str = SHOP, *, limit: int | None = None
 ) -> RequestedCheck:
-    request = CheckRequest(DomainName(domain), CheckReason.PERSON, asked_by=user, limit=limit)
+    request = CheckRequest(
+        DomainName(domain), CheckReason.PERSON, asked_by=user, limits=CheckLimits(at_once=limit)
+    )
     return postgres.checks.request(request)
 
 

@@ -7,7 +7,7 @@ import pytest
 
 from ppcfetch.archive.ad import Ad, ArchivePage
 from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckKind, CheckReason, CheckState
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.pool import Pool
@@ -37,7 +37,9 @@ def begin(
     database: Rig, *, pool: Pool = Pool.INTERACTIVE, depth: CheckDepth | None = None
 ) -> Lease:
     """Request the shop's domain and lease its job."""
-    request = CheckRequest(SHOP, CheckReason.COMMAND, force=True, depth=depth or CheckDepth())
+    request = CheckRequest(
+        SHOP, CheckReason.COMMAND, force=True, limits=CheckLimits(depth=depth or CheckDepth())
+    )
     [(job_id, _)] = database.checks.request(request).jobs
     return database.lease(job_id, pool=pool)
 

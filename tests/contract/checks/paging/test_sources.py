@@ -11,7 +11,7 @@ from ppcfetch.ad_content.details import store_details
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.details import AdDetails, AudienceSelection, Criterion, Exposure, Impressions
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.passes import keeps_order
 from ppcfetch.checks.paging.postgres.profile_write import store_profile
@@ -64,7 +64,10 @@ def request(worker, domain=DOMAIN, *, full=False):
     worker.passes(timedelta(minutes=5))
     worker.emulator.providers.clear_cache()
     asked = CheckRequest(
-        DomainName(domain), CheckReason.IMPORT, force=True, depth=CheckDepth(full=full)
+        DomainName(domain),
+        CheckReason.IMPORT,
+        force=True,
+        limits=CheckLimits(depth=CheckDepth(full=full)),
     )
     worker.postgres.checks.request(asked)
 

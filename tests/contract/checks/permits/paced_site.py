@@ -20,6 +20,7 @@ from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
+from ppcfetch.checks.lifecycle.request import CheckLimits
 from ppcfetch.checks.paging.fetch_page import ArchiveAccess
 from ppcfetch.checks.paging.run_job import run_job
 from ppcfetch.checks.permits.forecast import read_forecast
@@ -282,10 +283,12 @@ class PacedSite(Scheduler):
             checks=postgres.checks,
             imports=postgres.imports,
             publisher=self,
-            window=settings.stale_after,
-            depth=settings.depth,
-            at_once=settings.fetches_at_once,
-            pages_per_day=None,
+            limits=CheckLimits(
+                max_age=settings.stale_after,
+                depth=settings.depth,
+                at_once=settings.fetches_at_once,
+                pages_per_day=None,
+            ),
         )
         if how in {"list", "schedule"}:
             self._were_seen(asks)

@@ -9,7 +9,7 @@ import pytest
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.checks.lifecycle.check import Check, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest, RequestedCheck
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest, RequestedCheck
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.pool import Pool
@@ -73,8 +73,7 @@ class Story:
             self.dice.choice(list(CheckReason)),
             asked_by=self.dice.choice([None, 1]),
             force=self.dice.random() < 0.5,
-            window=STEP * 4,
-            limit=2,
+            limits=CheckLimits(max_age=STEP * 4, at_once=2),
         )
         return lambda rig: rig.checks.request(request)
 

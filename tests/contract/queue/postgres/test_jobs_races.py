@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy import text
 
 from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost, NotAllowedNow
 from ppcfetch.pool import Pool
@@ -122,7 +122,12 @@ def test_concurrent_requests_cannot_exceed_the_limit(
 ) -> None:
     ann = postgres.person(7)
     requests = [
-        CheckRequest(DomainName(f"shop-{n}.example"), CheckReason.PERSON, asked_by=ann, limit=2)
+        CheckRequest(
+            DomainName(f"shop-{n}.example"),
+            CheckReason.PERSON,
+            asked_by=ann,
+            limits=CheckLimits(at_once=2),
+        )
         for n in range(6)
     ]
 
