@@ -21,7 +21,7 @@ import pytest
 from msgspec import inspect
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
-from ppcfetch.ad_copy.postgres.offer_runs import _RankedMove
+from ppcfetch.ad_copy.postgres.offer_runs import _RankedEvent
 from ppcfetch.ad_volume.running import RunningAds
 from ppcfetch.ad_volume.store import _StoredSeries
 from ppcfetch.ad_volume.volume_changes import VolumeChange
@@ -67,8 +67,8 @@ RECORDS = {
     "jobs.checkpoint of message, notice": Notice,
     "jobs.checkpoint of walk": Checkpoint,
     "jobs.task of walk": CheckTask,
-    "offer_runs.ending": _RankedMove,
-    "offer_runs.moves": _RankedMove,
+    "offer_runs.ending": _RankedEvent,
+    "offer_runs.moves": _RankedEvent,
     "phrases.terms": Terms,
     "recording": Recording,
     "report_choices.replaced": ReplacedText,
