@@ -1,8 +1,12 @@
 """Estimate how long a job waits for the rate limit: "next page in 20 s, done in 3 minutes".
 
-Every request to Google's ad archive needs a permit. We replay the permit queue, assuming that no
-new jobs arrive. Look-ups, which users wait for, go before background work. Users take turns, and so
-do each user's requesters, such as their lists and their schedule.
+Every request to Google's ad archive needs a permit, and `rule` says who gets the next one. Look-ups
+(urgent jobs, which a user waits for) go before background work. Users take turns, and so do each
+user's requesters, such as their lists and their schedule.
+
+A forecast counts the permits that are granted until a job is done, assuming that no new jobs
+arrive, and divides them by the request rate. While look-ups wait, it replays the queue permit by
+permit. Background work can last days, so its permits are counted by a formula.
 """
 
 from collections import Counter, defaultdict
@@ -44,7 +48,7 @@ SELECT id FROM jobs
 WHERE state IN ('queued', 'running') AND admitted AND kind = 'walk' ORDER BY pool DESC, id LIMIT 32
 """)
 
-# One row per check, with the facts for `_estimate_requests`.
+# One row per check, with the facts for `_estimate_total_pages`.
 _SELECT_CHECK_SIZES = text("""
 SELECT job_id, fetches.kind = 'full' AS is_full, fetches.pages,
     jobs.checkpoint ? 'lap' AS rereads,  -- the check is only rereading its first pages
@@ -113,22 +117,26 @@ class Upcoming:
 
 @dataclass(slots=True)
 class _Work:
-    """The remaining work of one job, or of a group of `jobs` with the same requester.
-
-    `left` counts the requests to go, and `pages` those done. Unless `is_known`, `left` is a guess.
-    """
+    """The remaining work of one job, or of a group of jobs with the same requester."""
 
     requests: Sequence[PermitRequest]
-    left: int
-    pages: int = 0
-    jobs: int = 1
-    is_known: bool = False
+    """One for each user who waits for a look-up; a single one for background work."""
+    pages_left: int
+    pages_read: int = 0
+    job_count: int = 1
+    knows_size: bool = False
+    """If false, `pages_left` is a guess."""
+
+    @property
+    def is_urgent(self) -> bool:
+        return _is_urgent(self.requests[0])
 
 
 def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     """Return an active job's forecast; None if the rate limit is not what the job waits for."""
     limits = read_pace_limits(connection)
-    if limits is None or not (rate := limits.rates.get(Lane.SEARCHES)):
+    rate = limits.rates.get(Lane.SEARCHES) if limits else None
+    if limits is None or not rate:
         return None
     admitted_ids = connection.scalars(_SELECT_ADMITTED_JOBS)
     queue = read_permit_queue(connection, limits, [job_id, *admitted_ids])
@@ -142,33 +150,48 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     pace = read_pace(connection, pool=Pool(job.pool))
     if pace.outage:
         return None
+
     work = _read_all_work(connection, queue, limits, job)
     interval = 1 / (pace.per_second or rate)
-    # The token bucket was empty at the last permit, or when the queue formed.
-    queued_since = min(row.due_at.timestamp() for row in queue.jobs.values())
-    elapsed = max(queue.now - max(queue.turns.last, queued_since), 0)
-    # Background work resumes only after the bucket has refilled its reserve for look-ups.
-    is_drained = queue.turns.used_reserve or any(map(_is_urgent, queue.requests))
-    refill = round(limits.reserve * len(limits.egresses)) if is_drained else 0
 
-    def simulate(request_count: int) -> tuple[int, timedelta]:
-        """Return the permits granted, and the time taken, until the job has sent this many."""
-        target = replace(work[job_id], left=request_count)
+    def forecast_pages(page_count: int) -> tuple[int, timedelta]:
+        """Return the permits granted, and the time taken, until the job has read this many more."""
+        target = replace(work[job_id], pages_left=page_count)
         simulation = _Simulation({**work, job_id: target}, queue, limits, interval)
-        permits, needs_refill = simulation.run_until_done(job_id)
-        extra = refill if needs_refill else 0
-        waited = timedelta(seconds=min(elapsed, interval * (1 + extra)))
-        return permits, max(pace.time_for(permits + extra) - waited, pace.wait)
+        permits, outlasts_look_ups = simulation.run_until_done(job_id)
+        refill = _reserve_to_refill(queue, limits) if outlasts_look_ups else 0
+        already_waited = min(_seconds_since_bucket_was_empty(queue), interval * (1 + refill))
+        wait = pace.time_for(permits + refill) - timedelta(seconds=already_waited)
+        return permits, max(wait, pace.wait)
 
-    permits_to_next, next_wait = simulate(1)
-    permits_to_end, end_wait = simulate(work[job_id].left)
-    return Forecast(permits_to_next - 1, next_wait, end_wait, work[job_id].is_known, permits_to_end)
+    permits_to_next, next_wait = forecast_pages(1)
+    permits_to_end, end_wait = forecast_pages(work[job_id].pages_left)
+    return Forecast(
+        ahead=permits_to_next - 1,
+        next=next_wait,
+        end=end_wait,
+        knows_size=work[job_id].knows_size,
+        requests=permits_to_end,
+    )
+
+
+def _reserve_to_refill(queue: PermitQueue, limits: PaceLimits) -> int:
+    """Return how many tokens the rate limiter must save for look-ups before background work."""
+    is_drained = queue.turns.used_reserve or any(map(_is_urgent, queue.requests))
+    return round(limits.reserve * len(limits.egresses)) if is_drained else 0
+
+
+def _seconds_since_bucket_was_empty(queue: PermitQueue) -> float:
+    # The rate limiter had no token left at the last permit, or when the queue formed.
+    queued_since = min(job.due_at.timestamp() for job in queue.jobs.values())
+    return max(queue.now - max(queue.turns.last, queued_since), 0)
 
 
 def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]:
     """Return the next requests in their order; none while no job waits for the rate limit."""
     limits = read_pace_limits(connection)
-    if limits is None or not (rate := limits.rates.get(Lane.SEARCHES)):
+    rate = limits.rates.get(Lane.SEARCHES) if limits else None
+    if limits is None or not rate:
         return []
     queue = read_permit_queue(connection, limits, connection.scalars(_SELECT_ADMITTED_JOBS).all())
     if not any(job.needs_permit for job in queue.jobs.values()):
@@ -200,20 +223,24 @@ def _read_front_work(
     work = {}
     for job_id, requests in requests_by_job.items():
         job, check = queue.jobs[job_id], checks.get(job_id)
-        total_pages = _estimate_requests(check) if check else job.pages + 1
+        total_pages = _estimate_total_pages(check) if check else job.pages + 1
         pages_left = (total_pages or round(average_pages)) - job.pages
         if limits.is_billed:  # The job stops at its ceiling.
             ceiling = job.max_searches or limits.ordinary_searches
             pages_left = min(pages_left, ceiling - job.searches)
-        is_known = total_pages is not None
-        work[job_id] = _Work(requests, max(pages_left, 1), job.pages, is_known=is_known)
+        knows_size = total_pages is not None
+        work[job_id] = _Work(requests, max(pages_left, 1), job.pages, knows_size=knows_size)
     return work, average_pages
 
 
 def _read_all_work(
     connection: Connection, queue: PermitQueue, limits: PaceLimits, job: Row[Any]
 ) -> dict[int, _Work]:
-    """Return all waiting work by job ID. Groups of jobs further back get negative IDs."""
+    """Return all waiting work by job ID.
+
+    `queue` has only each requester's first jobs. The others are counted and added as up to two
+    groups per requester, those ahead of `job` and those behind it, under made-up negative IDs.
+    """
     work, average_pages = _read_front_work(connection, queue, limits)
     requesters = {request.requester for request in queue.requests if not _is_urgent(request)}
     parameters = {
@@ -230,17 +257,18 @@ def _read_all_work(
                 group_id, user = -len(work), user_of(row.requester)
                 request = PermitRequest(group_id, user, row.requester, Urgency.BACKGROUND, turn)
                 pages_left = max(round(job_count * average_pages), 1)
-                work[group_id] = _Work([request], pages_left, jobs=job_count)
+                work[group_id] = _Work([request], pages_left, job_count=job_count)
     return work
 
 
-def _estimate_requests(check: Row[Any]) -> int | None:
-    """Return the total number of requests that a check will take, or None if unknown."""
+def _estimate_total_pages(check: Row[Any]) -> int | None:
+    """Return how many pages a check reads in all, including repeats, or None if unknown."""
     pages: int = check.pages
     if check.rereads:
         return pages + 1
     if not check.is_full:
-        return check.last_short_pages if (check.last_short_pages or 0) > pages else None
+        usual_pages: int = check.last_short_pages or 0
+        return usual_pages if usual_pages > pages else None
     if check.lower is None or check.upper is None:
         return None
     total_pages: int = max(ceil((check.lower + check.upper) / 2 / ADS_PER_PAGE), pages + 1)
@@ -267,90 +295,104 @@ class _Simulation:
         self._turns.record_grant(request, now)
         self._granted += 1
         item = self.work[request.job]
-        item.left -= 1
-        item.pages += 1
-        if not item.left:
+        item.pages_left -= 1
+        item.pages_read += 1
+        if not item.pages_left:
             del self.work[request.job]
         elif _is_urgent(request) or request.first_check_pages is not None:
-            item.requests = permit_requests(self._queue.jobs[request.job], self._limits, item.pages)
+            # The priority of such a job depends on the pages that it has read.
+            job = self._queue.jobs[request.job]
+            item.requests = permit_requests(job, self._limits, item.pages_read)
         return request, urgency
 
-    def run_until_done(self, job: int) -> tuple[int, bool]:
-        """Return the permits granted until a job is done, and whether it outlasts all look-ups.
+    def run_until_done(self, job_id: int) -> tuple[int, bool]:
+        """Return the permits granted until a job is done, and whether it outlasts all look-ups."""
+        while job_id in self.work and self._should_replay():
+            self.step()
+        if job_id not in self.work:
+            return self._granted, False
+        urgent = self._urgent_pages_left()
+        if self.work[job_id].is_urgent:
+            guaranteed_to_background = urgent // (BACKGROUND_EVERY - 1)
+            return self._granted + urgent + guaranteed_to_background, False
+        background = _count_background_permits(job_id, self.work, self._turns, self._limits)
+        return self._granted + urgent + background, True
 
-        Only look-ups are simulated. Background work can last days, so it is estimated by formula.
-        """
-        while job in self.work:
-            urgent = sum(
-                min(item.left, self._limits.interactive_pages - item.pages)
-                for item in self.work.values()
-                if _is_urgent(item.requests[0])
-            )
-            if urgent and self._granted * len(self.work) < MAX_SIMULATION_COST:
-                self.step()
-            elif _is_urgent(self.work[job].requests[0]):
-                return self._granted + urgent + urgent // (BACKGROUND_EVERY - 1), False
-            else:
-                background = _count_background_permits(job, self.work, self._turns, self._limits)
-                return self._granted + urgent + background, True
-        return self._granted, False
+    def _should_replay(self) -> bool:
+        comparisons = self._granted * len(self.work)
+        return self._urgent_pages_left() != 0 and comparisons < MAX_SIMULATION_COST
+
+    def _urgent_pages_left(self) -> int:
+        """Return the pages that look-ups read before they end or become background work."""
+        return sum(
+            min(item.pages_left, self._limits.interactive_pages - item.pages_read)
+            for item in self.work.values()
+            if item.is_urgent
+        )
 
 
 def _count_background_permits(
-    job: int, work: Mapping[int, _Work], turns: PermitTurns, limits: PaceLimits
+    job_id: int, work: Mapping[int, _Work], turns: PermitTurns, limits: PaceLimits
 ) -> int:
     """Return how many permits all background work uses until the given background job is done."""
-    [target_request] = work[job].requests
-    by_requester: Counter[str] = Counter()
-    by_user: Counter[str] = Counter()
+    [target_request] = work[job_id].requests
+    user, requester = target_request.user, target_request.requester
+    other_requesters: Counter[str] = Counter()  # The pages left to this user's other requesters.
+    other_users: Counter[str] = Counter()
     for other in work.values():
         request = other.requests[0]
-        if _is_urgent(request) or request.requester == target_request.requester:
+        if other.is_urgent or request.requester == requester:
             continue
-        if request.user == target_request.user:
-            by_requester[request.requester] += other.left
+        if request.user == user:
+            other_requesters[request.requester] += other.pages_left
         else:
-            by_user[request.user] += other.left
-    # Add the permits of the user's other requesters, and then those of the other users.
+            other_users[request.user] += other.pages_left
+
+    # Count outwards: the permits of the job's requester, then of its user, then of all users.
     served_at = partial(turns.served_at, Urgency.BACKGROUND)
-    user, requester = target_request.user, target_request.requester
-    requester_permits = _count_requester_permits(work[job], work.values(), limits.bulk_pages)
+    requester_permits = _count_requester_permits(work[job_id], work.values(), limits.bulk_pages)
     user_permits = _round_robin_total(
-        requester_permits, by_requester, requester, partial(served_at, user)
+        requester_permits, other_requesters, requester, partial(served_at, user)
     )
-    return _round_robin_total(user_permits, by_user, user, served_at)
+    return _round_robin_total(user_permits, other_users, user, served_at)
 
 
 def _count_requester_permits(target: _Work, work: Collection[_Work], round_pages: int) -> int:
     """Return how many permits the background jobs of `target`'s requester use until it is done.
 
-    Those jobs alternate in rounds of `round_pages` pages.
+    Those jobs alternate in rounds of `round_pages` pages. The exception is a domain's first check,
+    which after one page lets the next few first checks read a page each (`PermitRequest.may_pass`).
     """
     [target_request] = target.requests
-    target_rounds = ceil((target.pages % round_pages + target.left) / round_pages)
-    # After one page, a domain's first check lets the next few first checks read a page each. So a
-    # one-page target can overtake longer jobs, and a longer target can be overtaken.
-    giving_way = [peer.requests[0] for peer in work if peer.pages + peer.left > 1]
+    multi_page_requests = [job.requests[0] for job in work if job.pages_read + job.pages_left > 1]
     overtaken_turns = [
         request.turn
-        for request in giving_way
-        if target.left == 1 and target_request.may_pass(request)
+        for request in multi_page_requests
+        if target.pages_left == 1 and target_request.may_pass(request)
     ]
-    permits = target.left
+    permits = target.pages_left
     for other in work:
         request = other.requests[0]
-        if other is target or _is_urgent(request) or request.requester != target_request.requester:
+        if other is target or other.is_urgent or request.requester != target_request.requester:
             continue
-        # The other job gets as many rounds as the target, or one fewer if it is queued behind it.
-        is_behind = (request.turn, request.job) > (target_request.turn, target_request.job)
-        rounds = target_rounds - 1 if is_behind else target_rounds
-        max_pages = rounds * round_pages * other.jobs - other.pages % round_pages
+        max_pages = _pages_in_rounds_before(target, other, round_pages)
         if overtaken_turns and request.turn >= min(overtaken_turns):
+            # The target goes first, except that an unstarted first check still reads one page.
             max_pages = min(max_pages, 1 if request.first_check_pages == 0 else 0)
-        elif target_request in giving_way and request.may_pass(target_request):
-            max_pages = max(max_pages, 1)
-        permits += min(other.left, max(max_pages, 0))
+        elif target_request in multi_page_requests and request.may_pass(target_request):
+            max_pages = max(max_pages, 1)  # The other job overtakes the target for one page.
+        permits += min(other.pages_left, max(max_pages, 0))
     return permits
+
+
+def _pages_in_rounds_before(target: _Work, other: _Work, round_pages: int) -> int:
+    """Return the most pages that `other` reads in its rounds before `target`'s last round ends."""
+    own, theirs = target.requests[0], other.requests[0]
+    target_rounds = ceil((target.pages_read % round_pages + target.pages_left) / round_pages)
+    is_behind = (theirs.turn, theirs.job) > (own.turn, own.job)
+    rounds = target_rounds - 1 if is_behind else target_rounds
+    read_in_current_round = other.pages_read % round_pages
+    return rounds * round_pages * other.job_count - read_in_current_round
 
 
 def _round_robin_total(
@@ -359,6 +401,7 @@ def _round_robin_total(
     """Return the permits granted in a round robin until `member` has had `needed` of them.
 
     `demands` gives the permits that each other member wants. The least recently served goes first.
+    If `member` needs 3 and the only other wants 10, the total is 5, or 6 if the other goes first.
     """
     total = needed
     for other, demand in demands.items():

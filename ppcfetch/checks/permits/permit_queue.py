@@ -186,9 +186,8 @@ def wake_waiting_jobs(
     connection: Connection, job_ids: Collection[int]
 ) -> Sequence[tuple[int, Pool]]:
     """Mark waiting jobs as ready; return the (job ID, pool) pairs to publish to Redis, in order."""
-    woken = {
-        row.id: Pool(row.pool) for row in connection.execute(_WAKE_JOBS, {"ids": list(job_ids)})
-    }
+    rows = connection.execute(_WAKE_JOBS, {"ids": list(job_ids)})
+    woken = {row.id: Pool(row.pool) for row in rows}
     return [(job, woken[job]) for job in job_ids if job in woken]
 
 
