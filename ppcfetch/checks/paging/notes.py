@@ -1,8 +1,11 @@
 """Record how a check's passes are going, for `lifecycle.reading` to decide what the check knows.
 
-`passes` explains the passes, and calls this module for each page. Pass 0 shows how far back the
-check has read. A later pass that catches up with the top of the listing moves the time of the
-result forward.
+A pass is one reading of the archive's listing from its first page (the top), and `Checkpoint.lap`
+is its number. `passes` explains why there are several, and calls this module for each page.
+
+A `Reading` is the record of one pass: when it began, how far back it got, and what ended it. That
+of pass 0 shows how far back the check has read. If pass 0 began at 10:00, and a pass that began at
+10:05 catches up with it, the check's result describes 10:05.
 """
 
 from dataclasses import dataclass, replace
@@ -27,32 +30,45 @@ class RequestTimes:
 def note_page(
     before: Checkpoint, after: Checkpoint, page: ArchivePage, times: RequestTimes, *, found: int
 ) -> Checkpoint:
-    """Add a page to the readings of the checkpoint `after`. Earlier pages have `found` ads."""
+    """Return the checkpoint `after` with the page recorded. Earlier pages have `found` ads."""
     reading = _reading_of_pass(before, after, page, times)
     if reading.end is ListingEnd.EMPTY:
         reading = replace_struct(reading, empty_after=found)
-    return _with_reading(before, after, reading)
+    if after.lap == 0:
+        return replace(after, reading=reading)
+    return replace(after, reading=_redate_first_pass(before, after, reading), rereading=reading)
 
 
 def _reading_of_pass(
     before: Checkpoint, after: Checkpoint, page: ArchivePage, times: RequestTimes
 ) -> Reading:
     """Return the reading of the current pass, after one more page."""
-    earlier = before.rereading if before.lap else before.reading
-    top_at, delayed_at = times.sent_at, None
-    if before.lap_pages:
-        top_at, delayed_at = earlier.top_at, earlier.delayed_at
-        is_late = top_at and times.received_at and times.received_at - top_at > MAX_READING_TIME
-        if is_late and delayed_at is None:
-            position = None if before.dirty else before.oldest  # An unsorted listing has none.
-            delayed_at = position or top_at
+    so_far = before.reading if before.lap == 0 else before.rereading
+    is_first_page = before.lap_pages == 0
+    top_at = times.sent_at if is_first_page else so_far.top_at
+    delayed_at = None if is_first_page else _delay_position(before, so_far, times.received_at)
 
     end = _end_of_pass(before, after, page, is_delayed=delayed_at is not None)
-    if before.lap_pages and earlier.end is ListingEnd.FAULT:
+    if not is_first_page and so_far.end is ListingEnd.FAULT:  # No later page mends a fault.
         end = ListingEnd.FAULT
     is_intact = end is not ListingEnd.FAULT and not after.dirty
-    back_to = after.oldest if is_intact else earlier.back_to
+    back_to = after.oldest if is_intact else so_far.back_to
     return Reading(top_at, back_to, delayed_at, end)
+
+
+def _delay_position(
+    before: Checkpoint, so_far: Reading, received_at: datetime | None
+) -> datetime | None:
+    """Return the last-shown time that the pass had reached when a page first came late, if any."""
+    if so_far.delayed_at is not None:
+        return so_far.delayed_at
+    if so_far.top_at is None or received_at is None:
+        return None
+    if received_at - so_far.top_at <= MAX_READING_TIME:
+        return None
+    if before.dirty or before.oldest is None:  # An unsorted or undated listing has no position.
+        return so_far.top_at
+    return before.oldest
 
 
 def _end_of_pass(
@@ -74,19 +90,20 @@ def _end_of_pass(
         return ListingEnd.NONE
     if not page.is_full:
         return ListingEnd.LAST_PAGE
-    # `assess` compares the ads of pass 0 with the total. For a later pass, only its pages can tell.
-    is_cut = before.lap and page.total and after.lap_pages * PAGE_SIZE < page.total.lower
-    return ListingEnd.FAULT if is_cut else ListingEnd.UNSURE
+    # A full page has no cursor. `assess` compares the ads of pass 0 with the archive's total, but
+    # for a later pass only the number of its pages can show that the listing has broken off.
+    if before.lap > 0 and page.total and after.lap_pages * PAGE_SIZE < page.total.lower:
+        return ListingEnd.FAULT
+    return ListingEnd.UNSURE
 
 
-def _with_reading(before: Checkpoint, after: Checkpoint, current: Reading) -> Checkpoint:
-    """Store the reading of the `current` pass. A later pass that catches up redates the check."""
-    if not after.lap:
-        return replace(after, reading=current)
-    reading = before.reading
-    if current.end is not ListingEnd.FAULT:
-        if after.newest == before.until:  # No ad has moved since the previous pass began.
-            reading = replace_struct(reading, top_at=current.top_at, delayed_at=None)
-        elif current.end is not ListingEnd.NONE:
-            reading = replace_struct(reading, top_at=current.top_at, delayed_at=current.delayed_at)
-    return replace(after, reading=reading, rereading=current)
+def _redate_first_pass(before: Checkpoint, after: Checkpoint, later_pass: Reading) -> Reading:
+    """Return the reading of pass 0, with the times of `later_pass` if that has caught up."""
+    first_pass = before.reading
+    if later_pass.end is ListingEnd.FAULT:
+        return first_pass
+    if after.newest == before.until:  # No ad has moved since the previous pass began.
+        return replace_struct(first_pass, top_at=later_pass.top_at, delayed_at=None)
+    if later_pass.end is ListingEnd.NONE:  # The later pass is still going.
+        return first_pass
+    return replace_struct(first_pass, top_at=later_pass.top_at, delayed_at=later_pass.delayed_at)

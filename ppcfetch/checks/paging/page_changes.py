@@ -172,7 +172,6 @@ def _has_less_detail(preview: Preview, stored: Preview) -> bool:
 
 
 def _updated_row(before: AdRow | None, ad: Ad, check_id: int) -> AdRow:
-    """Return the row of an ad once a check has seen it."""
     if before is None:
         return AdRow(ad, first_fetch_id=check_id, last_fetch_id=check_id)
     new = merge_ad(before.ad, ad)

@@ -47,45 +47,49 @@ def checkpoint_after(
 ) -> Checkpoint:
     """Return the checkpoint after a page that is about to be stored.
 
-    `until` is cleared if the page is out of order, so that the pass reads to the end. It is also
-    cleared if pass 0 reaches the listing's end first, since it has then read everything. Ads
-    without a date and single rows out of order are ignored.
+    Ads without a date, and single rows out of order, are ignored.
 
     `total_pages` counts the pages of all passes, including this page, and `found` the distinct ads
     so far. With both, a check that cannot catch up with the top ends before `MAX_EXTRA_PASSES`.
     """
-    at_end = page.next_cursor is None
-    oldest = min(_ordered_times(page), default=None) if at_end else listed_back_to(page.ads)
-    dirty = before.dirty or not keeps_order(before, page)
-    until = None if dirty else before.until
-    reached_until = until is not None and oldest is not None and oldest < until
-    if at_end and not reached_until and not before.lap:
+    is_first_pass = before.lap == 0
+    pages_in_pass = before.lap_pages + 1
+    is_listing_end = page.next_cursor is None
+    oldest = min(_ordered_times(page), default=None) if is_listing_end else listed_back_to(page.ads)
+
+    # `until` is the time back to which the pass reads. None means the end of the listing.
+    is_unsorted = before.dirty or not keeps_order(before, page)
+    until = None if is_unsorted else before.until
+    is_far_enough = until is not None and oldest is not None and oldest < until
+    if is_first_pass and is_listing_end and not is_far_enough:  # The check has read everything.
         until = None
-    pages = before.lap_pages + 1
-    # Brent's cycle detection: the mark moves whenever the page count is a power of two. Any cycle
-    # of cursors then meets the mark within two rounds, however long the listing is.
-    moves_mark = pages.bit_count() == 1
-    is_last_reread = before.is_held_up and before.lap > 0 and pages == 1
+
+    # Brent's cycle detection: a cursor is remembered whenever the page count is a power of two. Any
+    # cycle of cursors then meets that cursor within two rounds, however long the listing is.
+    remembers_cursor = pages_in_pass.bit_count() == 1
+    is_last_reread = before.is_held_up and not is_first_pass and pages_in_pass == 1
     after = Checkpoint(
         cursor=page.next_cursor,
-        mark=page.next_cursor if moves_mark else before.mark,
+        mark=page.next_cursor if remembers_cursor else before.mark,
         oldest=oldest or before.oldest,
-        newest=before.newest if before.lap_pages else newest_on(page),
+        newest=newest_on(page) if pages_in_pass == 1 else before.newest,
         until=until,
         lap=before.lap,
-        lap_pages=pages,
-        whole=before.whole if before.lap else until is None,
-        dirty=dirty,
+        lap_pages=pages_in_pass,
+        whole=(until is None) if is_first_pass else before.whole,
+        dirty=is_unsorted,
         restarted=before.restarted,
         restarts=before.restarts,
         rejected_after=before.rejected_after,
-        ended=at_end or reached_until or is_last_reread,
+        ended=is_listing_end or is_far_enough or is_last_reread,
         leaves_top=before.leaves_top,
         is_held_up=before.is_held_up,
         read_at=times.received_at,
     )
     after = note_page(before, after, page, times, found=found)
-    return after if _cannot_catch_up(after, total_pages, found) else _next_pass(after)
+    if _cannot_catch_up(after, total_pages, found) or not _needs_another_pass(after):
+        return after
+    return _start_next_pass(after)
 
 
 def newest_on(page: ArchivePage) -> datetime | None:
@@ -120,31 +124,37 @@ def _cannot_catch_up(after: Checkpoint, total_pages: int, found: int) -> bool:
     return total_pages >= page_budget and after.lap_pages >= _CATCH_UP_RATIO * average_pass
 
 
-def _next_pass(after: Checkpoint) -> Checkpoint:
-    """Return the start of the next pass if one is needed, else the checkpoint as it is."""
-    # A one-page pass has missed nothing.
-    if not after.ended or after.lap_pages == 1 or after.dirty or after.lap == MAX_EXTRA_PASSES:
-        return after
+def _needs_another_pass(after: Checkpoint) -> bool:
+    """Return whether a pass has ended, and ads may have moved to the top while it was read."""
+    if not after.ended or after.lap == MAX_EXTRA_PASSES:
+        return False
+    # A one-page pass has missed nothing, and an unsorted listing has no top to catch up with.
+    if after.lap_pages == 1 or after.dirty:
+        return False
     # A further pass would catch up with this one, but not with the ads that this one has missed.
     if after.rereading.end is ListingEnd.FAULT:
-        return after
-    # With `leaves_top`, a pass under 20 pages is accepted, unless it may lack running ads.
-    may_skip_top = after.leaves_top and after.lap_pages < _LONG_PASS_PAGES
-    if may_skip_top and not after.reading.may_lack_running_ads:
-        return after
-    # Many ads may share the newest time and fill several pages. If that time is unchanged, the
-    # previous pass saw them all. A top without dates counts as unchanged, or passes would never
-    # end.
-    is_top_unchanged = after.lap > 0 and after.newest in {after.until, None}
-    top_time = after.newest or after.until
-    if is_top_unchanged or top_time is None:
-        return after
+        return False
+    if _may_skip_top(after) and not after.reading.may_lack_running_ads:
+        return False
+    if after.lap == 0:
+        return after.newest is not None or after.until is not None
+    # Many ads may share the newest time and fill several pages. If that time is unchanged, the last
+    # pass saw them all. A top without dates counts as unchanged, or passes would never end.
+    return after.newest is not None and after.newest != after.until
+
+
+def _may_skip_top(after: Checkpoint) -> bool:
+    """Return whether rereading the top would add too much to the bill for a pass this short."""
+    return after.leaves_top and after.lap_pages < _LONG_PASS_PAGES
+
+
+def _start_next_pass(after: Checkpoint) -> Checkpoint:
     return Checkpoint(
-        until=top_time,
+        until=after.newest or after.until,
         lap=after.lap + 1,
         read_at=after.read_at,
         reading=after.reading,
-        is_held_up=after.is_held_up or may_skip_top,
+        is_held_up=after.is_held_up or _may_skip_top(after),
         whole=after.whole,
         restarted=after.restarted,
         restarts=after.restarts,

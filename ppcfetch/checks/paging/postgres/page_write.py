@@ -238,7 +238,7 @@ class PostgresPages:
         with translate_db_errors(), self._engine.connect() as connection:
             with connection.begin(), driver(connection) as raw:
                 locked = _lock_and_read(raw, page.ads, parameters)
-                if locked is None:
+                if locked is None:  # The page is already stored, or the lease is lost.
                     return _progress(lease, checkpoint, _read_logged_counts(raw, parameters))
                 known, thresholds = locked
                 changes = compute_changes(page.ads, known, task.fetch_id)
@@ -271,8 +271,8 @@ def _query_parameters(
         "newest": checkpoint.newest,
         "in_order": not checkpoint.dirty,
         "to_end": checkpoint.whole or checkpoint.dirty,  # An unsorted listing is read in full too.
-        "lower": total and total.lower,
-        "upper": total and total.upper,
+        "lower": total.lower if total else None,
+        "upper": total.upper if total else None,
         "ads": len(page.ads),
         "warnings": len(page.warnings),
     }
@@ -319,7 +319,7 @@ def _possibly_resumed(changes: PageChanges, known: StoredPageData) -> Iterator[M
     """Yield ads whose last-shown time jumped by 30 days or more: a gap in showings or in checks."""
     for ad in (stored.ad for stored in changes.ads):
         before = known.ads.get((ad.advertiser_id, ad.creative_id))
-        paused_at = before and before.ad.last_shown
+        paused_at = before.ad.last_shown if before else None
         if paused_at and ad.last_shown and ad.last_shown - paused_at >= ACTIVE_PERIOD:
             key = {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id}
             yield {**key, "paused_at": paused_at, "shown_at": ad.last_shown}
@@ -403,9 +403,8 @@ def _send_rows(
     rows: Iterable[Mapping[str, Any]],
 ) -> Cursor:
     """Send a statement with rows as JSON: PostgreSQL knows the types of its columns."""
-    return run_prepared(
-        raw, statement, {**parameters, "rows": msgspec.json.encode([*rows]).decode()}
-    )
+    rows_json = msgspec.json.encode(list(rows)).decode()
+    return run_prepared(raw, statement, {**parameters, "rows": rows_json})
 
 
 def _progress(lease: Lease, checkpoint: Checkpoint, counts: _Counts) -> Progress:
