@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from math import ceil
 
+from ppcfetch.archive.ad import TotalRange
 from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING
 from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.checks.lifecycle.check import (
@@ -34,22 +35,22 @@ RETRY_STOPPED_AFTER = timedelta(days=30)
 
 @dataclass(frozen=True, slots=True)
 class DomainSize:
-    """The facts about a domain that determine a check's cost. The defaults mean an unknown domain.
-
-    `mark` is the high-water mark. `walked_at` is the end of the last full check, and `checked_at`
-    of the last complete check. `short_requests` is the usual cost of a short check.
-    """
+    """The facts about a domain that decide a check's cost. The defaults mean an unknown domain."""
 
     now: datetime
     ordinary: int = DEFAULT_SEARCH_CEILING
     """The default ceiling: the searches that a check may use without anybody's consent."""
     mark: datetime | None = None
+    """The high-water mark."""
     walked_at: datetime | None = None
+    """The end of the last full check."""
     checked_at: datetime | None = None
+    """The end of the last complete check, full or short."""
     ads: int = 0
     agreed_ads: int = 0
     """The most ads that a complete check has read. Their cost counts as already accepted."""
     short_requests: int = 1
+    """The usual cost of a short check."""
     doubted_from: datetime | None = None
     """While a loss of ads is unconfirmed: how far back the check that noticed the loss had read."""
     partly_read_ads: int = 0
@@ -103,7 +104,7 @@ def price_check(size: DomainSize, depth: CheckDepth, started: Check | None = Non
     estimate = max(total_pages - pages_read, 1)
     is_stopped = started is not None and started.needs_consent
     if is_stopped and _may_have_expired_cursor(started, size.now):
-        estimate += pages_read
+        estimate += pages_read  # The check may have to begin again.
 
     ceiling = with_margin(estimate) if estimate > size.ordinary else size.ordinary
     if is_stopped and is_known:  # Leave room to find out that the cursor has expired.
@@ -117,9 +118,11 @@ def _choose_range(
     size: DomainSize, depth: CheckDepth, started: Check | None
 ) -> tuple[CheckKind, datetime | None]:
     """Return the kind of the check, and how far back it reads if it is short."""
-    # A check keeps its kind, except that continuing a partly read domain always reads everything.
-    if started and not (started.needs_consent and size.partly_read_ads):
-        return started.kind, started.until
+    if started:
+        # A check keeps its kind, except that continuing a partly read domain reads everything.
+        continues_partly_read = started.needs_consent and size.partly_read_ads > 0
+        if not continues_partly_read:
+            return started.kind, started.until
     # An unconfirmed loss of ads calls for a full check. If that is ruled out, repeat the short one.
     if size.doubted_from and depth == depth.without_full_checks:
         return CheckKind.SHORT, size.doubted_from
@@ -148,7 +151,8 @@ def _estimate_total_pages(
     if total and found_ads <= total.upper * _TOTAL_TOLERANCE:
         return ceil((total.lower + total.upper) / 2 / PAGE_SIZE), True
     pages = 1 if size.is_unknown else _full_check_cost(max(size.ads, found_ads))
-    return pages, started is None or size.ads > found_ads
+    has_outgrown_stored_count = started is not None and found_ads >= size.ads
+    return pages, not has_outgrown_stored_count
 
 
 def _may_have_expired_cursor(check: Check | None, now: datetime) -> bool:
@@ -181,23 +185,33 @@ def estimate_remaining(size: DomainSize, stopped: Check) -> int:
     """Return the schedule's estimate of the searches needed to finish a stopped check.
 
     A short check's length is unknown, so users are shown the cost of the whole domain. The schedule
-    instead expects the usual pages, plus pages for the ads added since. The archive reports its
-    total as a range. After a failed try the upper bound is used, as a check that stops is wasted.
+    instead expects only `_expected_short_pages`.
     """
     remaining = price_check(size, CheckDepth(), stopped).estimate
     if stopped.is_short and size.checked_at:
-        total_pages = size.short_requests
-        if total := stopped.total:
-            listed_ads = total.upper if size.tried_pages else (total.lower + total.upper) / 2
-            if total.lower > size.agreed_ads:  # The domain has certainly gained ads.
-                total_pages += ceil((listed_ads - size.agreed_ads) / PAGE_SIZE)
-            total_pages = min(total_pages, _full_check_cost(total.upper))
-        remaining = max(total_pages - stopped.pages, 1)
+        remaining = max(_expected_short_pages(size, stopped.total) - stopped.pages, 1)
         if _may_have_expired_cursor(stopped, size.now):
             remaining += stopped.pages
+    longest_attempt = max(size.tried_pages, stopped.pages)
+    if longest_attempt <= 1:
+        return remaining
     # Assume at least a third more pages than any recent attempt that failed to finish.
-    tried = max(size.tried_pages, stopped.pages)
-    return max(remaining, with_margin(tried) - stopped.pages) if tried > 1 else remaining
+    return max(remaining, with_margin(longest_attempt) - stopped.pages)
+
+
+def _expected_short_pages(size: DomainSize, total: TotalRange | None) -> int:
+    """Return the usual pages of a short check, plus those of the ads that the domain has gained.
+
+    The archive reports its `total` as a range, such as 700 to 800 ads. The middle is used, but the
+    upper bound after a failed try, as a check that stops is wasted.
+    """
+    pages = size.short_requests
+    if total is None:
+        return pages
+    if total.lower > size.agreed_ads:  # The domain has certainly gained ads.
+        listed_ads = total.upper if size.tried_pages else (total.lower + total.upper) / 2
+        pages += ceil((listed_ads - size.agreed_ads) / PAGE_SIZE)
+    return min(pages, _full_check_cost(total.upper))
 
 
 def with_margin(estimate: int) -> int:
@@ -218,4 +232,6 @@ def describe_price(estimate: int, ceiling: int, *, is_minimum: bool = False) -> 
 
 def _full_check_cost(ads: int) -> int:
     """Return the pages that `ads` fill, plus one to reread the first page or confirm "no ads"."""
-    return 1 if 0 < ads <= PAGE_SIZE else max(ceil(ads / PAGE_SIZE), 1) + 1
+    if 0 < ads <= PAGE_SIZE:
+        return 1
+    return max(ceil(ads / PAGE_SIZE), 1) + 1

@@ -1,12 +1,15 @@
-"""Enforce each user's limits on checks: daily pages and concurrency.
+"""Enforce each user's limits on checks: pages per day, and checks at the same time.
 
-The daily allowance is the number of ad archive pages that a user may have read, such as 200. If a
-provider bills us, a user has used exactly the searches that were billed to them in 24 hours.
+The daily allowance is the number of ad archive pages, such as 200, that a user may cause to be read
+in 24 hours. A *charge* is a number of pages with the time from which they count.
 
-Without a provider, each check or other search is a charge, which counts for 24 hours from its
-request. A look-up, which is a check that a user starts and waits for, is then charged at most a
-quarter of the allowance: with 200 pages a day, 251 pages count as 50. A promoted check is a
-background check that was moved to the interactive pool for a user.
+- If a paid provider reads the archive for us, each search that it bills is a charge.
+- Otherwise each check, and each other search, is one charge, dated by its request. A look-up (a
+  check that a user starts and waits for) then costs at most a quarter of the allowance: with 200
+  pages a day, 251 pages count as 50.
+
+A check names up to two users. `asked_by` requested it. `promoted_by` made it urgent while it was
+background work, or pays for a part of it; `handover.py` explains how its pages are divided.
 """
 
 from collections.abc import Iterable
@@ -26,10 +29,11 @@ _LOOK_UP_CAP = """(
     SELECT greatest(CAST({per_day} AS bigint) / 4, 1) WHERE CAST({per_day} AS bigint) IS NOT NULL
 )"""
 
-# One row for each charge of a user without a provider. `handover.py` explains the keys of `task`.
+# The next three statements are the parts of `_UNBILLED_CHARGES_SQL`. In all of this module's SQL,
 # OFFSET 0 keeps the planner from merging a subquery, so that each job is found by its index.
-_UNBILLED_CHARGES_SQL = f"""
--- The user's checks, including those of any age that are still running at the user's cost.
+
+# One row for each check that the user requested in the last day, or that still runs at their cost.
+_OWN_CHECKS_SQL = f"""
 SELECT asked_at AS charged_at, state = 'active' AND last_page IS NULL AS is_active,
     least(
         least(own.pages, last_page) - coalesce(earlier_pages, 0),
@@ -37,42 +41,51 @@ SELECT asked_at AS charged_at, state = 'active' AND last_page IS NULL AS is_acti
     ) AS pages
 FROM fetches AS own
 LEFT JOIN LATERAL (
+    -- The user pays for the pages after earlier_pages, up to last_page. Both are usually null.
     SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS last_page,
         CAST(task -> 'resumed' ->> 'pages' AS bigint) AS earlier_pages
     FROM jobs WHERE jobs.id = own.job_id OFFSET 0
 ) split ON true
 WHERE asked_by = {{person}} AND (state = 'active' OR asked_at > now() - interval '1 day')
     AND (last_page IS NULL OR asked_at > now() - interval '1 day')
-UNION ALL
--- Searches for advertisers by name.
+"""  # noqa: S608 -- our own text
+
+# One row for each search of the last day: for advertisers by name, or by country or platform.
+_OTHER_SEARCHES_SQL = """
 SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
-WHERE searched.user_id = {{person}} AND charged AND searched.asked_at > now() - interval '1 day'
+WHERE searched.user_id = {person} AND charged AND searched.asked_at > now() - interval '1 day'
 UNION ALL
--- Searches by country or platform.
 SELECT search_job.created_at, false, greatest(search_job.pages, 1) FROM jobs AS search_job
 WHERE search_job.kind = 'countries'
-    AND search_job.task ->> 'person' = CAST(CAST({{person}} AS bigint) AS text)
+    AND search_job.task ->> 'person' = CAST(CAST({person} AS bigint) AS text)
     AND search_job.created_at > now() - interval '1 day'
-UNION ALL
--- The checks of which the user pays a part.
+"""
+
+# One row for each check that the user has promoted, or has paid a part of, in the last day.
+_SHARED_CHECKS_SQL = f"""
 SELECT promoted_at, false, CASE
     -- The user has taken the check over.
     WHEN task -> 'handover' ->> 'to' = CAST(promoted_by AS text) THEN least(
         greatest(pages - CAST(task -> 'handover' ->> 'pages' AS bigint), 1), {_LOOK_UP_CAP}
     )
-    -- The user paid until a watcher's schedule continued the check.
+    -- The user paid until the check was continued as a scheduled check.
     WHEN promoted_at < asked_at AND task -> 'resumed' ->> 'charge' IS NOT NULL THEN least(
         CAST(task -> 'resumed' ->> 'charge' AS bigint),
         CASE WHEN task -> 'resumed' ->> 'was_look_up' = 'true' THEN {_LOOK_UP_CAP} END
     )
-    WHEN promoted_by = asked_by THEN 0
-    -- The user has promoted another's check, and cannot stop it.
+    WHEN promoted_by = asked_by THEN 0  -- It is already charged as their own check.
+    -- The user has promoted the check of somebody else, and cannot stop it.
     ELSE least(greatest(pages, 1), 20, {_LOOK_UP_CAP})
 END
 FROM fetches AS promoted
 LEFT JOIN LATERAL (SELECT task FROM jobs WHERE jobs.id = promoted.job_id OFFSET 0) job ON true
 WHERE promoted_by = {{person}} AND promoted_at > now() - interval '1 day'
 """  # noqa: S608 -- our own text
+
+# One row (charged_at, is_active, pages) for each charge of a user, if there is no provider.
+_UNBILLED_CHARGES_SQL = (
+    f"{_OWN_CHECKS_SQL}UNION ALL{_OTHER_SEARCHES_SQL}UNION ALL{_SHARED_CHECKS_SQL}"
+)
 
 # One row for each charge of a user with a provider, and for each job that has more to charge.
 _BILLED_CHARGES_SQL = """
@@ -92,8 +105,11 @@ FROM (
 ) checks, LATERAL (
     SELECT payer, searches, state FROM jobs WHERE jobs.id = checks.job_id OFFSET 0
 ) job
-WHERE CASE payer WHEN 'command' THEN NULL WHEN CAST(promoted_by AS text) THEN promoted_by
-    ELSE asked_by END = {person}
+WHERE CASE payer
+    WHEN 'command' THEN NULL
+    WHEN CAST(promoted_by AS text) THEN promoted_by
+    ELSE asked_by
+END = {person}
 UNION ALL
 -- Searches by name, country or platform that have not begun.
 SELECT created_at, false, 0, true FROM jobs
@@ -112,8 +128,10 @@ UNION ALL
 SELECT *, is_active FROM ({_UNBILLED_CHARGES_SQL}) unbilled WHERE NOT EXISTS (SELECT FROM quota)
 """  # noqa: S608 -- our own text
 
+_USER_CHARGES_SQL = _CHARGES_SQL.format(person=":user", per_day=":per_day")
+
 _SELECT_CHARGES = text(f"""
-SELECT charged_at, pages FROM ({_CHARGES_SQL.format(person=":user", per_day=":per_day")}) charges
+SELECT charged_at, pages FROM ({_USER_CHARGES_SQL}) charges
 WHERE pages > 0 AND charged_at > now() - interval '1 day'
 """)  # noqa: S608 -- our own text
 
@@ -125,7 +143,7 @@ _SUM_CHARGES_AND_WAITING_SEARCHES = text(f"""
 SELECT coalesce(sum(pages) FILTER (WHERE pages > 0 AND charged_at > now() - interval '1 day'), 0)
     -- Searches by name, country or platform that a provider has yet to bill.
     + count(*) FILTER (WHERE reserves_page AND NOT is_active)
-FROM ({_CHARGES_SQL.format(person=":user", per_day=":per_day")}) charges
+FROM ({_USER_CHARGES_SQL}) charges
 """)  # noqa: S608 -- our own text
 
 # True if a job is blocked by a spending limit of somebody other than :payer. It can be null.
@@ -242,9 +260,10 @@ def read_used_up_until(
     charges: Iterable[tuple[datetime, int]] = connection.execute(
         _SELECT_CHARGES, {"user": user_id, "per_day": per_day}
     )
+    # Add up from the newest charge. The one that reaches the allowance has to expire.
     total = 0
-    for charged_at, amount in sorted(charges, reverse=True):
-        total += amount
+    for charged_at, pages in sorted(charges, reverse=True):
+        total += pages
         if total >= per_day:
             return charged_at.astimezone(UTC) + timedelta(days=1)
     return None

@@ -192,34 +192,36 @@ class BulkChecks:
         Raises: BudgetUsed, after committing the checks that fit the user's allowance.
         """
         with translate_db_errors(), self._engine.begin() as connection:
-            fresh, active, needed = _classify(connection, domains, options)
-            if active:
+            fresh_count, active_ids, unchecked = _classify(connection, domains, options)
+            if active_ids:
                 # Join the active checks as a requester, so that they go on if others withdraw.
                 requester = background_requester(options.requester)
                 # A check can be cancelled until it is locked, so classify again after locking.
-                lock_requests(connection, _not_yet_joined(connection, active, requester))
-                fresh, active, needed = _classify(connection, domains, options)
-                _join_checks(connection, active, options)
+                lock_requests(connection, _not_yet_joined(connection, active_ids, requester))
+                fresh_count, active_ids, unchecked = _classify(connection, domains, options)
+                _join_checks(connection, active_ids, options)
             # Create as many checks as the user's daily allowance covers, at one page each.
-            if needed:
+            if unchecked:
                 require_allowance(connection, options.asked_by, options.pages_per_day)
-            affordable = needed[: checks_left(connection, options.asked_by, options.pages_per_day)]
-            created = _create_checks(connection, affordable, options) if affordable else 0
-        if len(affordable) < len(needed):
+            max_count = checks_left(connection, options.asked_by, options.pages_per_day)
+            affordable = unchecked if max_count is None else unchecked[:max_count]
+            created_count = _create_checks(connection, affordable, options) if affordable else 0
+        if len(affordable) < len(unchecked):
             sentence = _(
                 "Not all domains are being checked: your checks may read {} pages of the archive"
                 " in 24 hours. Please check the rest later."
             )
             raise BudgetUsed(sentence.format(number(options.pages_per_day)))
         jobs = admit_committed(self._engine, self._admission_window)
-        return BulkResult(fresh, len(active) + len(needed) - created, jobs)
+        created_by_others = len(unchecked) - created_count
+        return BulkResult(fresh_count, len(active_ids) + created_by_others, jobs)
 
     def look(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
         """Count the fresh and active domains as `ask` would, without changing anything."""
         with translate_db_errors(), self._engine.connect() as connection:
-            fresh, active, _needed = _classify(connection, domains, options)
-            stopped_count = connection.execute(_COUNT_STOPPED, {"ids": active}).scalar_one()
-        return BulkResult(fresh, len(active), asking=stopped_count)
+            fresh_count, active_ids, _unchecked = _classify(connection, domains, options)
+            stopped_count = connection.execute(_COUNT_STOPPED, {"ids": active_ids}).scalar_one()
+        return BulkResult(fresh_count, len(active_ids), asking=stopped_count)
 
     def resume(self, check: Check, user_id: int, options: BulkRequest) -> BulkResult:
         """Continue a stopped check for a user who has its domain checked regularly.
@@ -259,8 +261,8 @@ def _classify(
     parameters = {"domains": [domain.name for domain in domains], "window": options.window}
     rows = connection.execute(_SELECT_STATES, {**parameters, "reason": str(options.reason)}).all()
     active_ids = [row.active for row in rows if row.active is not None]
-    needed = [row.domain for row in rows if row.active is None and not row.fresh]
-    return len(rows) - len(active_ids) - len(needed), active_ids, needed
+    unchecked = [row.domain for row in rows if row.active is None and not row.fresh]
+    return len(rows) - len(active_ids) - len(unchecked), active_ids, unchecked
 
 
 def _not_yet_joined(connection: Connection, check_ids: Sequence[int], requester: str) -> list[int]:

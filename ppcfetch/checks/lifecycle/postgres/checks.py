@@ -231,9 +231,8 @@ def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[A
     # Unless the request says otherwise, continue only if no provider bills the searches.
     consents = quota is None if request.gives_consent is None else request.gives_consent
     if not consents or POOLS[request.reason] is not Pool.INTERACTIVE:
-        return (
-            stopped if is_recently_stopped(connection, stopped.id, request.limits.max_age) else None
-        )
+        is_recent = is_recently_stopped(connection, stopped.id, request.limits.max_age)
+        return stopped if is_recent else None
     if refusal := limit_reached(connection, request.asked_by, request.limits.at_once, None):
         raise refusal
     check = check_from_row(stopped)
@@ -251,23 +250,21 @@ def _refuse_if_tried_lately(connection: Connection, request: CheckRequest) -> No
     row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if row is None:
         return
-    if not Freshness(row.checked_at, row.attempted_at).is_checked_on_visit(
-        row.now, request.limits.max_age
-    ):
+    freshness = Freshness(row.checked_at, row.attempted_at)
+    if not freshness.is_checked_on_visit(row.now, request.limits.max_age):
         raise AlreadyFresh(_("A check of {} has ended recently.").format(request.domain))
 
 
 def _refuse_if_fresh_or_at_limit(connection: Connection, request: CheckRequest) -> None:
-    """Raise if the domain was checked within its maximum age, or the user is at a limit."""
     row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if row is not None and not request.force:
         freshness = Freshness(row.checked_at, row.attempted_at)
         if not freshness.is_stale(row.now, request.limits.max_age):
             template = _("{} is fresh: it was last checked on {}")
             raise AlreadyFresh(template.format(request.domain, format_moment(row.checked_at)))
-    if refusal := limit_reached(
-        connection, request.asked_by, request.limits.at_once, request.limits.pages_per_day
-    ):
+    limits = request.limits
+    refusal = limit_reached(connection, request.asked_by, limits.at_once, limits.pages_per_day)
+    if refusal:
         raise refusal
 
 

@@ -98,7 +98,6 @@ def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
 
 
 def _read_knowledge(raw: RawConnection, row: Any) -> Knowledge:
-    """Return what the check in a row of `_LOCK_CHECKS` knows."""
     reading = msgspec.convert(row.reading or {}, Reading)
     if row.job_state == JobState.DONE and reading.end is ListingEnd.NONE:
         # A job that ends without a page, as that of an unknown advertiser does, has read all.

@@ -1,6 +1,7 @@
 """Store how checks have ended: their final states, the changes to their domains, and their events.
 
-`ends` calls this module once it has locked the checks.
+`ends` calls this module once it has locked the checks. A check is complete if it ends as 'done'.
+A gap is a part of the archive's listing that a check may have missed; see `lifecycle.gaps`.
 """
 
 import json
@@ -16,7 +17,8 @@ from ppcfetch.checks.lifecycle.postgres.missing_ads import running_from
 from ppcfetch.events.checks import CompleteCheck, write_events
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
-# Stores the endings. One row per check, with its ID, its end, and the time of its result.
+# Writes each ending to its check (`saved`), and then to the check's domain. Returns one row per
+# check, with its ID, its end, and the time that its result describes.
 _END_CHECKS = b"""
 WITH saved AS (
     UPDATE fetches SET
@@ -32,9 +34,10 @@ WITH saved AS (
         fills_gap = ended.fills_gap,
         needs_consent = ended.at_ceiling,
         -- The stored ads that the check did not find. Subtracting avoids counting millions.
-        unseen = CASE WHEN %(saw_all)s AND ended.state = 'done' AND NOT ended.shrunk
-                AND NOT ended.broke_off
-            THEN greatest(domains.ads - fetches.found, 0) END
+        unseen = CASE
+            WHEN %(saw_all)s AND ended.state = 'done' AND NOT ended.shrunk AND NOT ended.broke_off
+            THEN greatest(domains.ads - fetches.found, 0)
+        END
     FROM domains, json_to_recordset(%(endings)s) AS ended (
         id bigint, state text, error text, at_ceiling boolean, broke_off boolean,
         shrunk boolean, is_doubted boolean, lost bigint, doubted_from timestamptz,
@@ -53,9 +56,10 @@ WITH saved AS (
             WHEN ended.keeps_mark AND domains.mark IS NOT NULL THEN domains.mark
             WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark
         END AS mark,
+        -- A full check that found almost none of the ads is not believed yet.
         fetches.kind = 'full' AND NOT ended.shrunk AS counts_as_full, ended.doubted_from,
         NOT (ended.is_doubted OR ended.keeps_mark) AS is_trusted,
-        -- A retried job may end an older check after a newer one.
+        -- Whether this is the newest complete check. A retried job may end after a newer one.
         ended.state = 'done' AND fetches.id >= coalesce(domains.complete_fetch_id, 0) AS is_newest
 )
 UPDATE domains SET
@@ -63,11 +67,14 @@ UPDATE domains SET
     attempted_at = CASE WHEN saved.state = 'done' THEN saved.checked_at ELSE saved.finished_at END,
     checked_at = CASE WHEN saved.state = 'done' THEN saved.checked_at ELSE domains.checked_at END,
     -- Until there is a complete check: when a check last stopped at its spending limit (ceiling).
-    partly_read_at = CASE WHEN saved.state = 'done' OR domains.checked_at IS NOT NULL THEN NULL
+    partly_read_at = CASE
+        WHEN saved.state = 'done' OR domains.checked_at IS NOT NULL THEN NULL
         WHEN saved.at_ceiling AND saved.found > 0 THEN saved.finished_at
-        ELSE domains.partly_read_at END,
+        ELSE domains.partly_read_at
+    END,
     complete_fetch_id = CASE WHEN saved.state = 'done'
         THEN greatest(domains.complete_fetch_id, saved.id) ELSE domains.complete_fetch_id END,
+    -- Only the newest complete check decides what the next check must read.
     mark = CASE WHEN saved.is_newest THEN saved.mark ELSE domains.mark END,
     stays_short = CASE WHEN saved.is_newest THEN saved.stays_short ELSE domains.stays_short END,
     gap_before = CASE WHEN saved.is_newest THEN saved.gap_before ELSE domains.gap_before END,

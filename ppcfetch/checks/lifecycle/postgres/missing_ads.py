@@ -134,9 +134,8 @@ def running_from(raw: RawConnection, check: EndedCheck) -> datetime | None:
     since = check.doubted_from or check.until
     if since is not None:
         return since
-    baseline = run_prepared(
-        raw, _SELECT_BASELINE, {"domain": check.domain, "fetch": check.id}
-    ).fetchone()
+    parameters = {"domain": check.domain, "fetch": check.id}
+    baseline = run_prepared(raw, _SELECT_BASELINE, parameters).fetchone()
     return baseline.start_mark - RUNNING_FOR if baseline and baseline.start_mark else None
 
 
