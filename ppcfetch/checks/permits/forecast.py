@@ -267,8 +267,8 @@ def _estimate_total_pages(check: Row[Any]) -> int | None:
     if check.rereads:
         return pages + 1
     if not check.is_full:
-        usual_pages: int = check.last_short_pages or 0
-        return usual_pages if usual_pages > pages else None
+        previous_pages: int = check.last_short_pages or 0
+        return previous_pages if previous_pages > pages else None
     if check.lower is None or check.upper is None:
         return None
     total_pages: int = max(ceil((check.lower + check.upper) / 2 / ADS_PER_PAGE), pages + 1)

@@ -1,7 +1,7 @@
 """Store how checks have ended: their final states, the changes to their domains, and their events.
 
 `ends` calls this module once it has locked the checks. A check is complete if it ends as 'done'.
-A gap is a part of the archive's listing that a check may have missed; see `lifecycle.gaps`.
+A gap is a part of the archive's listing that a check may have missed; see `lifecycle.reading`.
 """
 
 import json
@@ -56,7 +56,7 @@ WITH saved AS (
             WHEN ended.keeps_mark AND domains.mark IS NOT NULL THEN domains.mark
             WHEN fetches.in_order AND NOT ended.is_doubted THEN fetches.start_mark
         END AS mark,
-        -- A full check that found almost none of the ads is not believed yet.
+        -- A full check does not count as one while it shows a large, unconfirmed loss of ads.
         fetches.kind = 'full' AND NOT ended.shrunk AS counts_as_full, ended.doubted_from,
         NOT (ended.is_doubted OR ended.keeps_mark) AS is_trusted,
         -- Whether this is the newest complete check. A retried job may end after a newer one.
