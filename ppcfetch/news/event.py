@@ -197,8 +197,8 @@ class Event:
         return not (self.steps and (self.latest.is_restoration or self.latest.away_since))
 
     @property
-    def row(self) -> NewsKind:
-        """This kind's entry in `NEWS`, with its weight, label and sentence. Not a news row."""
+    def news_kind(self) -> NewsKind:
+        """This kind's entry in `NEWS`, with its weight, label and sentence."""
         return NEWS[self.move.kind if self.move else self.kind]
 
     @property

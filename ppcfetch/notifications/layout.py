@@ -286,8 +286,8 @@ def _subject_suffix(item: NotificationItem) -> str:
     if is_third_party_volume_change(event) and event.kind not in FALL_KINDS:
         # The subject names the advertiser already, so add the domain.
         return _(" for {}").format(isolate_bidi(event.title))
-    # If the row merges changes of one kind (`row`) in several ads, give the number of ads.
-    is_one_kind = event.parts and all(part.row is event.row for part in event.parts)
+    # If the row merges changes of one kind in several ads, give the number of ads.
+    is_one_kind = event.parts and all(part.news_kind is event.news_kind for part in event.parts)
     if event.old_phrase and is_one_kind and event.ads > 1 and not event.steps:
         return _(" ({})").format(count_ads(event.ads))
     is_complete = event.act or (event.move and not event.steps) or not item.line.is_sentence

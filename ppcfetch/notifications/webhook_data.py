@@ -131,9 +131,9 @@ def _read_event_fields(
     connection: Connection, events: Sequence[Event], domains: Iterable[DomainName]
 ) -> Mapping[DomainName, Mapping[str, Any]]:
     """Return each domain's generic event arrays, with their `more_*` counts."""
-    # `NEWS` assigns each kind of event to a JSON field; `event.row` is the event's entry there.
+    # `NEWS` assigns each kind of event to a JSON field; `event.news_kind` is the event's entry there.
     fields = sorted({row.webhook_field for row in NEWS.values()} - _CUSTOM_FIELDS - {""})
-    grouped = group_events(events, lambda event: (event.domain, event.row.webhook_field))
+    grouped = group_events(events, lambda event: (event.domain, event.news_kind.webhook_field))
     by_field = {
         (domain, field): grouped.get((domain, field), []) for domain in domains for field in fields
     }
@@ -165,7 +165,7 @@ def _read_wordings(
     """Return the new and changed wordings of each domain, with what they have replaced."""
     detailed = with_details(
         connection,
-        [event for event in events if event.row.webhook_field == _WORDINGS_FIELD],
+        [event for event in events if event.news_kind.webhook_field == _WORDINGS_FIELD],
         MAX_AD_IDS,
     )
     by_domain = group_events(

@@ -295,7 +295,7 @@ def _is_reportable(event: Event) -> bool:
     """Return whether an event is news. A returning advertiser or a rival's own account is not."""
     if event.kind is Kind.ADVERTISER_ACTIVE:
         return event.away_since is None and event.verdict is not Verdict.OWN
-    return event.row.is_reported
+    return event.news_kind.is_reported
 
 
 def _without_current_count(row: Event) -> Event:
@@ -422,7 +422,7 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         is_doubted=event.is_doubted,
         ad_key=(ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None,
         key=_row_key(event),
-        label=line.label if event.move else event.row.label,
+        label=line.label if event.move else event.news_kind.label,
         note=format_price_change(event),
         sentence=change_sentence(event),
         former_keys=_keys_of_members(event),

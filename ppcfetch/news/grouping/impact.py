@@ -25,7 +25,7 @@ def impact_of(row: Event) -> float:
     if row.move is None:
         return 0
     if row.move.kind is MoveKind.SMALL_CHANGES:
-        return row.row.size * abs(sum(map(_signed_impact, row.parts)))
+        return row.news_kind.size * abs(sum(map(_signed_impact, row.parts)))
     if row.parts:
         return sum(map(impact_of, row.parts))
     if row.steps:
@@ -40,7 +40,7 @@ def has_little_impact(row: Event) -> bool:
 
 def _volume_change_impact(event: Event, change: VolumeChange) -> float:
     fraction = min(1, event.ads / max(change.before, change.after, MIN_LAUNCH_ADS))
-    size = event.row.size * 2 * event.ads / (event.ads + _TYPICAL_CHANGE_ADS)
+    size = event.news_kind.size * 2 * event.ads / (event.ads + _TYPICAL_CHANGE_ADS)
     return size * fraction * (_ENDED_STOP_FACTOR if event.resumed_on else 1)
 
 

@@ -54,13 +54,13 @@ def weigh(event: Event) -> Weight:
     if event.parts and event.parts[-1].finding:
         return weigh(event.parts[-1])
     if is_minor(event):
-        return max(Weight.OTHER, event.row.weight)
+        return max(Weight.OTHER, event.news_kind.weight)
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER
     if event.is_offer and event.kind is Kind.WORDING_NEW and event.move is None:
         return Weight.NEW_OFFER
-    # `row.weight` is the kind's default. Of an offer's successive `steps`, the top one counts.
-    return min(step.row.weight for step in event.steps or (event,))
+    # Of an offer's successive `steps`, the most urgent one counts.
+    return min(step.news_kind.weight for step in event.steps or (event,))
 
 
 def is_minor(event: Event) -> bool:
@@ -114,7 +114,7 @@ def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> lis
 
     def with_flags(event: Event) -> Event:
         if event.domain in rivals and event.kind is not Kind.BRAND:
-            is_unimportant = event.row.weight in {Weight.OTHER, Weight.ROUTINE}
+            is_unimportant = event.news_kind.weight in {Weight.OTHER, Weight.ROUTINE}
             return event if is_unimportant else replace(event, is_at_rival=True)
         return replace(event, concerns_client=True) if concerns_client(event) else event
 

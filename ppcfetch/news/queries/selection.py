@@ -355,7 +355,7 @@ def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: in
     labels = _read_labels(connection, events)
     quotes = read_message_quotes(connection, events)
     brands = read_brand_names(
-        connection, {event.domain for event in events if "{who}" in event.row.sentence}
+        connection, {event.domain for event in events if "{who}" in event.news_kind.sentence}
     )
     phrases = read_phrases_by_key(
         connection, {key for event in events for key in _phrase_keys(event)}

@@ -90,7 +90,7 @@ def describe_copy_change(event: Event, today: date) -> EventText:
     return replace(
         with_folded(line, event),
         is_sentence=True,
-        label=NEWS[MoveKind.RARE_PHRASE].label if _may_be_older(event) else event.row.label,
+        label=NEWS[MoveKind.RARE_PHRASE].label if _may_be_older(event) else event.news_kind.label,
         has_days=bool(str(timing) or older_ad),
         evidence=_quote_old_phrase(event) if "{now}" in template and event.old_phrase else "",
         note=_footnote(event),
@@ -108,7 +108,7 @@ def _root_clause(row: Event, others: Clause) -> Clause:
         return Clause((), grounds_of(*row.members), is_shared=True)
     # The sentence fits all wordings if they have one kind and, where it names them, equal amounts.
     changes = [part.move for part in row.parts if part.move]
-    sentence = row.row.sentence
+    sentence = row.news_kind.sentence
     has_one_kind = len({change.kind for change in changes}) == 1
     has_equal_amounts = len({(change.topic, change.old_topic) for change in changes}) == 1
     fits_all = has_one_kind and (has_equal_amounts or "{now}" not in sentence)
@@ -122,7 +122,7 @@ def _choose_template(event: Event) -> str:
     if _has_begun_and_ended(event):
         return _("{who} advertised {what}")
     if not _may_be_older(event):
-        return _in_tense(event.row, event)
+        return _in_tense(event.news_kind, event)
     if event.is_offer:
         return _("{who} was first seen advertising: {what}")
     return NEWS[MoveKind.RARE_PHRASE].sentence
@@ -404,7 +404,9 @@ def _shared_clause(words: str, events: Sequence[Event]) -> Clause:
 
 def _describe_step(event: Event, today: date) -> str:
     amounts = _changed_amounts(event)
-    template = event.row.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
+    template = (
+        event.news_kind.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
+    )
     action = template.format(what=_quoted(event.phrase), now=isolate_bidi(amounts.get("now", "")))
     return action + _on_day(event, today)
 
@@ -485,7 +487,7 @@ def _feed_example(feed: Event) -> Clause:
 
 def _also_in_template(change: Event) -> str:
     """Return the template for a change's other wordings: "the same" if all are of its kind."""
-    is_same = all(part.row is change.row for part in change.parts)
+    is_same = all(part.news_kind is change.news_kind for part in change.parts)
     return _("; the same change is in {}") if is_same else _("; that amount is also new in {}")
 
 

@@ -3,7 +3,7 @@
 `describe` is the entry point. It delegates volume changes to `volume_changes`, and copy changes to
 `copy_changes`. The other kinds are described here, as a prefix, a linked subject and a suffix: "New
 advertiser:", "Summit", ", 14 ads since Thursday". In an `EventText` (a `line`), these three are
-`event`, `subject` and `rest`. `event.row` supplies each kind's default template and label.
+`event`, `subject` and `rest`. `event.news_kind` supplies each kind's default template and label.
 """
 
 from collections.abc import Callable, Mapping
@@ -146,7 +146,7 @@ def _new_ads_line(event: Event, today: date | None) -> EventText:
         "",
         ads,
         date_if_late(event, today),
-        label=event.row.label,
+        label=event.news_kind.label,
         path=f"{path_of(event)}?sort=newest#ads",
     )
 
@@ -211,14 +211,16 @@ def _ended_wording_line(event: Event, today: date | None) -> EventText:
 
 
 def _ad_count_line(event: Event, _today: date | None) -> EventText:
-    line = fill_template(event.row.sentence, count_ads(event.ads), who=event.brand or event.title)
-    names_brand = "{who}" in event.row.sentence
-    return replace(with_folded(line, event), label=event.row.label, is_sentence=names_brand)
+    line = fill_template(
+        event.news_kind.sentence, count_ads(event.ads), who=event.brand or event.title
+    )
+    names_brand = "{who}" in event.news_kind.sentence
+    return replace(with_folded(line, event), label=event.news_kind.label, is_sentence=names_brand)
 
 
 def _default_prefix(event: Event) -> str:
     """Return the text before the subject in the kind's template, such as "New advertiser:"."""
-    return fill_template(event.row.sentence, "").event
+    return fill_template(event.news_kind.sentence, "").event
 
 
 def _brand_finding_line(event: Event, _today: date | None) -> EventText:

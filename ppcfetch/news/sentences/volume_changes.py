@@ -51,7 +51,7 @@ def describe_volume_change(
     frame = Clause((), grounds_of(*event.members))
     return replace(
         line.with_clauses(frame, (), suffix, _new_offer_clause(event)),
-        label=event.row.label,
+        label=event.news_kind.label,
         path=_path_of_ads(event, change, page),
         is_sentence=True,
         has_days=True,
@@ -97,7 +97,7 @@ def _describe_launch(event: Event, change: VolumeChange, today: date) -> tuple[s
     if not event.is_owners:
         return _third_party_template(event, change, _(" started ")), count_ads(event.ads), suffix
     # An owner's launch has `parts` only if it was merged with a return after a pause.
-    template = _("{who} came back and launched {what}") if event.parts else event.row.sentence
+    template = _("{who} came back and launched {what}") if event.parts else event.news_kind.sentence
     return template, _format_started(change), suffix
 
 
@@ -139,7 +139,7 @@ def _describe_cutback(event: Event, change: VolumeChange, today: date) -> tuple[
     suffix = _(" after {}, as far as Google’s public archive shows").format(day)
     if event.is_owners:
         corrected = _("{who} had not stopped, but cut back {what}")
-        return corrected if event.replaces_stop else event.row.sentence, link_text, suffix
+        return corrected if event.replaces_stop else event.news_kind.sentence, link_text, suffix
     advertiser, ads = isolate_bidi(event.advertiser), number(_advertiser_ads(event, change))
     suffix += _("; {} had paid for {} of the ads that ended").format(advertiser, ads)
     if event.replaces_stop:
@@ -149,7 +149,7 @@ def _describe_cutback(event: Event, change: VolumeChange, today: date) -> tuple[
 
 def _describe_stop(event: Event, change: VolumeChange, today: date) -> tuple[str, str, str]:
     day = day_in_words(event.day, today)
-    template, link_text = event.row.sentence, _("no ad since {}").format(day)
+    template, link_text = event.news_kind.sentence, _("no ad since {}").format(day)
     if event.resumed_on:
         # Both days have their year, or neither has.
         until = day_in_words(event.resumed_on, today if event.day.year == today.year else date.min)
@@ -168,7 +168,7 @@ def _describe_return(event: Event, change: VolumeChange, today: date) -> tuple[s
     if event.is_correction:
         return _("{who} had not stopped: the archive was late in listing {what}"), ads, ""
     if event.is_owners:
-        template = event.row.sentence
+        template = event.news_kind.sentence
     elif event.advertiser:
         template = _third_party_template(event, change, _(" began to run "))
     else:
