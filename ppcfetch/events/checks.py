@@ -11,14 +11,15 @@ An ad is new in the check that first finds it, unless it began before `days.firs
 more thorough check has found an old ad. If that ad is running, it still warns users who marked its
 advertiser as "somebody else". In a first check, the ads of the last 7 days are new.
 
-A check with a recent gap (see `ppcfetch.checks.lifecycle.reading`) reports only what it has found.
-The next check without one reports what has ended since the previous such check. Of the ads that it
-adds, only those that began in the week up to that check, or later, are new.
+A check has a *recent gap* if it may have missed running ads (`ppcfetch.checks.lifecycle.reading`).
+It reports only what it has found. The next check without one *fills the gap*: it reports what has
+ended since the last check before the gap. Of the ads that it adds, only those that began in the
+week up to that earlier check, or later, are new.
 """
 
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
-from typing import Any
+from typing import Any, TypedDict
 
 from ppcfetch.days import (
     ACTIVE_PERIOD,
@@ -122,9 +123,9 @@ WHERE domain = %(domain)s AND kind = '{Kind.TAKEN_DOWN}' AND advertiser_id IS NU
     )
 """.encode()
 
-# One row per advertiser whose stored state is outdated. `has_come` means that it was not active at
-# the last check, but its latest showing is recent enough for that. A quiet advertiser must have a
-# newer showing too: otherwise the clock was merely set back.
+# One row per advertiser whose stored state is outdated. It `has_come` if it has become active
+# since the previous check, even if it has gone quiet again. An advertiser stored as quiet needs a
+# showing after `away_since` for that: otherwise the clock was merely set back.
 _SELECT_STATE_CHANGES = b"""
 SELECT advertiser_id, state, first_shown, last_shown, away_since, has_come, was_active, is_active
 FROM domain_advertisers, LATERAL (
@@ -252,41 +253,66 @@ class CompleteCheck:
     """Whether earlier checks may have missed the ads that this one has added."""
 
 
+class _Parameters(TypedDict):
+    """The parameters that this module's statements share. Days are in the archive's time zone."""
+
+    domain: str
+    fetch: int  # The ID of the check.
+    known_at: datetime
+    is_first: bool  # This is the domain's first complete check.
+    may_find_old: bool  # What this check adds may have been running long before.
+    today: date
+    next_day: date  # The day after the previous check.
+    old_until: date  # An ad that began on or before this day is not new.
+    quiet_until: date  # An ad last shown on or before this day is no longer active.
+    active_from: datetime  # An advertiser last shown at or after this time is active.
+    was_active_from: datetime  # The same limit, as it was at the previous check.
+    past_from: date  # The earliest day to backfill.
+
+
 def write_events(raw: RawConnection, check: CompleteCheck, *, is_partial: bool = False) -> None:
     """Store a check's events, and queue the slower work. The caller must lock the domain.
 
     A check that `is_partial` has read only the newest ads: the archive's listing broke off, or the
     domain has never been read completely. It can prove arrivals and new ads, but no absence.
     """
-    values: dict[str, Any] = {"domain": check.domain, "fetch": check.fetch_id}
-    previous = run_prepared(raw, _SELECT_PREVIOUS_STATE, values).fetchall()[0]
+    check_key = {"domain": check.domain, "fetch": check.fetch_id}
+    previous = run_prepared(raw, _SELECT_PREVIOUS_STATE, check_key).fetchall()[0]
     is_first = previous.tracked_from is None and not is_partial
-    values |= _shared_parameters(check, previous, is_first=is_first)
+    values = _shared_parameters(check, previous, is_first=is_first)
     if is_partial:
         query = _SELECT_STATE_CHANGES if previous.tracked_from else _SELECT_NEWCOMERS
         active_rows = [row for row in run_prepared(raw, query, values).fetchall() if row.is_active]
         _write_advertiser_events(raw, values, active_rows)
         run_prepared(raw, _INSERT_NEW_AD_EVENTS, values)
         return
+
     _write_domain_events(raw, check, previous, values)
     changed_rows = run_prepared(raw, _SELECT_STATE_CHANGES, values).fetchall()
     if check.has_recent_gap:
         changed_rows = [row for row in changed_rows if row.is_active]
     _write_advertiser_events(raw, values, changed_rows)
     recent_ads = sum(row.ads for row in run_prepared(raw, _INSERT_NEW_AD_EVENTS, values).fetchall())
-
-    news_from = values["today"] if is_first else values["next_day"]
-    run_prepared(raw, _QUEUE_ACTIVITY, {**values, "news_from": news_from})
     # Older ads were not in `pending_ads`, so their events must be backfilled.
-    has_older_ads = recent_ads < (previous.new or 0) or (is_first and check.found)
+    has_older_ads = recent_ads < (previous.new or 0) or (is_first and check.found > 0)
+    _queue_slow_work(raw, check, values, has_older_ads=has_older_ads)
+
+
+def _queue_slow_work(
+    raw: RawConnection, check: CompleteCheck, values: _Parameters, *, has_older_ads: bool
+) -> None:
+    """Queue the search for volume changes and, if needed, for past events and ended phrases."""
+    news_from = values["today"] if values["is_first"] else values["next_day"]
+    run_prepared(raw, _QUEUE_ACTIVITY, {**values, "news_from": news_from})
     if has_older_ads or check.may_fill_gap:
         run_prepared(raw, _QUEUE_BACKFILL, values)
-    if values["today"] >= values["next_day"] and not check.has_recent_gap:
+    is_new_day = values["today"] >= values["next_day"]
+    if is_new_day and not check.has_recent_gap:
         run_prepared(raw, _QUEUE_PHRASE_ENDINGS, values)
 
 
-def _shared_parameters(check: CompleteCheck, previous: Any, *, is_first: bool) -> dict[str, Any]:
-    """Return the parameters that the statements share. `previous` is `_SELECT_PREVIOUS_STATE`."""
+def _shared_parameters(check: CompleteCheck, previous: Any, *, is_first: bool) -> _Parameters:
+    """Compute a check's parameters. `previous` is the row of `_SELECT_PREVIOUS_STATE`."""
     today = archive_day(check.as_of or check.finished_at)
     # Retention may have deleted the previous check, and the clock may have been set back.
     compared_at = None if is_first else previous.compared_at or check.checked_before
@@ -296,6 +322,8 @@ def _shared_parameters(check: CompleteCheck, previous: Any, *, is_first: bool) -
     else:
         old_until = first_new_day(today, previous_day, after_gap=check.may_fill_gap) - _DAY
     return {
+        "domain": check.domain,
+        "fetch": check.fetch_id,
         "known_at": check.finished_at,
         "is_first": is_first,
         "may_find_old": is_first or check.may_fill_gap,
@@ -310,14 +338,14 @@ def _shared_parameters(check: CompleteCheck, previous: Any, *, is_first: bool) -
 
 
 def _write_domain_events(
-    raw: RawConnection, check: CompleteCheck, previous: Any, values: dict[str, Any]
+    raw: RawConnection, check: CompleteCheck, previous: Any, values: _Parameters
 ) -> None:
     """Record the start of tracking, a takedown, or the end of a takedown."""
 
     def write(kind: Kind, **columns: object) -> None:
         defaults = {"day": values["today"], "ads": check.found, "away_since": None}
         event = {**defaults, "kind": kind.value, **columns}
-        run_prepared(raw, _INSERT_DOMAIN_EVENT, values | event)
+        run_prepared(raw, _INSERT_DOMAIN_EVENT, {**values, **event})
 
     if values["is_first"]:
         write(Kind.TRACKING_BEGAN)
@@ -337,9 +365,7 @@ def _write_domain_events(
         run_prepared(raw, _UNDO_REMOVAL, values)
 
 
-def _write_advertiser_events(
-    raw: RawConnection, values: dict[str, Any], changed: list[Any]
-) -> None:
+def _write_advertiser_events(raw: RawConnection, values: _Parameters, changed: list[Any]) -> None:
     """Store the state of the `changed` advertisers, and record who has arrived or gone quiet."""
     for state, is_active in (("active", True), ("quiet", False)):
         if advertisers := [row.advertiser_id for row in changed if row.is_active == is_active]:
@@ -354,7 +380,7 @@ def _write_advertiser_events(
             # An advertiser that came and went between two checks is not news.
             "news": [row.is_active for row in arrivals],
         }
-        run_prepared(raw, _INSERT_ARRIVALS, values | columns)
+        run_prepared(raw, _INSERT_ARRIVALS, {**values, **columns})
     gone = [row for row in changed if row.was_active and row.last_shown and not row.is_active]
     if gone:
         columns = {
@@ -362,10 +388,10 @@ def _write_advertiser_events(
             "away": [archive_day(row.last_shown) for row in gone],
             "news": [not row.has_come for row in gone],
         }
-        run_prepared(raw, _INSERT_QUIET_EVENTS, values | columns)
+        run_prepared(raw, _INSERT_QUIET_EVENTS, {**values, **columns})
 
 
-def _is_arrival(row: Any, values: dict[str, Any]) -> bool:
+def _is_arrival(row: Any, values: _Parameters) -> bool:
     """Return whether an advertiser that became active gets an event.
 
     A returning advertiser always does. A new one does not if it is itself the target of the check,
@@ -379,7 +405,7 @@ def _is_arrival(row: Any, values: dict[str, Any]) -> bool:
     return bool(is_recent or not values["may_find_old"])
 
 
-def _arrived_on(row: Any, values: dict[str, Any]) -> date:
+def _arrived_on(row: Any, values: _Parameters) -> date:
     """Return the day by which an advertiser had arrived. A new ad may prove an earlier day."""
     if row.state == "removed":
         return archive_day(values["known_at"])
