@@ -272,21 +272,20 @@ class _Draft:
         has_problems = bool(coverage.newly_failing or problems)
         if not (self._has_news or has_problems or always_send or self._is_test):
             return None
-        # Choose what to open with: the news, else a problem, else a statement of what was checked.
-        problem_notes = problems
+
+        # Open with the news, else with a problem, else with a statement of what was checked.
         if items and (self._has_news or not has_problems):
-            notice = self._lay_out_news(coverage)
-        elif problems:
-            lead, *problem_notes = problems
+            return self._complete(self._lay_out_news(coverage), coverage, problems)
+        if problems:
+            lead, *other_problems = problems
             subject = _("Something has stopped working") if outages else self._watch_notes.subject
             has_failed = bool(outages) or self._watch_notes.is_warning
             notice = Notice(subject, lead, is_warning=has_failed, notes=coverage.notes())
-        elif self._alerts and not coverage.followed:
+            return self._complete(notice, coverage, other_problems)
+        if self._alerts and not coverage.followed:
             nothing = _("Your brand alerts have found nothing new")
-            notice = Notice(nothing, f"{nothing}.")
-        else:
-            notice = coverage.notice()
-        return self._complete(notice, coverage, problem_notes)
+            return self._complete(Notice(nothing, f"{nothing}."), coverage, problems=())
+        return self._complete(coverage.notice(), coverage, problems=())
 
     def _complete(
         self, notice: Notice, coverage: SubscriptionCoverage, problems: Sequence[str]
@@ -333,21 +332,7 @@ class _Draft:
             replace(row, is_known=True, parts=()) if row.id in self._deferred_arrivals else row
             for row in self._news.rows
         ]
-        # An advertiser that the news already reports needs no introduction.
-        in_news = {
-            (event.domain, event.advertiser_id)
-            for event in news
-            if is_update(event) and not event.act
-        }
-        introductions = rank(
-            introduction_event(domain, advertiser, self.now)
-            for domain, advertisers in self._introduced.items()
-            for advertiser in advertisers
-            if (domain, advertiser.advertiser_id) not in in_news
-            if self._is_json_webhook or not _looks_like_owner(advertiser)
-        )
-        # Newest first: the largest advertiser is often a long-standing agency, not an outsider.
-        introductions.sort(key=lambda event: (not is_warning(event), -event.day.toordinal()))
+        introductions = self._introductions(news)
         lists = self._list_names({event.domain.name for event in (*news, *introductions)})
         items = [NotificationItem(event, lists.get(event.domain.name, "")) for event in news]
         items += [
@@ -355,6 +340,22 @@ class _Draft:
             for event in introductions
         ]
         return sorted(items, key=lambda item: bool(item.shared_label))
+
+    def _introductions(self, news: Sequence[Event]) -> list[Event]:
+        """Return an event for each advertiser to introduce, unless `news` reports it already."""
+        updates = [event for event in news if is_update(event) and not event.act]
+        in_news = {(event.domain, event.advertiser_id) for event in updates}
+        events = []
+        for domain, advertisers in self._introduced.items():
+            for advertiser in advertisers:
+                if (domain, advertiser.advertiser_id) in in_news:
+                    continue
+                if self._is_json_webhook or not _looks_like_owner(advertiser):
+                    events.append(introduction_event(domain, advertiser, self.now))
+        # Newest first: the largest advertiser is often a long-standing agency, not an outsider.
+        return sorted(
+            rank(events), key=lambda event: (not is_warning(event), -event.day.toordinal())
+        )
 
     @property
     def _is_json_webhook(self) -> bool:
@@ -400,18 +401,15 @@ class _Draft:
     @property
     def _query_string(self) -> str:
         """The URL query that selects the same events in the inbox and the API."""
-        # If deferred events are reported now, the range starts just before the earliest of them.
-        deferred_starts = (
-            event.position - 1
-            for event in self._deferred
-            if event.position and event.id in self._reported_ids
-        )
-        after = min(deferred_starts, default=self._event_filter.after)
-        params: dict[str, object] = (
-            {"since": self._since.date()}
-            if self._is_test
-            else {"after": after, "until": self.position}
-        )
+        params: dict[str, object]
+        if self._is_test:
+            params = {"since": self._since.date()}
+        else:
+            # If deferred events are reported now, the range starts just before the earliest.
+            reported = [event for event in self._deferred if event.id in self._reported_ids]
+            starts = [event.position - 1 for event in reported if event.position]
+            after = min(starts, default=self._event_filter.after)
+            params = {"after": after, "until": self.position}
         if list_id := self._subscription.choice.list_id:
             params["list"] = list_id
         return urlencode(params)
@@ -425,14 +423,9 @@ class _Draft:
     def _lay_out_news(self, coverage: SubscriptionCoverage) -> Notice:
         """Return a notice with the items that fit, and notes that count the omitted items."""
         chosen = select_items(self._items)
-        [events] = self._news.detailed([item.event for item in chosen])
-        rivals = read_rivals(self._connection, self._viewer, [event.domain for event in events])
-        shown = [
-            with_item_text(replace(item, event=event, is_rival=event.domain in rivals), self.now)
-            for item, event in zip(chosen, events, strict=True)
-        ]
-        shown_ids = set(map(id, chosen))
-        omitted = [item for item in self._items if id(item) not in shown_ids]
+        shown = self._with_text(chosen)
+        chosen_ids = set(map(id, chosen))
+        omitted = [item for item in self._items if id(item) not in chosen_ids]
         omitted_news = [item.event for item in omitted if not item.is_introduction]
         omitted_updates = sum(map(is_update, omitted_news))
         is_digest = not (self._is_json_webhook or self._is_at_once)
@@ -443,10 +436,20 @@ class _Draft:
         if warnings := sum(map(is_warning, omitted_news)):
             suffix = plural(warnings, ", with {} warning", ", with {} warnings")
             notice = replace(notice, more=notice.more + suffix)
-        has_updates = any(map(is_update, events))
-        to_count = [item.event for item in omitted if not (has_updates and is_routine(item.event))]
+        to_count = [item.event for item in omitted]
+        if any(is_update(item.event) for item in shown):
+            to_count = [event for event in to_count if not is_routine(event)]
         notes = (*notice.notes, *describe_left_out(omitted), describe_minor_news(to_count))
         return replace(notice, notes=(*filter(None, notes), *coverage.notes()))
+
+    def _with_text(self, items: Sequence[NotificationItem]) -> list[NotificationItem]:
+        """Load the details of the items' events, and write their sentences."""
+        [events] = self._news.detailed([item.event for item in items])
+        rivals = read_rivals(self._connection, self._viewer, [event.domain for event in events])
+        return [
+            with_item_text(replace(item, event=event, is_rival=event.domain in rivals), self.now)
+            for item, event in zip(items, events, strict=True)
+        ]
 
     def _coverage(self) -> SubscriptionCoverage:
         """Summarise which domains were checked since the previous notification."""

@@ -127,16 +127,22 @@ def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
     top_ids = set(map(id, _without_lesser_offers(top_events)))
     updates = [item for item in items if item.is_introduction or id(item.event) in top_ids]
     candidates = updates or [item for item in items if is_routine(item.event)]
+    return _within_limits(candidates)
+
+
+def _within_limits(items: Iterable[NotificationItem]) -> list[NotificationItem]:
+    """Take up to `MAX_DOMAINS` items per label, and `MAX_NAMES` per shared row of one list."""
     chosen = []
     items_by_label = Counter[str]()  # Items with a row of their own have the label "".
     names_by_row = Counter[tuple[str, str]]()
-    for item in candidates:
+    for item in items:
         label = item.shared_label
         is_shared_row_full = label and names_by_row[label, item.list_name] >= MAX_NAMES
-        if items_by_label[label] < MAX_DOMAINS and not is_shared_row_full:
-            items_by_label[label] += 1
-            names_by_row[label, item.list_name] += 1
-            chosen.append(item)
+        if is_shared_row_full or items_by_label[label] >= MAX_DOMAINS:
+            continue
+        items_by_label[label] += 1
+        names_by_row[label, item.list_name] += 1
+        chosen.append(item)
     return chosen
 
 
@@ -165,20 +171,24 @@ def describe_minor_news(left_out: Sequence[Event]) -> str:
 
 def describe_left_out(items: Sequence[NotificationItem]) -> Iterator[str]:
     """Yield sentences that count the omitted `items`: introductions, and updates per list."""
-    updates = [item for item in items if is_update(item.event) and not item.is_introduction]
-    if warnings := sum(item.is_introduction and is_warning(item.event) for item in items):
+    introductions = [item.event for item in items if item.is_introduction]
+    warnings = sum(map(is_warning, introductions))
+    unreviewed = len(introductions) - warnings
+    if warnings:
         yield plural(warnings, "{} more warning did not fit.", "{} more warnings did not fit.")
-    if unreviewed := sum(item.is_introduction and not is_warning(item.event) for item in items):
+    if unreviewed:
         yield plural(
             unreviewed,
             "{} more advertiser is not reviewed.",
             "{} more advertisers are not reviewed.",
         )
+    updates = [item for item in items if is_update(item.event) and not item.is_introduction]
     lists = Counter(item.list_name or _("Not in a list") for item in updates)
     if len(lists) > 1:
         names = [f"{isolate_bidi(name)} ({number(count)})" for name, count in lists.items()]
-        if more := len(names[MAX_DOMAINS:]):
-            names[MAX_DOMAINS:] = [plural(more, "{} more list", "{} more lists")]
+        if len(names) > MAX_DOMAINS:
+            more = plural(len(names) - MAX_DOMAINS, "{} more list", "{} more lists")
+            names = [*names[:MAX_DOMAINS], more]
         yield _("Updates that are only in your inbox: {}.").format("; ".join(names))
 
 
@@ -201,10 +211,8 @@ def lay_out(
     if not has_lead(items, is_digest=is_digest):
         return _base_notice(items, (), left_out)
     first = items[0]
-    subject_item = (
-        next(filter(_is_first_report, items), first) if _is_repeated_warning(first) else first
-    )
-    leads = [first] if subject_item is first else [first, subject_item]
+    leads = _choose_leads(items)
+    subject_item = leads[-1]
     news = (item.event for item in items if item is not subject_item and not item.is_introduction)
     other_updates = sum(map(is_update, news)) + left_out
     subject = _subject_line(subject_item)
@@ -225,6 +233,17 @@ def lay_out(
     )
 
 
+def _choose_leads(items: Sequence[NotificationItem]) -> list[NotificationItem]:
+    """Return the first item and, if it only repeats a warning, the top first-time report too."""
+    first = items[0]
+    is_repeated_warning = is_warning(first.event) and not _is_first_report(first)
+    if is_repeated_warning:
+        for item in items:
+            if _is_first_report(item):
+                return [first, item]
+    return [first]
+
+
 def _base_notice(
     items: Sequence[NotificationItem], leads: Sequence[NotificationItem], left_out: int
 ) -> Notice:
@@ -241,10 +260,6 @@ def _base_notice(
     )
 
 
-def _is_repeated_warning(item: NotificationItem) -> bool:
-    return is_warning(item.event) and not _is_first_report(item)
-
-
 def _is_first_report(item: NotificationItem) -> bool:
     """Return whether an item reports a third party or a takedown of ads for the first time."""
     event = item.event
@@ -257,10 +272,11 @@ def _is_first_report(item: NotificationItem) -> bool:
 def _subject_line(item: NotificationItem) -> str:
     entry = _entry(item)
     subject = _with_domain(item, replace(entry, rest=_subject_suffix(item)))
-    subject = f"[{isolate_bidi(item.list_name)}] {subject}" if item.list_name else subject
-    max_length = len(item.list_name) + (
-        _MAX_STOP_SUBJECT_LENGTH if item.event.kind is Kind.ADS_STOPPED else _MAX_SUBJECT_LENGTH
-    )
+    if item.list_name:
+        subject = f"[{isolate_bidi(item.list_name)}] {subject}"
+    is_stop = item.event.kind is Kind.ADS_STOPPED
+    limit = _MAX_STOP_SUBJECT_LENGTH if is_stop else _MAX_SUBJECT_LENGTH
+    max_length = limit + len(item.list_name)
     if len(subject) > max_length:
         subject = _BEFORE_AMOUNT_PATTERN.sub(r"\1 … ", subject, count=1)
     if len(subject) > max_length:
@@ -290,13 +306,17 @@ def _subject_suffix(item: NotificationItem) -> str:
     is_one_kind = event.parts and all(part.news_kind is event.news_kind for part in event.parts)
     if event.old_phrase and is_one_kind and event.ads > 1 and not event.steps:
         return _(" ({})").format(count_ads(event.ads))
-    is_complete = event.act or (event.move and not event.steps) or not item.line.is_sentence
-    return "" if is_complete else item.line.rest
+    is_single_change = event.act or (event.move and not event.steps)
+    if is_single_change or not item.line.is_sentence:
+        return ""
+    return item.line.rest
 
 
 def _lead_sentence(item: NotificationItem, *, in_other_list: bool) -> str:
-    text = with_one_full_stop(f"{_with_domain(item, replace(_entry(item), rest=item.line.rest))}.")
-    text += DOUBT_MARK if item.line.is_doubted else ""
+    entry = replace(_entry(item), rest=item.line.rest)
+    text = with_one_full_stop(f"{_with_domain(item, entry)}.")
+    if item.line.is_doubted:
+        text += DOUBT_MARK
     return f"[{isolate_bidi(item.list_name)}] {text}" if in_other_list and item.list_name else text
 
 
@@ -337,11 +357,12 @@ def _lead_links(
         label = _("See the ad")
     else:
         label = _("See the advertiser") if event.domain.advertiser_id else _("See the domain")
-    findings = (part.finding for part in event.parts if isinstance(part.finding, BrandNews))
-    reviews = (
-        NoticeLink(_("Review the findings"), _findings_path(finding)) for finding in findings
-    )
-    return (NoticeLink(label, entry.path), *filter(None, [entry.action]), *reviews)
+    links = [NoticeLink(label, entry.path)]
+    if entry.action:
+        links.append(entry.action)
+    findings = [part.finding for part in event.parts if isinstance(part.finding, BrandNews)]
+    links += [NoticeLink(_("Review the findings"), _findings_path(news)) for news in findings]
+    return tuple(links)
 
 
 def _finding_link(lead: BrandNews, domain_events: Sequence[Event]) -> NoticeLink:
@@ -429,30 +450,30 @@ def _defang(text: str) -> str:
 
 
 def _lead_ad(lead: NotificationItem) -> AdText | None:
-    """Return an example ad to show below the lead, or None if the lead already quotes the ads."""
+    """Return an example ad to show below the lead, unless it quotes one or none is suitable."""
     event = lead.event
     if event.move or change_quoted_in_launch(event) or lead.line.evidence:
         return None
-    return None if event.finding and event.finding.quotation else _quoted_ad(event)
-
-
-def _quoted_ad(event: Event) -> AdText | None:
-    """Return an ad that illustrates the event, or None if no ad has suitable text."""
-    if isinstance(finding := event.finding, BrandNews):
-        if finding.quote is None:
-            return None
-        return AdText(
-            place=_("Read from a picture")
-            if finding.quote.from_picture
-            else _defang(finding.label),
-            headline=_defang(finding.quote.text),
-            description="",
-            path=f"/ads/{finding.target.name}/{finding.quote.creative_id}",
-        )
+    if event.finding and event.finding.quotation:
+        return None
+    if isinstance(event.finding, BrandNews):
+        return _suspect_ad_text(event.finding)
     for ad in event.shown:
         if ad.content.words.headline and not is_routine(event) and still_shows(event, ad):
             return _ad_text(ad)
     return None
+
+
+def _suspect_ad_text(finding: BrandNews) -> AdText | None:
+    quote = finding.quote
+    if quote is None:
+        return None
+    return AdText(
+        place=_("Read from a picture") if quote.from_picture else _defang(finding.label),
+        headline=_defang(quote.text),
+        description="",
+        path=f"/ads/{finding.target.name}/{quote.creative_id}",
+    )
 
 
 def _ad_text(stored: StoredAd) -> AdText:

@@ -131,7 +131,7 @@ def _read_event_fields(
     connection: Connection, events: Sequence[Event], domains: Iterable[DomainName]
 ) -> Mapping[DomainName, Mapping[str, Any]]:
     """Return each domain's generic event arrays, with their `more_*` counts."""
-    # `NEWS` assigns each kind of event to a JSON field; `event.news_kind` is the event's entry there.
+    # `NEWS` assigns each kind of event to a JSON field.
     fields = sorted({row.webhook_field for row in NEWS.values()} - _CUSTOM_FIELDS - {""})
     grouped = group_events(events, lambda event: (event.domain, event.news_kind.webhook_field))
     by_field = {
