@@ -76,10 +76,11 @@ def is_minor(event: Event) -> bool:
 
 def is_pause_or_return(event: Event) -> bool:
     """Return whether one of a domain's accounts has gone quiet, or is back without a warning."""
+    if event.domain.advertiser_id:  # The user follows this one account, not a domain.
+        return False
     if event.kind is Kind.ADVERTISER_ACTIVE:
-        is_return = event.away_since is not None and event.verdict is not WARNING_VERDICT
-        return is_return and not event.domain.advertiser_id
-    return event.kind is Kind.ADVERTISER_QUIET and not event.domain.advertiser_id
+        return event.away_since is not None and event.verdict is not WARNING_VERDICT
+    return event.kind is Kind.ADVERTISER_QUIET
 
 
 def is_price_feed(event: Event) -> bool:
@@ -105,20 +106,23 @@ def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> lis
     Those are warnings and unreviewed advertisers. `rank` puts them before anything that a rival
     did, even before a rival's takedown.
     """
-
-    def concerns_client(event: Event) -> bool:
-        if event.move:
-            return False
-        is_unreviewed = weigh(event) is Weight.UNREVIEWED_ADVERTISER
-        return is_warning(event) or (is_unreviewed and not event.domain.advertiser_id)
-
-    def with_flags(event: Event) -> Event:
+    marked = []
+    for event in events:
         if event.domain in rivals and event.kind is not Kind.BRAND:
             is_unimportant = event.news_kind.weight in {Weight.OTHER, Weight.ROUTINE}
-            return event if is_unimportant else replace(event, is_at_rival=True)
-        return replace(event, concerns_client=True) if concerns_client(event) else event
+            marked.append(event if is_unimportant else replace(event, is_at_rival=True))
+        elif _needs_attention(event):
+            marked.append(replace(event, concerns_client=True))
+        else:
+            marked.append(event)
+    return marked
 
-    return list(map(with_flags, events))
+
+def _needs_attention(event: Event) -> bool:
+    if event.move:
+        return False
+    is_unreviewed = weigh(event) is Weight.UNREVIEWED_ADVERTISER
+    return is_warning(event) or (is_unreviewed and not event.domain.advertiser_id)
 
 
 def is_routine(event: Event) -> bool:
@@ -131,17 +135,28 @@ def rank(events: Iterable[Event]) -> list[Event]:
 
     Of the advertisers that are somebody else, the newcomers lead, the latest first.
     """
+    return sorted(events, key=_rank_key)
 
-    def sort_key(event: Event) -> tuple[object, ...]:
-        weight, newest_first = weigh(event), -event.day.toordinal()
-        is_newcomer = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is None
-        is_ranked_by_day = is_newcomer and weight is Weight.SOMEBODY_ELSE
-        is_unconfirmed = event.is_doubted and event.move is not None
-        urgency = not event.concerns_client, *_tier(event, weight), is_unconfirmed
-        priority = newest_first if is_ranked_by_day else -impact_of(event)
-        return *urgency, priority, weight, -event.ads, newest_first, event.domain.name, event.id
 
-    return sorted(events, key=sort_key)
+def _rank_key(event: Event) -> tuple[object, ...]:
+    weight = weigh(event)
+    weight_class, is_last_in_class = _tier(event, weight)
+    is_unconfirmed = event.is_doubted and event.move is not None
+    is_newcomer = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is None
+    is_ranked_by_day = is_newcomer and weight is Weight.SOMEBODY_ELSE
+    newest_first = -event.day.toordinal()
+    return (
+        not event.concerns_client,  # False sorts before True.
+        weight_class,
+        is_last_in_class,
+        is_unconfirmed,
+        newest_first if is_ranked_by_day else -impact_of(event),
+        weight,
+        -event.ads,
+        newest_first,
+        event.domain.name,
+        event.id,
+    )
 
 
 def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[Event]:
@@ -222,6 +237,7 @@ def _is_major(event: Event) -> bool:
 
 
 def _is_explained(row: Event) -> bool:
+    """Return whether a volume change implies the whole row, as a stop implies an offer's end."""
     return not row.steps and all(part.is_explained for part in row.parts or (row,))
 
 

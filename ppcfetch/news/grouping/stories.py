@@ -49,20 +49,29 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
             steps.append(event)
         else:
             yield event
+    for story in _split_into_stories(steps):
+        yield _build_story(story) if len(story) > 1 else story[0]
+
+
+def _split_into_stories(steps: list[Event]) -> list[list[Event]]:
+    """Chain the steps, cutting between two changes that affect different sets of wordings."""
     change_ids = assign_change_ids(steps)
-    wordings = defaultdict[int, set[int]](set)
+    wordings_by_change = defaultdict[int, set[int]](set)
     for step in steps:
         if step.move and step.id in change_ids:
-            wordings[change_ids[step.id]].add(step.move.wording)
+            wordings_by_change[change_ids[step.id]].add(step.move.wording)
+    wordings = {step_id: wordings_by_change[change] for step_id, change in change_ids.items()}
+
+    stories = []
     for chain in chain_copy_changes(steps):
-        # Start a new story where two successive changes affect different sets of wordings.
-        stories = [chain[:1]]
-        for pair in pairwise(chain):
-            wording_sets = [wordings[change_ids[step.id]] for step in pair if step.id in change_ids]
-            if wording_sets and wording_sets[0] != wording_sets[-1]:
-                stories.append([])
-            stories[-1].append(pair[1])
-        yield from (_build_story(story) if len(story) > 1 else story[0] for story in stories)
+        stories.append([chain[0]])
+        for earlier, later in pairwise(chain):
+            both_change_amounts = earlier.id in wordings and later.id in wordings
+            if both_change_amounts and wordings[earlier.id] != wordings[later.id]:
+                stories.append([later])
+            else:
+                stories[-1].append(later)
+    return stories
 
 
 def chain_copy_changes(events: Iterable[Event]) -> list[list[Event]]:

@@ -56,12 +56,10 @@ WHERE advertiser_id IS NOT NULL
 """)
 
 
-# Ranks each domain's *stories*: the changes of one offer, such as a price cut and its end. Each of
-# the top stories gets a row with its event `ids`. Rows without `ids` count the remaining stories.
-# A `topic` identifies an offer ($60), `old_topic` the offer before a change ($80), `wording` the
-# text around the amount, and `family` similar phrases. Only an offer's ending has `away_since`.
-# `IS NOT false` lets NULL pass. `OFFSET 0` stops the planner from inlining, and thus repeating, the
-# expressions of a CTE.
+# Ranks each domain's *stories*: the changes of one offer, such as a price cut and its end. A result
+# row is either one top story with its event `ids`, or has no `ids` and counts the other stories of
+# one section, volume change (`act_id`) and kind. `IS NOT false` lets NULL pass. `OFFSET 0` stops
+# the planner from inlining, and thus repeating, the expressions of a CTE.
 _SELECT_BIGGEST_CHANGES = text(f"""
 SELECT name AS domain, chosen.*
 FROM unnest(
@@ -71,10 +69,12 @@ FROM unnest(
 CROSS JOIN string_to_array(accounts, ' ') AS owners
 CROSS JOIN LATERAL (
     WITH copy_changes AS (  -- One row per copy change of the owner, with its JSON unpacked.
-        SELECT id, day, ads, is_doubted, away_since, creative_ids, move ->> 'kind' AS kind,
-            CAST(move -> 'topic' AS bigint) AS topic,
-            CAST(move ->> 'old_topic' AS bigint) AS old_topic,
-            CAST(move ->> 'family' AS bigint) AS family,
+        SELECT id, day, ads, is_doubted, away_since,  -- Only an ending has away_since.
+            creative_ids, move ->> 'kind' AS kind,
+            CAST(move -> 'topic' AS bigint) AS topic,  -- Identifies the terms of an offer.
+            CAST(move ->> 'old_topic' AS bigint) AS old_topic,  -- The offer before the change.
+            CAST(move ->> 'family' AS bigint) AS family,  -- Equal for similar phrases.
+            -- Identifies the text around the amount.
             coalesce(nullif(CAST(move -> 'wording' AS bigint), 0), id) AS wording,
             nullif(CAST(move -> 'size' AS float), 0) AS size,
             CAST(move -> 'is_perk' AS boolean) AS is_perk,
@@ -84,7 +84,7 @@ CROSS JOIN LATERAL (
                 CASE WHEN read_ads > 0 THEN least(1, CAST(ads AS float) / read_ads) ELSE 0 END
             ) END AS ad_fraction
         FROM events WHERE {_IN_PERIOD_SQL} AND advertiser_id = ANY(owners) IS NOT false OFFSET 0
-    ), measured AS (
+    ), measured AS (  -- Adds the impact, and a key that all wordings of one change share.
         SELECT id, day, ads, is_doubted, away_since, kind, wording, old_topic, is_lower,
             kind = ANY(CAST(:major AS text[])) AS is_major,
             kind = ANY(CAST(:of_prices AS text[])) AND size IS NOT NULL AS changes_price,
@@ -108,7 +108,7 @@ CROSS JOIN LATERAL (
             LATERAL (SELECT CAST(CAST(:sizes AS jsonb) -> kind AS float) AS fixed_size) defaults
         WHERE kind = ANY(CAST(:major AS text[])) OR family IS NOT NULL AND old_topic IS NULL
         OFFSET 0
-    ), grouped AS (
+    ), grouped AS (  -- Adds the first wording and the total impact of the same change.
         SELECT *, min(wording) OVER same AS first_wording,
             -- The impact of the same change in all wordings, such as one cut in 42 towns in a week.
             CASE WHEN old_topic IS NULL THEN sum(impact) OVER same ELSE sum(impact) OVER (
@@ -214,9 +214,11 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
 
     unloaded_by_kind, unloaded_by_parent = Counter[tuple[str, str]](), Counter[int]()
     for row in rows:
-        if not row.ids and row.section == "under":
+        if row.ids:
+            continue
+        if row.section == "under":
             unloaded_by_parent[row.act_id] += row.stories
-        elif not row.ids and row.section == "own":
+        elif row.section == "own":
             unloaded_by_kind[row.domain, row.kind] += row.stories
     parents = [
         replace(event, more_under=unloaded_by_parent[event.id])

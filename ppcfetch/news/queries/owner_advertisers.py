@@ -39,13 +39,20 @@ _MAX_UNFILTERED_ACCOUNTS = 50
 """With more accounts than this, small accounts are filtered out before counting."""
 _BEST_CASE_RECORD = AccountRecord(share=1)
 """The record of a domain's only advertiser, which needs the smallest fraction to qualify."""
+
+
+class _DateRange(NamedTuple):
+    first: date
+    last: date
+
+
 _Fractions = Mapping[AdvertiserKey, Mapping[date, Sequence[AdFraction]]]
 """By account and day: the account's fraction of the ads in each date range ending on that day."""
-_Totals = Mapping[str, Mapping[date, Mapping[tuple[date, date], int]]]
+_Totals = Mapping[str, Mapping[date, Mapping[_DateRange, int]]]
 """By domain, day and date range ending on that day: the number of ads shown."""
 
-# One row per account, with parallel arrays: the days, and how many ads started and ended on or
-# after each day, followed by a 0. An empty ID selects the domain's total.
+# One row of *counters* per account, as parallel arrays: the days, and how many ads started and
+# ended on or after each day, followed by a 0. An empty ID selects the domain's total.
 _SELECT_COUNTERS = planned_once("""
 SELECT asked.domain, asked.id, counted.*
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:since AS date[]))
@@ -188,7 +195,6 @@ def _select_accounts(
 
     The rule is stricter for unfamiliar accounts at `clients`, by default the viewer's clients.
     """
-    reviewed = {key: verdict for key, verdict in verdicts.items() if verdict}
     # Load records only for the accounts that could qualify in the best case.
     candidates = {
         key
@@ -196,11 +202,11 @@ def _select_accounts(
         if any(advertises_for_owner(None, _BEST_CASE_RECORD, on_day) for on_day in by_day.values())
     }
     records = read_records(connection, candidates)
-    reviewed |= {
-        key: inferred
-        for key, record in records.items()
-        if (inferred := AdvertiserAccount(record).verdict)
-    }
+    reviewed = {key: verdict for key, verdict in verdicts.items() if verdict}
+    for key, record in records.items():
+        inferred_verdict = AdvertiserAccount(record).verdict
+        if inferred_verdict:
+            reviewed[key] = inferred_verdict
     if clients is None:
         client_names = _read_clients_with_unfamiliar_accounts(connection, records, viewer)
     else:
@@ -212,7 +218,8 @@ def _select_accounts(
         if advertises_for_owner(verdict, AccountRecord())
     }
     for key in candidates - reviewed.keys():
-        at_client = key[0] in client_names
+        domain, _advertiser = key
+        at_client = domain in client_names
         owner_days = {
             day
             for day, on_day in fractions[key].items()
@@ -220,13 +227,15 @@ def _select_accounts(
         }
         if owner_days:
             selected[key] = owner_days
-    named_keys = [key for key in selected if reviewed.get(key) is not Verdict.OWN]
-    names = _read_names(connection, named_keys)
-    not_resellers = reviewed.keys() | {
-        key for key, record in records.items() if record.has_most_ads and not record.is_unfamiliar
-    }
+    names = _read_names(connection, [key for key in selected if reviewed.get(key) != Verdict.OWN])
+
+    def may_be_reseller(key: AdvertiserKey) -> bool:
+        if key in reviewed:
+            return False
+        return records[key].is_unfamiliar or not records[key].has_most_ads
+
     return {
-        key: OwnerAdvertiser(names.get(key, ""), days, may_be_reseller=key not in not_resellers)
+        key: OwnerAdvertiser(names.get(key, ""), days, may_be_reseller(key))
         for key, days in selected.items()
     }
 
@@ -278,14 +287,19 @@ def _read_large_fractions(
 
 
 def _thresholds(
-    domain: str, totals: Mapping[date, Mapping[tuple[date, date], int]]
+    domain: str, totals: Mapping[date, Mapping[_DateRange, int]]
 ) -> Iterator[_Threshold]:
     """Yield one threshold for the 30-day ranges, and one for the short ranges with fewer ads."""
-    spans = [(*span, ads) for ads_by_span in totals.values() for span, ads in ads_by_span.items()]
-    months = [(first, last, ads) for first, last, ads in spans if last - first == _MONTH]
-    for group in filter(None, (months, set(spans).difference(months))):
-        firsts, lasts, counts = zip(*group, strict=True)
-        yield _Threshold(domain, int(LARGE_FRACTION * min(counts)), min(firsts), max(lasts))
+    months, short_ranges = dict[_DateRange, int](), dict[_DateRange, int]()
+    for ads_by_range in totals.values():
+        for span, ads in ads_by_range.items():
+            group = months if span.last - span.first == _MONTH else short_ranges
+            group[span] = ads
+    for group in (months, short_ranges):
+        if group:
+            min_ads = int(LARGE_FRACTION * min(group.values()))
+            first, last = min(span.first for span in group), max(span.last for span in group)
+            yield _Threshold(domain, min_ads, first, last)
 
 
 def _first_days(days: Mapping[str, Collection[date]]) -> Mapping[str, date]:
@@ -302,7 +316,7 @@ def _domain_totals(domains: Sequence[Row[Any]], days: Mapping[str, Collection[da
 def _account_fractions(accounts: Sequence[Row[Any]], totals: _Totals) -> _Fractions:
     return {
         (counters.domain, counters.id): {
-            day: [AdFraction(_count_shown(counters, *span), ads) for span, ads in by_span.items()]
+            day: [AdFraction(_count_shown(counters, span), ads) for span, ads in by_span.items()]
             for day, by_span in totals[counters.domain].items()
         }
         for counters in accounts
@@ -319,17 +333,19 @@ def _read_counters(
     return as_named_tuples(connection.execute(_SELECT_COUNTERS, values).all())
 
 
-def _totals_on(counters: Row[Any], day: date) -> Mapping[tuple[date, date], int]:
+def _totals_on(counters: Row[Any], day: date) -> Mapping[_DateRange, int]:
     """Return a domain's ads in the 30 days and in the last few days up to `day`, omitting zeros."""
-    last_data_day = min([day, *counters.days[-1:]])
-    spans = (day - _MONTH, day), (max(last_data_day - ARCHIVE_LAG, day - _MONTH), day)
-    return {span: ads for span in spans if (ads := _count_shown(counters, *span)) > 0}
+    last_data_day = min(day, counters.days[-1]) if counters.days else day
+    month = _DateRange(day - _MONTH, day)
+    last_days = _DateRange(max(last_data_day - ARCHIVE_LAG, month.first), day)
+    counts = {span: _count_shown(counters, span) for span in (month, last_days)}
+    return {span: ads for span, ads in counts.items() if ads > 0}
 
 
-def _count_shown(counters: Row[Any], first: date, last: date) -> int:
-    """Count the ads that had not ended before `first`, and had begun by `last`."""
-    ended_since_first = counters.ended[bisect_left(counters.days, first)]
-    started_after_last = counters.started[bisect_right(counters.days, last)]
+def _count_shown(counters: Row[Any], span: _DateRange) -> int:
+    """Count the ads that had not ended before the first day, and had begun by the last."""
+    ended_since_first = counters.ended[bisect_left(counters.days, span.first)]
+    started_after_last = counters.started[bisect_right(counters.days, span.last)]
     return int(ended_since_first - started_after_last)
 
 

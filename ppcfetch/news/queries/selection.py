@@ -4,7 +4,8 @@
 before pagination. `with_details` then completes the events that are shown.
 
 Events carry the viewer's *verdict* on their advertiser: own account, partner or "somebody else".
-*News* is the events with a *position*, a serial number that backfilled events lack.
+*News* is the events with a *position*, a serial number that backfilled events lack. A *span* is an
+`EventFilter`, and `{limits}` in the SQL stands for its conditions.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -202,8 +203,10 @@ def read_events(
     values |= {"viewer": viewer, "counted_from": span.counted_from}
     if summed:
         template = _SELECT_SUMMED
+    elif kinds == VOLUME_CHANGE_KINDS:
+        template = _SELECT_VOLUME_CHANGES
     else:
-        template = _SELECT_VOLUME_CHANGES if kinds == VOLUME_CHANGE_KINDS else _SELECT_EVENTS
+        template = _SELECT_EVENTS
     statement = _build_query(template, *limits, routine=routine, skips_old=bool(span.counted_from))
     rows = connection.execute(statement, values).all() if values["domains"] else ()
     return _build_events(connection, rows, viewer, summed=summed)
@@ -263,9 +266,13 @@ def read_volume_changes(
     """
 
     def is_within(event: Event) -> bool:
-        dated = effective_date(event.kind, event.day) if event.act else event.day
-        established = established_on(event.kind, event.day, event.act) if event.act else event.day
-        return dated <= last and (dated >= first or first <= established <= last)
+        if event.act is None:
+            return first <= event.day <= last
+        happened_on = effective_date(event.kind, event.day)
+        confirmed_on = established_on(event.kind, event.day, event.act)
+        if happened_on < first:
+            return first <= confirmed_on <= last
+        return happened_on <= last
 
     candidates = read_events(
         connection, domains, EventFilter(last_day=last), viewer, kinds=VOLUME_CHANGE_KINDS
@@ -337,7 +344,7 @@ def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Ev
     if event.move is None:
         return event
     current = [phrases[key] for key in _phrase_keys(event)]
-    old = [current.pop()] if event.move.old_phrase_id else []
+    old = [current.pop()] if event.move.old_phrase_id else []  # The old phrase's key is last.
     return replace(
         event,
         phrase=current[0].excerpt,
@@ -420,18 +427,13 @@ def _build_event(
     extra_fields: dict[str, Any]
     if kind in VOLUME_CHANGE_KINDS:
         extra_fields = {"act": _VOLUME_CHANGE_DECODER.decode(row[_PAYLOAD])}
-    elif key in owners and owners[key].is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
-        extra_fields = {
-            "move": _COPY_CHANGE_DECODER.decode(row[_PAYLOAD]),
-            "payer": owners[key].name,
-            "may_be_reseller": owners[key].may_be_reseller,
-        }
     else:
-        extra_fields = {
-            "move": _COPY_CHANGE_DECODER.decode(row[_PAYLOAD]),
-            # A key is absent only if the advertiser is unknown or is followed directly.
-            "is_owners": key not in verdicts,
-        }
+        extra_fields = {"move": _COPY_CHANGE_DECODER.decode(row[_PAYLOAD])}
+        owner = owners.get(key)
+        if owner and owner.is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
+            extra_fields |= {"payer": owner.name, "may_be_reseller": owner.may_be_reseller}
+        else:  # A key is absent only if the advertiser is unknown or is followed directly.
+            extra_fields["is_owners"] = key not in verdicts
     return Event(_KINDS_BY_VALUE[kind], names[domain], *fields, **extra_fields)
 
 

@@ -88,13 +88,13 @@ def without_third_parties(events: Iterable[Event]) -> list[Event]:
 
     Stops and returns stay, but lose their advertiser and example ads.
     """
-    return [
-        replace(event, advertiser_id=None, creative_ids=())
-        if is_third_party_volume_change(event)
-        else event
-        for event in events
-        if not is_third_party_volume_change(event) or event.kind in _DOMAIN_WIDE_KINDS
-    ]
+    remaining = []
+    for event in events:
+        if not is_third_party_volume_change(event):
+            remaining.append(event)
+        elif event.kind in _DOMAIN_WIDE_KINDS:
+            remaining.append(replace(event, advertiser_id=None, creative_ids=()))
+    return remaining
 
 
 def read_stop_days(connection: Connection, domains: Sequence[str]) -> list[tuple[str, date, bool]]:
@@ -141,13 +141,14 @@ def with_explained_endings(connection: Connection, events: list[Event]) -> list[
         return events
 
     def is_explained(event: Event) -> bool:
-        last_shown = event.away_since if event.kind in _ENDING_KINDS else None
+        last_shown = event.away_since
+        if event.kind not in _ENDING_KINDS or last_shown is None:
+            return False
+        domain_stops = stops[event.domain.name]
         # A stop found during an upgrade was never reported, so it must not hide "Gone quiet" news.
-        needs_reported_stop = event.kind is Kind.ADVERTISER_QUIET and event.position is not None
-        return last_shown is not None and any(
-            day - ARCHIVE_LAG <= last_shown <= day and (is_news or not needs_reported_stop)
-            for day, is_news in stops[event.domain.name]
-        )
+        if event.kind is Kind.ADVERTISER_QUIET and event.position is not None:
+            domain_stops = [(day, is_news) for day, is_news in domain_stops if is_news]
+        return any(day - ARCHIVE_LAG <= last_shown <= day for day, _is_news in domain_stops)
 
     return [replace(event, is_explained=True) if is_explained(event) else event for event in events]
 

@@ -1,8 +1,12 @@
 """Write the news sentence for a *copy change*, a change to a phrase or offer in a domain's ads.
 
-`descriptions.describe` calls this to get, for example, "Quillbase cut a price from $83 to $67". A
-news row may merge the same change in several wordings (`parts`, the first of which are loaded as
-`opened`), one offer's successive changes (`steps`), or a product *feed*'s many small price changes.
+`descriptions.describe` calls this to get, for example, "Quillbase cut a price from $83 to $67". One
+news row, which is an `Event` too, may stand for several events:
+
+- `parts`: one change in several *wordings*, such as "Tents in Leeds $60" and "Tents in York $60".
+  The first few parts are loaded as `opened`, and `variants` has the phrases after the first.
+- `steps`: one offer's successive changes, such as $80 to $60 and back to $80.
+- A *summary* of many minor phrases, or of a product *feed*'s many small price changes.
 
 Sentences are built from `Clause`s. Each records the events that it depends on (`grounds`), so that
 a stored report can drop just that clause if an event is withdrawn.
@@ -72,21 +76,23 @@ def describe_copy_change(event: Event, today: date) -> EventText:
     template = _choose_template(event)
     if "{now}" in template and not amounts:  # The current parser no longer finds the amounts.
         template = _in_tense(NEWS[MoveKind.OFFER_CHANGED], event)
+    if amounts and (percent := format_price_change(event)):
+        amounts = {**amounts, "now": f"{amounts['now']} ({percent})"}
     quotation, aside = _split_quotation(event)
     link_text = quote_copy_change(event) if is_summary(event) else _quoted(quotation)
-    if amounts and (size := format_price_change(event)):
-        amounts = {**amounts, "now": f"{amounts['now']} ({size})"}
-    line = fill_template(
+    opening = fill_template(
         template, link_text, who=_actor_name(event), old=_quoted(event.old_phrase), **amounts
     )
+
     # Append the ad's other text, the dates, the other wordings and the advertiser.
-    also = _(" (the ad also says {})").format(_quoted(aside)) if aside else ""
-    older_ad, timing = _older_ad_suffix(event, today), _describe_timing(event, today)
-    details = claim(event, also, older_ad, timing)
+    also_says = _(" (the ad also says {})").format(_quoted(aside)) if aside else ""
+    older_ad = _older_ad_suffix(event, today)
+    timing = _describe_timing(event, today)
+    details = claim(event, also_says, older_ad, timing)
     others = _describe_others(event)
     subject_grounds = () if is_summary(event) else grounds_of(event)
-    frame = _root_clause(event, others)
-    line = line.with_clauses(frame, subject_grounds, details, others, _paid_for(event))
+    root = _root_clause(event, others)
+    line = opening.with_clauses(root, subject_grounds, details, others, _paid_for(event))
     return replace(
         with_folded(line, event),
         is_sentence=True,
@@ -106,15 +112,22 @@ def _root_clause(row: Event, others: Clause) -> Clause:
     """
     if is_summary(row):
         return Clause((), grounds_of(*row.members), is_shared=True)
-    # The sentence fits all wordings if they have one kind and, where it names them, equal amounts.
-    changes = [part.move for part in row.parts if part.move]
-    sentence = row.news_kind.sentence
-    has_one_kind = len({change.kind for change in changes}) == 1
-    has_equal_amounts = len({(change.topic, change.old_topic) for change in changes}) == 1
-    fits_all = has_one_kind and (has_equal_amounts or "{now}" not in sentence)
-    if row.is_offer and fits_all and "{old}" not in sentence:
+    if _fits_all_wordings(row):
         return Clause((), (*grounds_of(row), *others.grounds), is_shared=True)
     return Clause((), grounds_of(row))
+
+
+def _fits_all_wordings(row: Event) -> bool:
+    """Return whether the sentence about an offer's first wording is true of the others too."""
+    template = row.news_kind.sentence
+    quotes_old_wording = "{old}" in template
+    if not row.is_offer or quotes_old_wording:
+        return False
+    changes = [part.move for part in row.parts if part.move]
+    names_amounts = "{now}" in template
+    if names_amounts:
+        return len({(change.kind, change.topic, change.old_topic) for change in changes}) == 1
+    return len({change.kind for change in changes}) == 1
 
 
 def _choose_template(event: Event) -> str:
@@ -181,8 +194,10 @@ def _count_quoted(row: Event) -> int:
         return 1 if change_quoted_in_launch(row) else 0
     if is_price_feed(row):
         return 0 if is_minor(row) or row.opened[0].is_doubted else 1
-    is_only_counted = row.old_phrase and row.count > 1 + _MAX_QUOTES
-    return 1 + _MAX_QUOTES if row.is_offer and not is_only_counted else 1
+    has_too_many_to_quote = bool(row.old_phrase) and row.count > 1 + _MAX_QUOTES
+    if not row.is_offer or has_too_many_to_quote:
+        return 1
+    return 1 + _MAX_QUOTES
 
 
 def _unquoted_members(row: Event) -> Sequence[Event]:
@@ -349,13 +364,19 @@ def _older_ad_suffix(event: Event, today: date) -> str:
 
 
 def _describe_timing(event: Event, today: date) -> str | Clause:
-    """Return when an offer was last seen, or what became of it after its first step."""
+    """Return when an offer was last seen, what became of it, or when an edit was noticed."""
     if event.away_since and not event.has_rough_day:
         return _(", last seen on {}").format(_format_day(event.away_since, today))
-    if not event.steps:
-        if not event.has_rough_day or is_summary(event) or _older_ad_suffix(event, today):
-            return ""
+    if event.steps:
+        return _describe_story(event, today)
+    is_dated_already = bool(_older_ad_suffix(event, today))
+    if event.has_rough_day and not is_summary(event) and not is_dated_already:
         return _on_day(event, today)
+    return ""
+
+
+def _describe_story(event: Event, today: date) -> str | Clause:
+    """Describe the `steps` of a row other than the one with which its sentence begins."""
     first, *later = event.steps
     if first.id == event.id:
         return _describe_steps(event, later, today)
@@ -393,7 +414,7 @@ def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | 
     steps = [claim(step, _describe_step(step, today)) for step in later]
     if len(steps) > _MAX_STEPS:
         times = plural(len(steps) - 1, "changed it {} time", "changed it {} times")
-        steps[:-1] = [_shared_clause(times, later[:-1])]
+        steps = [_shared_clause(times, later[:-1]), steps[-1]]
     return Clause((began, wrap_clause(_(", then {}"), series_of(steps))))
 
 
@@ -494,14 +515,11 @@ def _also_in_template(change: Event) -> str:
 def _further_quotes(event: Event) -> Clause:
     """Quote a row's next few wordings without their common prefix, and count the remainder."""
     variants = event.variants[:_MAX_QUOTES]
-    headline = sanitise_text(event.phrases[0].headline) + QUOTE_JOINER
-    opening = event.phrase.removesuffix(sanitise_text(event.phrases[0].text))
-    prefix = opening if opening.endswith(QUOTE_JOINER) else headline
-    quotes = [
-        quote_claim(part, variant.removeprefix(prefix if variant.startswith(prefix) else headline))
-        for index, (part, variant) in enumerate(zip(event.parts[1:], variants, strict=False))
-        if not _is_quoted_in(variant, [event.phrase, *variants[:index]])
-    ]
+    quotes, earlier_phrases = [], [event.phrase]
+    for part, variant in zip(event.parts[1:], variants, strict=False):
+        if not _is_quoted_in(variant, earlier_phrases):
+            quotes.append(quote_claim(part, _without_common_prefix(variant, event)))
+        earlier_phrases.append(variant)
     # Wordings that already appear within a quoted headline do not count towards "3 more".
     repeated = len(event.opened[1 + _MAX_QUOTES :]) - len(_unquoted_members(event))
     more = event.count - 1 - len(variants) - repeated
@@ -510,6 +528,15 @@ def _further_quotes(event: Event) -> Clause:
         quotes.append(_shared_clause(_("{} more").format(number(more)), unquoted))
     template = _also_in_template(event) if event.old_phrase else _("; also {}")
     return _after_first(event, template, series_of(quotes)) if quotes else Clause()
+
+
+def _without_common_prefix(variant: str, row: Event) -> str:
+    """Remove what precedes the offer in the row's first quotation, or else that ad's headline."""
+    first = row.phrases[0]
+    opening = row.phrase.removesuffix(sanitise_text(first.text))
+    if opening.endswith(QUOTE_JOINER) and variant.startswith(opening):
+        return variant.removeprefix(opening)
+    return variant.removeprefix(sanitise_text(first.headline) + QUOTE_JOINER)
 
 
 def _differing_words(phrase: str, variants: Iterable[str]) -> Sequence[str]:
