@@ -228,8 +228,9 @@ def match_stored(connection: Connection) -> int:
         for ad in ads
     )
     _record_hits(connection, alert, list(filter(None, hits)))
-    # The first three columns are the ad's key. A cursor of None marks the scan as finished.
-    next_cursor = list(ads[-1][:3]) if len(ads) == SCAN_BATCH_SIZE else None
+    next_cursor = None  # Marks the scan as finished.
+    if len(ads) == SCAN_BATCH_SIZE:
+        next_cursor = [ads[-1].domain, ads[-1].advertiser_id, ads[-1].creative_id]
     connection.execute(
         _SAVE_SCAN_PROGRESS, {"alert": alert.id, "after": next_cursor, "count": len(ads)}
     )

@@ -33,6 +33,7 @@ _MAX_SHORT_NAME_LENGTH = 4
 _MAX_QUOTE_LENGTH = 140
 _CONTEXT_LENGTH = 60
 """An excerpt of a long text starts at most this many characters before the client's name."""
+_NO_LIMITS = asdict(EventFilter()) | {"only_news": False}
 
 # One row per stored mention (client, ad and phrase), with the ad's days and texts; `OFFSET 0` makes
 # Postgres look up both by key. Exact texts come before OCR texts, and then the newest ads first.
@@ -137,14 +138,12 @@ def read_mentions(
     params = asdict(span) | {"user": user_id, "list": list_id, "only_news": only_news}
     all_rows = connection.execute(_SELECT_MENTIONS, params).all()
     rows = [row for row in all_rows if with_alerted or not row.is_in_alert]
-    # Drop client names that are ordinary words, judging by all mentions, even if only news is
-    # requested.
     if rows and not by_quote:
-        if only_news:
-            no_limits = asdict(EventFilter()) | {"only_news": False}
-            all_rows = connection.execute(_SELECT_MENTIONS, params | no_limits).all()
-        common = {name for name in {row.word for row in rows} if _is_common_word(name, all_rows)}
-        rows = [row for row in rows if row.word not in common]
+        if only_news:  # Whether a name is a common word is judged by all mentions, not just news.
+            all_rows = connection.execute(_SELECT_MENTIONS, params | _NO_LIMITS).all()
+        client_names = {row.word for row in rows}
+        common_words = {name for name in client_names if _is_common_word(name, all_rows)}
+        rows = [row for row in rows if row.word not in common_words]
     if not rows:
         return []
     # Group by client and rival, keeping only the rival's own ads that still have the phrase.
@@ -168,15 +167,11 @@ def read_ads_with_quote(
     `pair` is (client, rival). The result maps each creative ID to the time when corrected OCR
     removed the phrase, or else to None. Ads that the user has since dismissed are omitted.
     """
-    params = asdict(EventFilter()) | {"user": user_id, "list": list_id, "only_news": False}
-    all_rows = [
-        row
-        for row in connection.execute(_SELECT_MENTIONS, params)
-        if (row.client, row.rival) == pair
-    ]
-    rows = [row for row in all_rows if row.checksum in phrases_with(row.word, [quote])]
+    found = connection.execute(_SELECT_MENTIONS, _NO_LIMITS | {"user": user_id, "list": list_id})
+    of_pair = [row for row in found if (row.client, row.rival) == pair]
+    rows = [row for row in of_pair if row.checksum in phrases_with(row.word, [quote])]
     if not rows and "…" in quote:  # The excerpt of a long text may have only a part of the phrase.
-        rows = [row for row in all_rows if not _current_text(row)] or all_rows
+        rows = [row for row in of_pair if not _current_text(row)] or of_pair
     account_keys = {(row.rival, row.advertiser_id) for row in rows}
     verdicts, _owners = read_verdicts_and_owners(connection, account_keys, user_id)
     return {

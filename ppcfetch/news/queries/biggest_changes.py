@@ -214,11 +214,9 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
 
     unloaded_by_kind, unloaded_by_parent = Counter[tuple[str, str]](), Counter[int]()
     for row in rows:
-        if row.ids:
-            continue
-        if row.section == "under":
+        if not row.ids and row.section == "under":
             unloaded_by_parent[row.act_id] += row.stories
-        elif row.section == "own":
+        elif not row.ids and row.section == "own":
             unloaded_by_kind[row.domain, row.kind] += row.stories
     parents = [
         replace(event, more_under=unloaded_by_parent[event.id])
