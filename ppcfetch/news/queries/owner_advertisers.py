@@ -227,7 +227,8 @@ def _select_accounts(
         }
         if owner_days:
             selected[key] = owner_days
-    names = _read_names(connection, [key for key in selected if reviewed.get(key) != Verdict.OWN])
+    named_keys = [key for key in selected if reviewed.get(key) is not Verdict.OWN]
+    names = _read_names(connection, named_keys)
 
     def may_be_reseller(key: AdvertiserKey) -> bool:
         if key in reviewed:
