@@ -25,8 +25,7 @@ from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 # One row per brand alert and target (advertiser or domain) that has a brand word in its name
-# (`named`) or in ads of the period, unless a review has cleared it. `said` is an example [brand
-# word, quotation]. `IS NOT true` admits ads without a start date, and `OFFSET 0` makes the planner
+# (`named`) or in ads of the period, unless a review has cleared it. `OFFSET 0` makes the planner
 # look up each alert separately.
 _SELECT_FINDINGS = text(f"""
 SELECT finding.*, used.* FROM brand_alerts brand
@@ -34,6 +33,7 @@ CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id O
 CROSS JOIN LATERAL (
     SELECT count(*) AS ads, count(*) FILTER (WHERE first_shown >= :start) AS new,
         {archive_day_sql("min(first_shown)")} AS since, bool_or(to_client) AS to_client,
+        -- One example, as the pair of brand word and quotation.
         (array_agg(
             jsonb_build_array(word, quote) ORDER BY from_picture, first_shown DESC, creative_id
         ))[1] AS said
@@ -44,7 +44,7 @@ CROSS JOIN LATERAL (
         WHERE advertiser_id = brand_ads.advertiser_id AND creative_id = brand_ads.creative_id
     ) shown
     WHERE alert_id = brand.id AND advertiser_id = finding.target
-        AND last_shown >= :start AND (first_shown >= :after) IS NOT true
+        AND last_shown >= :start AND (first_shown >= :after) IS NOT true -- Or no start date.
 ) used
 WHERE brand.domain = :client AND brand.id IN ({user_alerts_sql(":user")})
     AND review IN {UNCLEARED_SQL}
@@ -119,13 +119,7 @@ def read_brand_uses(
     targets = {*findings, *arrived, *connection.scalars(_SELECT_MARKED_OTHER, parameters)}
     if only is not None:
         targets &= set(only)
-    keys = [(options.client.name, target) for target in targets if DomainName(target).advertiser_id]
-    verdicts = {
-        advertiser: account.verdict
-        for (_client, advertiser), account in read_accounts(
-            connection, keys, options.user_id
-        ).items()
-    }
+    verdicts = _read_verdicts(connection, options, targets)
     uses = {
         target: findings[target]
         for target in targets & set(findings)
@@ -156,6 +150,15 @@ def read_brand_uses(
         replace(use, name=unique_names.get(use.target, use.name)) for use in uses.values()
     ]
     return sorted(named_uses, key=lambda use: (not use.ads, not use.is_other, -use.ads, use.target))
+
+
+def _read_verdicts(
+    connection: Connection, options: ReportOptions, targets: Collection[str]
+) -> dict[str, Verdict | None]:
+    """Return the author's verdict on each target that is an advertiser, rather than a domain."""
+    keys = [(options.client.name, target) for target in targets if DomainName(target).advertiser_id]
+    accounts = read_accounts(connection, keys, options.user_id)
+    return {advertiser: account.verdict for (_client, advertiser), account in accounts.items()}
 
 
 def _read_findings(connection: Connection, parameters: Mapping[str, object]) -> Iterator[BrandUse]:

@@ -1,10 +1,13 @@
 """Query the offers that domains ("shops") advertised in the period from :first to :last.
 
-A row of `offer_runs` is a run: one advertiser showed one offer (`topic`), say "Tents $80", from
-`first_day` to `last_day`. It counts as ended from `ends_on`, up to 30 days later; both are
-'infinity' while it is shown. `moves` has its copy changes, such as its launch or a price cut, dated
-by `move_days`. Its `benefit` is a price, discount, trial or perk, and a lower `cost` is better for
-the buyer.
+A row of `offer_runs` is a *run*: one advertiser showed one offer, say "Tents $80", for some time.
+
+- `topic` is the offer's ID within its domain.
+- `first_day` and `last_day` are the days on which it was shown. It counts as ended from `ends_on`,
+  up to 30 days later. While it is still shown, `last_day` and `ends_on` are 'infinity'.
+- `moves` is a JSON array of its copy changes, such as its launch or a price cut. `move_days` has
+  their days, so `width_bucket(day, move_days)` is the number of changes up to that day.
+- `benefit` is price, discount, trial or perk. A lower `cost` is better for the buyer.
 
 Most of a retailer's runs are *steady*: nothing about them changed in the period. They are only
 counted and sorted by stored columns, so a page's cost depends mainly on what changed. Ads and copy
@@ -30,20 +33,25 @@ from ppcfetch.news.queries.owner_advertisers import read_period_advertisers
 from ppcfetch.reports.period import DAY, ReportPeriod
 from ppcfetch.verdicts.store import read_user_verdicts
 
-# The advertisers that may belong to each domain's owner: the three largest and, if there are more,
-# all with offers. A marketplace has thousands, so known third parties (`strangers`) are skipped.
+_NONE_STEADY = "-infinity"
+"""The value of :steady_by with which no run counts as steady."""
+
+# One row per domain (`name`) and advertiser that may belong to its owner.
 _SELECT_OWNER_CANDIDATES = planned_once("""
 SELECT name, advertiser_id FROM unnest(CAST(:domains AS text[])) AS name
 CROSS JOIN LATERAL (
+    -- If the domain has more than three advertisers, all that had offers in the period.
     SELECT DISTINCT advertiser_id FROM offer_runs
     WHERE domain || '' = name AND ends_on > :first AND first_day <= :last
         AND EXISTS (SELECT FROM domain_advertisers WHERE domain = name OFFSET 3)
     EXCEPT
+    -- Known third parties, of which a marketplace has thousands.
     SELECT unnest(strangers) FROM domain_summaries JOIN domains USING (domain)
     WHERE domain = name AND fetch_id = complete_fetch_id
     UNION
+    -- The three largest advertisers, in any case.
     (SELECT advertiser_id FROM domain_advertisers WHERE domain = name ORDER BY ads DESC LIMIT 3)
-) paying
+) candidates
 """)
 
 # One row per domain (`name`) checked since the period began; the fragments below use its columns.
@@ -65,7 +73,8 @@ CROSS JOIN LATERAL (
 WHERE checked_on >= :first
 """
 
-# `IS true` keeps the planner from searching a whole index for the advertiser.
+# One row per steady run of one shop. `IS true` keeps the planner from searching a whole index for
+# the advertiser.
 _STEADY_SQL = """
 SELECT *, advertiser_id = ANY(owners) IS true AS is_owners FROM offer_runs
 WHERE domain || '' = name AND ends_on = 'infinity' AND steady_from <= steady_by
@@ -108,8 +117,10 @@ SELECT *, CASE WHEN move IS NULL THEN CASE WHEN has_ended THEN 'ended' ELSE 'run
 FROM (
     SELECT DISTINCT ON (topic) topic, advertiser_id, first_day, is_owners, is_offer, is_cut_off,
         ending, move, ads,
+        -- A run that was cut off by a change of amount, and not by a removal, is replaced too.
         is_replaced AND ends_on <= :last OR is_cut_off AND cut_off IS DISTINCT FROM removed_on
             AS is_replaced,
+        -- Unless it was cut off or replaced, a run ends only if all ads were read up to its end.
         is_cut_off OR CASE WHEN is_replaced THEN ends_on <= :last
             ELSE (last_day <= :last AND ends_on <= all_read_on) IS true END AS has_ended
     FROM ({_CHANGING_SQL} OFFSET 0) runs
@@ -121,22 +132,24 @@ WHERE move IS NOT NULL OR NOT is_replaced
 # One row for each of the `:most` top-ranked offers, with the totals of all offers.
 _SELECT_TOP_STORIES = planned_once(f"""
 WITH shops AS MATERIALIZED ({_SHOPS_SQL}), offers AS MATERIALIZED (
-    -- The changing offers. After a cut from 80 to 60, only the offer at 60 is listed (is_story).
+    -- The offers that are not steady. is_story says that an offer may be listed, which after a
+    -- cut from 80 to 60 is true only of the offer at 60.
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, has_ended, ads,
         state, news, is_offer AND NOT is_replaced AS is_story
-    FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) own
+    FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) of_shop
 ), steady AS MATERIALIZED (
     SELECT name AS domain, topic, advertiser_id, first_day, is_owners, last_ads, is_offer
-    FROM shops CROSS JOIN LATERAL ({_STEADY_SQL} OFFSET 0) own
-), weighed AS NOT MATERIALIZED (
+    FROM shops CROSS JOIN LATERAL ({_STEADY_SQL} OFFSET 0) of_shop
+), classified AS NOT MATERIALIZED (
     -- An offer is minor if a reseller made it, or its change has a minor kind or little effect.
     SELECT *, NOT is_owners OR CAST(news -> 'is_minor' AS boolean) IS true AS is_minor
     FROM offers
 )
 SELECT domain, topic, advertiser_id, is_owners, has_ended, ads,
     state, CAST(news -> 'id' AS bigint) AS event_id, is_story, counted.*, (
+        -- The number of major changes by rivals, for each state.
         SELECT jsonb_object_agg(state, count) FROM (
-            SELECT state, count(*) FROM weighed
+            SELECT state, count(*) FROM classified
             WHERE news IS NOT NULL AND is_story AND NOT is_minor
                 AND domain = ANY(CAST(:rivals AS text[]))
             GROUP BY state
@@ -144,8 +157,9 @@ SELECT domain, topic, advertiser_id, is_owners, has_ended, ads,
     ) AS of_rivals
 FROM (
     SELECT * FROM (
-        SELECT * FROM weighed
+        SELECT * FROM classified
         UNION ALL (
+            -- Only the top steady offers can make the list. The columns are those of classified.
             SELECT domain, topic, advertiser_id, first_day, is_owners, false, last_ads, 'running',
                 NULL, is_offer, NOT is_owners
             FROM steady
@@ -157,10 +171,10 @@ FROM (
     ORDER BY is_story DESC, is_minor, CAST(news -> 'points' AS real) DESC NULLS LAST, ads DESC,
         first_day DESC, domain, topic
     LIMIT :most
-) first
+) top_offers
 CROSS JOIN (
     SELECT count(*) AS offers, count(*) FILTER (WHERE is_story) AS stories
-    FROM (SELECT is_story FROM offers UNION ALL SELECT is_offer FROM steady) every
+    FROM (SELECT is_story FROM offers UNION ALL SELECT is_offer FROM steady) all_offers
 ) counted
 ORDER BY is_story DESC, is_minor, CAST(news -> 'points' AS real) DESC NULLS LAST, ads DESC,
     first_day DESC, domain, topic
@@ -170,7 +184,7 @@ _SELECT_ALL_OFFERS = planned_once(f"""
 WITH shops AS MATERIALIZED ({_SHOPS_SQL})
 SELECT name AS domain, topic, advertiser_id, is_owners, has_ended,
     state, CAST(news -> 'id' AS bigint) AS event_id
-FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) own
+FROM shops CROSS JOIN LATERAL ({_OFFERS_SQL}) of_shop
 """)
 
 # One row per offer that a shop's owner makes on the last day, summed over all its accounts.
@@ -221,7 +235,7 @@ FROM shops CROSS JOIN LATERAL (
             AS rank
     FROM ({_CURRENT_OFFERS_SQL}) running
 ) ranked
-WHERE (rank > CAST(:most AS integer)) IS NOT true
+WHERE (rank > CAST(:most AS integer)) IS NOT true -- A null limit keeps all rows.
 ORDER BY ads DESC, cost, topic
 """)
 
@@ -232,13 +246,14 @@ SELECT name AS domain, true AS is_owners, false AS has_ended, 'running' AS state
     ranked.*
 FROM shops CROSS JOIN LATERAL (
     WITH running AS MATERIALIZED ({_CURRENT_OFFERS_SQL})
-    SELECT first.*, alike, (
+    SELECT top.*, alike, (
+        -- The rank is counted for these few offers only, as the number that sort no later.
         SELECT count(*) FILTER (
-            WHERE (is_doubted, benefit, unit) = (first.is_doubted, first.benefit, first.unit)
+            WHERE (is_doubted, benefit, unit) = (top.is_doubted, top.benefit, top.unit)
         )
         FROM running
         WHERE (coalesce(cost, 'infinity'), -ads, topic)
-            <= (coalesce(first.cost, 'infinity'), -first.ads, first.topic)
+            <= (coalesce(top.cost, 'infinity'), -top.ads, top.topic)
     ) AS rank
     FROM (
         SELECT is_doubted, benefit, count(*) AS alike FROM running GROUP BY is_doubted, benefit
@@ -246,7 +261,7 @@ FROM shops CROSS JOIN LATERAL (
     CROSS JOIN LATERAL (
         SELECT * FROM running WHERE is_doubted = kinds.is_doubted AND benefit = kinds.benefit
         ORDER BY ads DESC, cost, topic LIMIT :most
-    ) first
+    ) top
 ) ranked
 ORDER BY ads DESC, cost, topic
 """)
@@ -261,45 +276,47 @@ FROM shops CROSS JOIN LATERAL (
         row_number() OVER (PARTITION BY benefit, unit ORDER BY cost, ads DESC, topic) AS rank
     FROM ({_CURRENT_OFFERS_SQL}) running WHERE NOT is_doubted
 ) ranked
-WHERE (topic = ANY(CAST(:topics AS integer[]))) IS NOT false
+WHERE (topic = ANY(CAST(:topics AS integer[]))) IS NOT false -- Null means any topic.
     AND (CAST(:patterns AS text[]) = '{{}}' OR EXISTS (
         SELECT FROM offer_ads shown
-        JOIN phrases said ON (said.domain, said.id) = (shown.domain, shown.phrase_id)
-        WHERE shown.domain = name AND shown.topic = ranked.topic AND concat_ws(' ', said.text, (
-            SELECT text FROM phrases WHERE domain = said.domain AND id = said.name_id
+        JOIN phrases phrase ON (phrase.domain, phrase.id) = (shown.domain, shown.phrase_id)
+        WHERE shown.domain = name AND shown.topic = ranked.topic AND concat_ws(' ', phrase.text, (
+            SELECT text FROM phrases WHERE domain = phrase.domain AND id = phrase.name_id
         )) ILIKE ALL (CAST(:patterns AS text[]))
     ))
 ORDER BY ads DESC, cost, topic LIMIT :most
 """)
 
-# One row per requested offer (`number` is its topic, `payer` its advertiser), in the given order.
+# One row per requested offer, in the given order: its days, ad count, latest ads and copy change.
 _SELECT_OFFER_DETAILS = planned_once(f"""
 SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity') AS since,
     shown.*, event.*,
     coalesce(nullif(run.last_day, 'infinity'), seen_on, (
         SELECT {archive_day_sql(DATES_AS_OF_SQL)} FROM domains WHERE domain = name
     )) AS last_day, (
+        -- The ads that made the offer in the period, from any advertiser.
         SELECT sum(
             started[width_bucket(:last, days)]
             - coalesce(stopped[width_bucket(least(:first, last_day), days)], 0)
         )
         FROM offer_runs
-        WHERE domain = name AND topic = number AND first_day <= :last
+        WHERE domain = name AND topic = offer_topic AND first_day <= :last
             AND last_day >= least(:first, run.last_day)
     ) - (
         -- Runs count an ad twice if it dropped the offer and resumed it (previous_day).
         SELECT count(*) FROM offer_ads
-        WHERE topic = number AND domain || '' = name AND previous_day >= :first
+        WHERE topic = offer_topic AND domain || '' = name AND previous_day >= :first
             AND first_day <= :last
     ) AS ads
 FROM unnest(
     CAST(:domains AS text[]), CAST(:topics AS integer[]), CAST(:payers AS text[]),
     CAST(:events AS bigint[])
-) WITH ORDINALITY AS requested (name, number, payer, event_id, place)
+) WITH ORDINALITY AS requested (name, offer_topic, advertiser, event_id, place)
 CROSS JOIN LATERAL (
     -- The latest run of the offer.
     SELECT first_day, last_day, move_days, moves FROM offer_runs
-    WHERE domain = name AND topic = number AND advertiser_id = payer AND first_day <= :last
+    WHERE domain = name AND topic = offer_topic AND advertiser_id = advertiser
+        AND first_day <= :last
     ORDER BY first_day DESC LIMIT 1
 ) run
 CROSS JOIN LATERAL (
@@ -308,7 +325,8 @@ CROSS JOIN LATERAL (
         SELECT first_day, lag(CASE WHEN ending IS NULL AND NOT is_replaced THEN last_day END)
             OVER (ORDER BY first_day) AS paused_on
         FROM offer_runs
-        WHERE domain = name AND topic = number AND advertiser_id = payer AND first_day <= :last
+        WHERE domain = name AND topic = offer_topic AND advertiser_id = advertiser
+            AND first_day <= :last
     ) runs
     WHERE (first_day <= paused_on + {ACTIVE_PERIOD.days}) IS NOT true
 ) began
@@ -319,12 +337,12 @@ CROSS JOIN LATERAL (
         array_agg(greatest(first_day, since, '0001-01-01')) AS first_days,
         max((
             SELECT greatest(latest.first_day, {archive_day_sql("last_shown")}) FROM ads
-            WHERE domain = name AND advertiser_id = payer AND creative_id = latest.creative_id
+            WHERE domain = name AND advertiser_id = advertiser AND creative_id = latest.creative_id
                 AND latest.last_day = 'infinity'
         )) AS seen_on
     FROM (
         SELECT * FROM offer_ads
-        WHERE domain = name AND topic = number AND advertiser_id = payer
+        WHERE domain = name AND topic = offer_topic AND advertiser_id = advertiser
             AND last_day <= run.last_day AND first_day <= :last
         ORDER BY last_day DESC, creative_id DESC LIMIT 16
     ) latest
@@ -368,7 +386,7 @@ class OfferSelection:
 
     def every(self) -> Sequence[Row[Any]]:
         """Return all offers, except those whose only news in the period is being replaced."""
-        return self._select(_SELECT_ALL_OFFERS, self._domains, "-infinity")
+        return self._select(_SELECT_ALL_OFFERS, self._domains, _NONE_STEADY)
 
     def stories(self, most: int, rivals: Collection[DomainName]) -> Sequence[Row[Any]]:
         """Return up to `most` offers: major changes, then running offers, then minor changes.
@@ -387,7 +405,7 @@ class OfferSelection:
 
     def with_other_offers(self, domains: Sequence[DomainName]) -> Collection[str]:
         """Return the domains for which `current` omits an offer made only by third parties."""
-        return {row.name for row in self._select(_SELECT_THIRD_PARTY_SHOPS, domains, "-infinity")}
+        return {row.name for row in self._select(_SELECT_THIRD_PARTY_SHOPS, domains, _NONE_STEADY)}
 
     def best(self, domains: Sequence[DomainName], most: int) -> Sequence[Row[Any]]:
         """Return the best current offers for the buyer, up to `most` per benefit and unit."""

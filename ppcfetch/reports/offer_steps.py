@@ -28,63 +28,65 @@ _MAX_STEPS = 8
 """A chart shows this many of the latest steps, and only counts earlier ones."""
 _Phrases = Mapping[tuple[str, int], Phrase]
 
-# One row (a "sighting") per requested offer and ad: the offer's phrase in that ad (`own`), and the
-# last day on which any ad showed that phrase in the same unbroken run of the offer (`latest`). Here
-# and below, (name, payer, creative, number) are the four fields of `OfferInAd`, and `domain || ''`
-# only steers the planner's choice of index.
+# One row (a "sighting") per requested `OfferInAd`: the offer's phrase in that ad, and the days on
+# which it was shown. Here and below, `domain || ''` only steers the planner's choice of index.
 _SELECT_SIGHTINGS = planned_once(f"""
-SELECT name, payer, creative, number, phrase_id, nullif(first_day, '-infinity') AS first_day,
-    latest.last_day
+SELECT offer_domain, advertiser, creative, offer_topic, phrase_id,
+    nullif(first_day, '-infinity') AS first_day, latest.last_day
 FROM unnest(
     CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
     CAST(:topics AS integer[])
-) AS requested (name, payer, creative, number)
+) AS requested (offer_domain, advertiser, creative, offer_topic)
 CROSS JOIN LATERAL (
+    -- The latest phrase with which this ad made the offer.
     SELECT phrase_id, first_day FROM offer_ads
-    WHERE creative_id = creative AND advertiser_id = payer AND domain || '' = name
-        AND topic = number AND first_day <= :last
+    WHERE creative_id = creative AND advertiser_id = advertiser AND domain || '' = offer_domain
+        AND topic = offer_topic AND first_day <= :last
     ORDER BY first_day DESC LIMIT 1
 ) own
 CROSS JOIN LATERAL (
+    -- The last day on which any ad showed that phrase, in the same unbroken run of the offer.
     SELECT coalesce(nullif(last_day, 'infinity'), greatest(first_day, (
         SELECT {archive_day_sql("last_shown")} FROM ads
-        WHERE domain = name AND advertiser_id = payer AND creative_id = same.creative_id
+        WHERE domain = offer_domain AND advertiser_id = advertiser
+            AND creative_id = same.creative_id
     ))) AS last_day
     FROM offer_ads same
-    WHERE domain = name AND topic = number AND advertiser_id = payer AND phrase_id = own.phrase_id
-        AND last_day <= (
+    WHERE domain = offer_domain AND topic = offer_topic AND advertiser_id = advertiser
+        AND phrase_id = own.phrase_id AND last_day <= (
             SELECT max(last_day) FROM offer_runs
-            WHERE domain = name AND topic = number AND advertiser_id = payer
+            WHERE domain = offer_domain AND topic = offer_topic AND advertiser_id = advertiser
                 AND first_day <= own.first_day
         )
     ORDER BY same.last_day DESC LIMIT 1
 ) latest
 """)
 
-# One row per change to or from the offer that involves the ad or its phrase. `related` lists the
-# events with the same text apart from the amount.
+# One row per requested `OfferInAd` and copy change that involves its ad or its phrase.
 _SELECT_CHANGES = planned_once("""
-SELECT name, payer, creative, number, own.id, ARRAY(
+SELECT offer_domain, advertiser, creative, offer_topic, own.id, ARRAY(
+    -- The events with the same text apart from the amount.
     SELECT id FROM events
     WHERE CAST(move ->> 'wording' AS bigint) = CAST(own.move ->> 'wording' AS bigint)
-        AND move ->> 'wording' <> '0' AND domain || '' = name AND day > :first AND day <= :last
-        AND advertiser_id = payer AND NOT is_withdrawn
+        AND move ->> 'wording' <> '0' AND domain || '' = offer_domain
+        AND day > :first AND day <= :last AND advertiser_id = advertiser AND NOT is_withdrawn
 ) AS related
 FROM unnest(
     CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
     CAST(:topics AS integer[]), CAST(:phrases AS integer[])
-) AS requested (name, payer, creative, number, phrase)
+) AS requested (offer_domain, advertiser, creative, offer_topic, phrase)
 CROSS JOIN LATERAL (
+    -- Changes to the offer, and then changes from it.
     SELECT * FROM events
-    WHERE domain || '' = name AND CAST(move ->> 'topic' AS integer) = number
+    WHERE domain || '' = offer_domain AND CAST(move ->> 'topic' AS integer) = offer_topic
         AND (creative = ANY(creative_ids) OR CAST(move ->> 'phrase_id' AS integer) = phrase)
     UNION ALL
     SELECT * FROM events
-    WHERE domain || '' = name AND CAST(move ->> 'old_topic' AS integer) = number
+    WHERE domain || '' = offer_domain AND CAST(move ->> 'old_topic' AS integer) = offer_topic
         AND (creative = old_creative_id OR CAST(move ->> 'old_phrase_id' AS integer) = phrase)
     OFFSET 0
 ) own
-WHERE advertiser_id = payer AND day > :first AND day <= :last AND old_creative_id IS NOT NULL
+WHERE advertiser_id = advertiser AND day > :first AND day <= :last AND old_creative_id IS NOT NULL
     AND NOT is_withdrawn
 ORDER BY day, id
 """)
@@ -148,8 +150,8 @@ def read_steps(
     # A chart ends with the offer's latest successor, which may be in another ad.
     final_offers = {offer: _offer_after(story[-1]) for offer, story in stories.items()}
     successors = set(final_offers.values()) - set(sightings)
-    latest = sightings | _read_sightings(connection, list(successors), period)
-    phrase_keys = {(offer.domain, row.phrase_id) for offer, row in latest.items()}
+    all_sightings = sightings | _read_sightings(connection, list(successors), period)
+    phrase_keys = {(offer.domain, row.phrase_id) for offer, row in all_sightings.items()}
     for offer, story in stories.items():
         phrase_keys |= {
             (offer.domain, event.move.old_phrase_id or 0) for event in story if event.move
@@ -161,7 +163,7 @@ def read_steps(
     # Build each chart from its final amount backwards.
     charts = {}
     for offer in sightings:
-        row = latest.get(final_offers.get(offer, offer))
+        row = all_sightings.get(final_offers.get(offer, offer))
         if row is None:
             continue
         phrase = phrases.get((offer.domain, row.phrase_id))
@@ -189,10 +191,10 @@ def read_steps_of_ad(
     connection: Connection, stored: StoredAd, period: ReportPeriod
 ) -> Sequence[OfferSteps]:
     """Return the steps of those offers of an ad whose amount has changed in a period."""
-    key = stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
-    parameters = dict(zip(("domain", "advertiser", "creative"), key, strict=True))
+    domain, ad = stored.domain.name, stored.ad
+    parameters = {"domain": domain, "advertiser": ad.advertiser_id, "creative": ad.creative_id}
     topics = connection.scalars(_SELECT_AD_TOPICS, parameters)
-    offers = dict.fromkeys(OfferInAd(*key, topic) for topic in topics)
+    offers = {OfferInAd(domain, ad.advertiser_id, ad.creative_id, topic): None for topic in topics}
     charts = read_steps(connection, offers, period).values()
     return [chart for chart in charts if len(chart.shown) > 1]
 
@@ -203,7 +205,7 @@ def _read_sightings(
     if not offers:
         return {}
     rows = connection.execute(_SELECT_SIGHTINGS, _query_parameters(offers, period))
-    return {OfferInAd(*row[:4]): row for row in rows}
+    return {_offer_of(row): row for row in rows}
 
 
 def _read_stories(
@@ -223,13 +225,22 @@ def _read_stories(
         event for event in events if event.move and event.move.level == 1 and event.old_creative_id
     )
     chains = {event.id: chain for chain in chain_copy_changes(directional) for event in chain}
-    return {OfferInAd(*row[:4]): chains[row.id] for row in rows if row.id in chains}
+    return {_offer_of(row): chains[row.id] for row in rows if row.id in chains}
 
 
 def _query_parameters(offers: Sequence[OfferInAd], period: ReportPeriod) -> dict[str, object]:
-    columns = map(list, zip(*offers, strict=True))
-    names = "domains", "advertisers", "creatives", "topics"
-    return {"first": period.first, "last": period.last, **dict(zip(names, columns, strict=True))}
+    return {
+        "first": period.first,
+        "last": period.last,
+        "domains": [offer.domain for offer in offers],
+        "advertisers": [offer.advertiser_id for offer in offers],
+        "creatives": [offer.creative_id for offer in offers],
+        "topics": [offer.topic for offer in offers],
+    }
+
+
+def _offer_of(row: Row[Any]) -> OfferInAd:
+    return OfferInAd(row.offer_domain, row.advertiser, row.creative, row.offer_topic)
 
 
 def _offer_after(change: Event) -> OfferInAd:

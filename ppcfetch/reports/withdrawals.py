@@ -56,14 +56,14 @@ WHERE events.id = ANY(CAST(:ids AS bigint[]))
 """)
 
 # One row per withdrawn copy change (`reported`) and event at about the same time that replaces it
-# (`later`). Re-evaluating the change's phrase (`quoted`, now `reread`) may give it a new topic, the
-# ID of equivalent phrases. `away_since` marks an ending.
+# (`later`). A topic is the ID of equivalent phrases, and `away_since` marks the end of an offer.
 _SELECT_SUCCESSORS = text(f"""
 SELECT reported.id, later.is_withdrawn, later.is_doubted, later.move ->> 'kind' AS move
 FROM events reported
 JOIN phrases quoted
     ON quoted.domain = reported.domain
     AND quoted.id = CAST(reported.move ->> 'phrase_id' AS integer)
+-- The same text, which may have been evaluated again and given a new topic.
 JOIN phrases reread ON reread.domain = reported.domain AND reread.id >= quoted.id
     AND (reread.advertiser_id, reread.text) = (quoted.advertiser_id, quoted.text)
 JOIN events later ON later.domain = reported.domain AND NOT later.is_withdrawn
@@ -99,15 +99,15 @@ WHERE domain = ANY(CAST(:domains AS text[])) AND claim = 'event:' || id AND is_w
 ORDER BY revised_at DESC
 """)
 
-# When we first found an ad that ran on a day reported as having none: the end of that check, from
-# `fetches` or, once pruned, `fetch_times`. NOT EXISTS skips ads that merely shift a stop's date.
+# One value: the end of the first check that found an ad which ran on a day reported to have none.
 _SELECT_LATE_AD_TIME = text(f"""
 SELECT min(coalesce(checks.finished_at, pruned.finished_at)) FROM ads
 LEFT JOIN fetches checks ON checks.id = first_fetch_id
-LEFT JOIN fetch_times pruned ON pruned.fetch_id = first_fetch_id
+LEFT JOIN fetch_times pruned ON pruned.fetch_id = first_fetch_id -- This outlives the check.
 WHERE ads.format = ANY(CAST(:formats AS smallint[])) AND ads.domain = :domain
     AND last_shown >= :shown_from AND first_shown < :begun_before
     AND coalesce(checks.finished_at, pruned.finished_at) > :created
+    -- Skip ads that merely shift the date of a stop.
     AND NOT EXISTS (
         SELECT FROM events
         WHERE domain = :domain AND kind = '{Kind.ADS_STOPPED}' AND NOT is_withdrawn
@@ -166,21 +166,21 @@ def read_invalid_parts(
     for event in connection.execute(_SELECT_EVENTS, parameters):
         reported_kind = reported_kinds.get(str(event.id))
         claim = _build_claim(event, reported_kind, is_withdrawn=event.id in withdrawn_ids)
-        claims.setdefault(f"event:{event.id}", claim)
+        claims.setdefault(f"event:{event.id}", claim)  # A withdrawn fall already has its claim.
     claims.update(_read_misread_uses(connection, options, dependencies))
-    # A quotation naming the client is gone. Its ads show whether it was edited or misread.
+    # A quotation naming the client is gone. Its ads show why.
     for key in keys_of_kind(MENTION, invalid):
-        rival, quote = key.partition("/")[0], find_quotation(key, page.texts)
-        pair = options.client.name, rival
+        dependency, rival = f"{MENTION}:{key}", key.partition("/")[0]
+        quote = find_quotation(key, page.texts)
+        # For each ad: when OCR corrected its text, or None if the quotation was not misread.
         reread_times = read_ads_with_quote(
-            connection, options.user_id, options.list_id, pair, quote=quote
+            connection, options.user_id, options.list_id, (options.client.name, rival), quote=quote
         )
-        # No ads left means that a user dismissed them. An ad has a time only if it was misread.
-        if not reread_times:
-            removed.add(f"{MENTION}:{key}")
+        if not reread_times:  # A user has dismissed the ads.
+            removed.add(dependency)
         elif all(reread_times.values()):
             day = archive_day(max(filter(None, reread_times.values())))
-            claims[f"{MENTION}:{key}"] = ReportedClaim(rival, MENTION, quote, day)
+            claims[dependency] = ReportedClaim(rival, MENTION, quote, day)
     return InvalidatedParts(removed - claims.keys(), claims)
 
 
