@@ -11,7 +11,7 @@ from datetime import date
 from itertools import chain
 from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.read_ads import format_codes
 from ppcfetch.catalogue.views import StoredAd
@@ -34,15 +34,15 @@ _OLDEST_LIMIT = 1_000
 _MAX_SCANNED = 5_000
 """A domain with up to this many stored ads is searched completely."""
 
-# The newest ad for each advertiser and distinct text or picture (`face`), among the `:looked_at`
+# The newest ad for each advertiser and distinct text or picture (`content`), among the `:looked_at`
 # newest of each format. `is_read` says whether the ad's content has been downloaded. Here and
 # below, `OFFSET 0` makes the planner look up each ad by key.
 _SELECT_NEWEST_ADS = text("""
-SELECT requested.domain, different.*
+SELECT requested.domain, distinct_ads.*
 FROM unnest(CAST(:domains AS text[])) AS requested (domain)
 CROSS JOIN LATERAL (
-    SELECT DISTINCT ON (advertiser_id, face) advertiser_id, creative_id, first_shown,
-        face IS NOT NULL AS is_read
+    SELECT DISTINCT ON (advertiser_id, content) advertiser_id, creative_id, first_shown,
+        content IS NOT NULL AS is_read
     FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
     CROSS JOIN LATERAL (
         SELECT advertiser_id, creative_id, first_shown, last_shown FROM ads
@@ -50,14 +50,14 @@ CROSS JOIN LATERAL (
         ORDER BY first_shown DESC NULLS LAST LIMIT :looked_at
     ) newest
     LEFT JOIN LATERAL (
-        SELECT coalesce(headline, wording, encode(picture, 'hex')) AS face FROM ad_content
+        SELECT coalesce(headline, wording, encode(picture, 'hex')) AS content FROM ad_content
         WHERE domain = requested.domain AND advertiser_id = newest.advertiser_id
             AND creative_id = newest.creative_id
         OFFSET 0
-    ) said ON true
+    ) downloaded ON true
     WHERE last_shown >= :start
-    ORDER BY advertiser_id, face, first_shown DESC, creative_id
-) different
+    ORDER BY advertiser_id, content, first_shown DESC, creative_id
+) distinct_ads
 ORDER BY first_shown DESC, creative_id
 """)
 
@@ -90,7 +90,7 @@ CROSS JOIN LATERAL (
             WHERE domain = requested.domain AND format = wanted.format AND last_shown >= :start
             ORDER BY last_shown DESC NULLS LAST LIMIT :looked_at
         )
-    ) looked_at
+    ) sample
     WHERE last_shown >= :start AND first_shown < :end LIMIT :looked_at
 ) found
 ORDER BY date_part('day', least(last_shown, :end) - first_shown) DESC, is_read DESC, is_early DESC,
@@ -134,19 +134,19 @@ def read_candidates(
     }
     newest_rows = as_named_tuples(connection.execute(_SELECT_NEWEST_ADS, parameters).all())
     by_start = [row for row in newest_rows if row.is_read or with_longest]
-    by_duration: Sequence[Sequence[Any]] = ()
+    by_duration: Sequence[Row[Any]] = ()
     if with_longest:
         by_duration = connection.execute(_SELECT_LONGEST_RUNNING_ADS, parameters).all()
     # Keep only the ads of accounts that advertise for the domain's owner.
-    accounts = {_account_of(row) for row in (*by_start, *by_duration)}
+    accounts = {(row.domain, row.advertiser_id) for row in (*by_start, *by_duration)}
     days = period.first, period.last
     advertisers = read_period_advertisers(connection, accounts, days, viewer, clients=clients)
-    by_start = [row for row in by_start if _account_of(row) in advertisers]
-    by_duration = [row for row in by_duration if _account_of(row) in advertisers]
+    by_start = [row for row in by_start if (row.domain, row.advertiser_id) in advertisers]
+    by_duration = [row for row in by_duration if (row.domain, row.advertiser_id) in advertisers]
     # A domain's top row is certain to be its longest-running ad only if it is among the oldest.
     longest_ids: dict[str, str] = {}
-    for name, _advertiser_id, creative_id, is_early, _is_read in by_duration:
-        longest_ids.setdefault(name, creative_id if is_early else "")
+    for row in by_duration:
+        longest_ids.setdefault(row.domain, row.creative_id if row.is_early else "")
     newest = _first_keys(by_start, 1)  # Fallback for domains without any ad content.
     newest |= _first_keys((row for row in by_start if row.is_read), _MAX_CANDIDATES)
     lasting = _first_keys(by_duration, _MAX_CARDS)
@@ -156,23 +156,25 @@ def read_candidates(
             newest=[ads_by_key[key] for key in newest.get(domain.name, ())],
             lasting=[ads_by_key[key] for key in lasting.get(domain.name, ())],
             longest_id=longest_ids.get(domain.name, ""),
-            payers={key[1]: name for key, name in advertisers.items() if key[0] == domain.name},
+            payers={
+                advertiser_id: name
+                for (advertised, advertiser_id), name in advertisers.items()
+                if advertised == domain.name
+            },
         )
         for domain in domains
     }
 
 
-def _account_of(row: Sequence[Any]) -> tuple[str, str]:
-    """Return (domain, advertiser ID), the first two columns of both ad queries."""
-    return row[0], row[1]
-
-
-def _first_keys(rows: Iterable[Sequence[Any]], limit: int) -> dict[str, list[tuple[str, str, str]]]:
+def _first_keys(rows: Iterable[Row[Any]], limit: int) -> dict[str, list[tuple[str, str, str]]]:
     """Return (domain, advertiser ID, creative ID) for the first `limit` ads of each domain."""
-    keys: dict[str, list[tuple[str, str, str]]] = {}
-    for key in dict.fromkeys((row[0], row[1], row[2]) for row in rows):
-        keys.setdefault(key[0], []).append(key)
-    return {domain: domain_keys[:limit] for domain, domain_keys in keys.items()}
+    keys_by_domain: dict[str, list[tuple[str, str, str]]] = {}
+    for row in rows:
+        key = row.domain, row.advertiser_id, row.creative_id
+        keys = keys_by_domain.setdefault(row.domain, [])
+        if len(keys) < limit and key not in keys:
+            keys.append(key)
+    return keys_by_domain
 
 
 def choose_cards(
@@ -192,12 +194,13 @@ def choose_cards(
     if not lasting or lasting[0] in cards:
         return cards
     # The longest-running ad replaces any card that duplicates it, except a featured ad.
-    duplicates = [
-        card
-        for card in cards
-        if has_visible_content(card) and len(_distinct([card, lasting[0]])) == 1
-    ]
-    return [*(card for card in cards if card in featured or card not in duplicates), lasting[0]]
+    longest = lasting[0]
+    others = [card for card in cards if card in featured or not _is_duplicate(card, longest)]
+    return [*others, longest]
+
+
+def _is_duplicate(card: StoredAd, other: StoredAd) -> bool:
+    return has_visible_content(card) and len(_distinct([card, other])) == 1
 
 
 def has_visible_content(stored: StoredAd) -> bool:
@@ -212,11 +215,15 @@ def _distinct(ads: Sequence[StoredAd]) -> Sequence[StoredAd]:
     For variety, "Oak - Boots" moves back if "Oak - Tents" came before. Headlines with a raw
     placeholder, such as {City}, go last.
     """
-    ranked: dict[object, tuple[bool, bool, StoredAd]] = {}
-    openings = set()
-    for stored in (group.ads[0] for group in group_into_cards(ads)):
+    by_headline: dict[object, StoredAd] = {}
+    ranks = {}
+    seen_openings = set()
+    for group in group_into_cards(ads):
+        stored = group.ads[0]
         headline = stored.content.words.headline or stored.ad.creative_id
-        opening = re.split(" [-–|] ", headline)[0]
-        ranked.setdefault(headline_key(headline), ("{" in headline, opening in openings, stored))
-        openings.add(opening)
-    return [stored for *_rank, stored in sorted(ranked.values(), key=lambda entry: entry[:2])]
+        key, opening = headline_key(headline), re.split(" [-–|] ", headline)[0]
+        if key not in by_headline:
+            by_headline[key] = stored
+            ranks[key] = "{" in headline, opening in seen_openings
+        seen_openings.add(opening)
+    return [by_headline[key] for key in sorted(ranks, key=lambda key: ranks[key])]

@@ -144,13 +144,7 @@ def read_competitor_report(
         filter_events=hidden.filter_events,
     )
     all_changes = [options.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]
-    # Leave out rows that are unticked, unconfirmed and not ticked, or newer than a legacy link.
-    unconfirmed: set[str] = set()
-    if options.ticked is not None:
-        unconfirmed = unconfirmed_keys(all_changes).difference(options.ticked)
-    left_out = unconfirmed.union(
-        options.unticked, _read_unseen_keys(connection, options, all_changes)
-    )
+    left_out = _read_left_out_keys(connection, options, all_changes)
     ticked = (without_unticked(rival, left_out) for rival in all_changes)
     reported = [rival for rival in ticked if rival.listed or rival.more]
     changes = with_mentions(reported, mentions, options.ticked or ())
@@ -206,6 +200,19 @@ def _read_early_counts(connection: Connection, base: Report) -> Mapping[DomainNa
     return {domain: count for domain, count in counts.items() if count.day <= latest}
 
 
+def _read_left_out_keys(
+    connection: Connection, options: ReportOptions, changes: Sequence[RivalChanges]
+) -> set[str]:
+    """Return the keys of unticked rows, rows newer than a legacy link, and unconfirmed rows.
+
+    An unconfirmed row is included in the report if the author has ticked it.
+    """
+    left_out = _read_unseen_keys(connection, options, changes).union(options.unticked)
+    if options.ticked is not None:
+        left_out |= unconfirmed_keys(changes).difference(options.ticked)
+    return left_out
+
+
 def _read_unseen_keys(
     connection: Connection, options: ReportOptions, changes: Sequence[RivalChanges]
 ) -> set[str]:
@@ -225,10 +232,10 @@ def _read_unseen_keys(
 def _split_off_unconfirmed(changes: RivalChanges) -> RivalChanges:
     """Give each unconfirmed offer nested under a volume change its own row, to be ticked."""
     rows = (*changes.listed, *changes.further)
-    doubted = [
+    added = [
         replace(child, place=row.place) for row in rows for child in row.under if child.is_doubted
     ]
-    return replace(changes, further=[*changes.further, *doubted], more=changes.more + len(doubted))
+    return replace(changes, further=[*changes.further, *added], more=changes.more + len(added))
 
 
 def _read_ads_of_rows(

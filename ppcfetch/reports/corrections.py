@@ -22,12 +22,7 @@ from ppcfetch.reports.clause_cuts import cut_clauses, find_quotation_in, has_cla
 from ppcfetch.reports.dependencies import FALL, IDLE
 from ppcfetch.reports.page_cuts import cut_claims, find_quoted
 from ppcfetch.reports.stored_page import StoredPage, dependent_elements, drop_invalidated
-from ppcfetch.reports.withdrawals import (
-    BRAND_USE,
-    MENTION,
-    InvalidatedParts,
-    ReportedClaim,
-)
+from ppcfetch.reports.withdrawals import BRAND_USE, MENTION, InvalidatedParts, ReportedClaim
 
 _NOUN_BY_KIND: Mapping[str, str] = {
     Kind.ADS_LAUNCHED: _("launch"),

@@ -40,7 +40,6 @@ SELECT domain, {DATES_AS_OF_SQL} AS checked_at,
 FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND {DATES_AS_OF_SQL} >= :start
 """)
 
-
 _MAX_PER_BENEFIT = 3
 """A report shows at most this many offers per shop and benefit, besides pinned ones."""
 _CATALOGUE_THRESHOLD = 10
@@ -110,7 +109,8 @@ class Shop:
     def best(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
         """Return the best offers for the buyer, round-robin by unit, and the number omitted."""
         offers = [entry for entry in self.offers if entry.benefit == benefit]
-        sign = 1 if benefit == Benefit.PRICE else -1
+        sign = 1 if benefit == Benefit.PRICE else -1  # Low prices first, but big discounts.
+        # The second sort decides, and the first breaks its ties.
         offers.sort(key=lambda entry: (sign * (entry.value or 0), entry.offer.headline))
         offers.sort(key=lambda entry: (entry.rank, entry.value is None, -entry.offer.ads))
         shown = sorted(offers[:most], key=lambda entry: (entry.value is None, entry.unit))
@@ -199,7 +199,8 @@ def find_offers(
     )
     rows = selection.find(domain, words=words, most=_MAX_SEARCH_RESULTS)
     [shop] = _build_shops(selection, [domain], rows)
-    return shop.offers, rows[0].found - len(rows) if rows else 0
+    omitted = rows[0].found - len(rows) if rows else 0
+    return shop.offers, omitted
 
 
 def fill_shops(

@@ -31,11 +31,7 @@ from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import group_events, is_minor
-from ppcfetch.news.queries.selection import (
-    EventFilter,
-    read_events,
-    with_details,
-)
+from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.reports.cards import choose_cards, has_visible_content, read_candidates
 from ppcfetch.reports.period import ReportPeriod
@@ -247,14 +243,14 @@ def with_newest_ads(  # noqa: PLR0913 - options with defaults
     candidates = (card for pool in pools.values() for card in (*pool.newest, *pool.lasting))
     allowed = {(card.domain, card.ad.creative_id) for card in filter_ads([*featured, *candidates])}
     for domain, pool in pools.items():
-        featured_ads, newest, lasting = (
-            [card for card in ads if (domain, card.ad.creative_id) in allowed]
-            for ads in (featured, pool.newest, pool.lasting)
-        )
+        newest = [card for card in pool.newest if (domain, card.ad.creative_id) in allowed]
+        lasting = [card for card in pool.lasting if (domain, card.ad.creative_id) in allowed]
         featured_ads = [
             card
-            for card in featured_ads
-            if card.domain == domain and (card.ad.last_shown or period.start) >= period.start
+            for card in featured
+            if card.domain == domain
+            and (domain, card.ad.creative_id) in allowed
+            and (card.ad.last_shown or period.start) >= period.start
         ]
         cards = choose_cards(featured_ads, newest, lasting, facts[domain].day)
         result[domain] = replace(

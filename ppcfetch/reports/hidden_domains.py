@@ -48,7 +48,7 @@ class HiddenDomains:
         """Return the targets of the brand uses that belong to a hidden domain, or name one."""
         if not uses:
             return set()
-        advertisers = self._read_advertisers(use.target for use in uses)
+        advertisers = self._hidden_among(use.target for use in uses)
         # The client's own name reveals nothing, even if oak.de is hidden in a report to oak.fr.
         labels = {_label_of(DomainName(domain)) for domain in self._domains}
         labels -= set(map(_label_of, (self.options.client, *(self.options.rivals or ()))))
@@ -63,9 +63,11 @@ class HiddenDomains:
 
         If an agency works for both the hidden domain and the ad's, the ad reveals nothing.
         """
-        accounts = {str(ad.id): ad.key[:2] for ad in saved}
-        advertisers = self._read_advertisers(account[1] for account in accounts.values())
-        shared = {account for account in accounts.values() if account[1] in advertisers}
+        accounts = {str(ad.id): ad.key[:2] for ad in saved}  # Each is (domain, advertiser ID).
+        hidden = self._hidden_among(advertiser for _domain, advertiser in accounts.values())
+        shared = {
+            (domain, advertiser) for domain, advertiser in accounts.values() if advertiser in hidden
+        }
         _verdicts, owners = read_verdicts_and_owners(self.connection, shared, self.options.user_id)
         third_parties = shared.difference(owners)
         return {ad_id for ad_id, account in accounts.items() if account in third_parties}
@@ -76,20 +78,20 @@ class HiddenDomains:
         "Oak Ltd started 25 ads for elm.example" is dropped, whereas "Elm cut a price, paid for by
         Oak Ltd" only loses its last words.
         """
-        advertisers = self._read_advertisers(event.advertiser_id for event in events)
-        kept = []
+        advertisers = self._hidden_among(event.advertiser_id for event in events)
+        filtered = []
         for event in events:
             if event.advertiser_id not in advertisers:
-                kept.append(event)
+                filtered.append(event)
             elif event.act:
-                kept += without_third_parties([replace(event, payer="")])
+                filtered += without_third_parties([replace(event, payer="")])
             elif event.move and event.is_owners:
-                kept.append(replace(event, payer=""))
-        return kept
+                filtered.append(replace(event, payer=""))
+        return filtered
 
     def filter_facts(self, by_domain: Mapping[DomainName, Facts]) -> dict[DomainName, Facts]:
         """Return the facts without "paid for by" where it would name a hidden advertiser."""
-        hidden = self._read_advertisers(key for entry in by_domain.values() for key in entry.payers)
+        hidden = self._hidden_among(key for entry in by_domain.values() for key in entry.payers)
         return {
             domain: replace(
                 entry, payers={key: name for key, name in entry.payers.items() if key not in hidden}
@@ -100,7 +102,7 @@ class HiddenDomains:
     def filter_shops(self, shops: Sequence[Shop]) -> list[Shop]:
         """Return the offer table without "paid for by" where it would name a hidden advertiser."""
         offers = (current.offer for shop in shops for current in shop.offers)
-        hidden = self._read_advertisers(offer.advertiser_id for offer in offers if offer.payer)
+        hidden = self._hidden_among(offer.advertiser_id for offer in offers if offer.payer)
 
         def without_payer(current: CurrentOffer) -> CurrentOffer:
             if current.offer.advertiser_id not in hidden:
@@ -115,7 +117,7 @@ class HiddenDomains:
             return []  # A legacy link stays as it was sent.
         return self.connection.scalars(_SELECT_HIDDEN_DOMAINS, self.options.values).all()
 
-    def _read_advertisers(self, advertiser_ids: Iterable[str | None]) -> Collection[str]:
+    def _hidden_among(self, advertiser_ids: Iterable[str | None]) -> Collection[str]:
         """Return those advertisers that have ads to a hidden domain.
 
         One that is marked as "somebody else" there, such as a coupon site, does not count.
@@ -127,7 +129,8 @@ class HiddenDomains:
         rows = self.connection.execute(_SELECT_ADVERTISED_DOMAINS, parameters)
         accounts = [(row.domain, row.advertiser_id) for row in rows]
         verdicts = read_given_verdicts(self.connection, accounts, self.options.user_id)
-        return {account[1] for account in accounts if verdicts.get(account) is not Verdict.OTHER}
+        related = (account for account in accounts if verdicts.get(account) is not Verdict.OTHER)
+        return {advertiser for _domain, advertiser in related}
 
 
 def read_revealing(

@@ -26,12 +26,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.reports.corrections import Correction, correct_page
 from ppcfetch.reports.dependencies import read_copy_change_kinds
-from ppcfetch.reports.edits import (
-    Edits,
-    lock_hidden_names,
-    redact_texts,
-    without_hidden_names,
-)
+from ppcfetch.reports.edits import Edits, lock_hidden_names, redact_texts, without_hidden_names
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import ReportOptions, not_in_list_error, require_rivals
 from ppcfetch.reports.saved_ads import SavedAd, read_saved

@@ -5,7 +5,7 @@ the list. A topic is an offer's ID.
 """
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from math import ceil
@@ -21,10 +21,8 @@ from ppcfetch.lists.roles import Roles, read_roles
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import is_minor, is_warning, split_biggest, with_clients
 from ppcfetch.news.queries.history import is_unfinished
-from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
-from ppcfetch.news.queries.selection import (
-    EventFilter,
-)
+from ppcfetch.news.queries.ranked_news import BiggestEvents, RankedNews, read_ranked_news
+from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.reports.active_ads import count_active_ads
 from ppcfetch.reports.current_offers import Shop, fill_shops, read_main_offers
 from ppcfetch.reports.offer_selection import OfferSelection
@@ -179,25 +177,13 @@ def read_overview(
         ],
         adapt=partial(with_clients, rivals=rivals),
     )
-    # List each domain's biggest rows. Count the others, including unloaded ones (`news.further`).
-    listed, further = split_biggest(news.rows, _MAX_DOMAIN_UPDATES)
+    listed, unlisted = split_biggest(news.rows, _MAX_DOMAIN_UPDATES)
     ranked = _in_fair_order(listed)
-    extra_counts = Counter(row.domain.name for row in further)
-    extra_counts.update(name for name, _kind in news.further.elements())
     pages = max(1, ceil(len(ranked) / _PAGE_SIZE))
     page = min(max(1, page), _MAX_PAGE, pages)
     [events] = news.detailed(ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE])
-    minor_domains = (row.domain.name for row in news.rows if is_minor(row))
-    changed = sorted(
-        {*extra_counts, *minor_domains, *news.changed}, key=lambda name: (-extra_counts[name], name)
-    )
     active_ads = count_active_ads(connection, compared[:_MAX_CHARTS], period)
-    # Choose the top story, preferably a rival's. A row that `is_only_listed` is not eligible.
-    opening = news.opening(row for row in ranked if row.domain in rivals)
-    if opening is None:
-        eligible = [row for row in ranked if not row.is_only_listed]
-        if eligible:
-            [[opening]] = news.detailed(eligible[:1])
+    opening = _choose_opening(news, ranked, rivals)
     return ListOverview(
         period=period,
         listed=list_offers,
@@ -208,13 +194,37 @@ def read_overview(
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
         opening=opening and in_tense_of(period, opening, is_over=is_over),
-        further={DomainName(name): extra_counts[name] for name in changed},
+        further=_count_unlisted(news, unlisted),
     )
 
 
 def is_list_unfinished(connection: Connection, list_id: int) -> bool:
     """Return `ListOverview.is_unfinished` alone, which is quick enough to be polled."""
     return is_unfinished(connection, _compared_domains(read_roles(connection, list_id)))
+
+
+def _choose_opening(
+    news: RankedNews, ranked: Sequence[Event], rivals: Collection[DomainName]
+) -> Event | None:
+    """Return the top story, preferably a rival's. A row that `is_only_listed` is not eligible."""
+    opening = news.opening(row for row in ranked if row.domain in rivals)
+    if opening is not None:
+        return opening
+    eligible = [row for row in ranked if not row.is_only_listed]
+    if not eligible:
+        return None
+    [detailed] = news.detailed(eligible[:1])
+    return detailed[0]
+
+
+def _count_unlisted(news: RankedNews, unlisted: Sequence[Event]) -> dict[DomainName, int]:
+    """Count each changed domain's `unlisted` rows and the updates that were not even loaded."""
+    counts = Counter(row.domain.name for row in unlisted)
+    counts.update(name for name, _kind in news.further.elements())
+    with_minor_changes = {row.domain.name for row in news.rows if is_minor(row)}
+    changed = {*counts, *with_minor_changes, *news.changed}
+    most_first = sorted(changed, key=lambda name: (-counts[name], name))
+    return {DomainName(name): counts[name] for name in most_first}
 
 
 def _in_fair_order(ranked: Sequence[Event]) -> list[Event]:

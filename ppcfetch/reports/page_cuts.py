@@ -10,7 +10,7 @@ as `event:12`. The patterns and CSS classes here match stored HTML, and must not
 """
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from lxml.html import HtmlElement
@@ -40,6 +40,10 @@ _LATER_CLAUSE_PATTERN = re.compile(rf"{_QUOTE}|(;(?:{_QUOTE}|(?!{_FINAL_FULL_STO
 """Captures a clause that starts with a semicolon, skipping semicolons inside quotations."""
 _FIRST_STEP_PATTERN = re.compile(rf"(?:{_QUOTE}|(?! for )[^;,])*")
 """Matches the text after a quoted offer, up to where later changes or other wordings begin."""
+_LIST_SEPARATOR = "(?:,? and |, )"
+
+_RowKey = frozenset[str]
+"""A row's dependencies, which identify the row and its sentence in the summary."""
 
 
 class _Cut(NamedTuple):
@@ -49,40 +53,26 @@ class _Cut(NamedTuple):
     later_steps: str
     """The end of the row's sentence, if it reports a later change that was withdrawn."""
 
-    def is_in(self, words: str) -> bool:
+    def occurs_in(self, words: str) -> bool:
         return any(contains_phrase(words, phrase) for phrase in self.phrases)
 
 
 def cut_claims(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -> None:
     """Remove the withdrawn claims from a page, in place. `claims` is keyed by dependency."""
     withdrawn = {dependency: claim for dependency, claim in claims.items() if claim.withdrawn_on}
-    # Decide which rows survive. A row is identified by its set of dependencies.
-    surviving, dropped = {}, []
-    for row in body.xpath(_ROWS_XPATH):
-        dependencies = element_dependencies(row)
-        row_claims = [claims[dependency] for dependency in dependencies & claims.keys()]
-        if _row_survives(row, row_claims):
-            row_withdrawn = [claim for claim in row_claims if claim.withdrawn_on]
-            surviving[dependencies] = _plan_cut(row, row_withdrawn)
-        else:
-            dropped.append(dependencies)
-    # Then shorten or drop each element that depends on a withdrawn claim.
+    surviving_rows, dropped_rows = _plan_rows(body, claims)
     examples = set(body.xpath(EXAMPLES_XPATH))
     for part in body.findall(".//*[@data-rests-on]"):
         dependencies = element_dependencies(part)
         lost = dependencies & withdrawn.keys()
-        loses_only_endings = all(withdrawn[key].kind in ENDINGS for key in lost)
-        if not lost or (part in examples and loses_only_endings):
+        if not lost:
             continue
-        if dependencies in surviving and part not in examples:
-            _shorten(part, surviving[dependencies])
-            continue
-        # `row <= dependencies` means that the element covers that whole row, as a total does.
-        in_surviving_rows = {key for row in surviving if row <= dependencies for key in row}
-        covers_dropped_row = dependencies not in surviving and any(
-            row <= dependencies for row in dropped
-        )
-        if covers_dropped_row or not in_surviving_rows.issuperset(lost):
+        is_example = part in examples
+        if is_example and all(withdrawn[key].kind in ENDINGS for key in lost):
+            continue  # An ad or offer is still a true example if only its ending is withdrawn.
+        if dependencies in surviving_rows and not is_example:
+            _shorten(part, surviving_rows[dependencies])
+        elif _must_drop(dependencies, lost, surviving_rows, dropped_rows):
             part.drop_tree()
     for claim in withdrawn.values():
         for part in dependent_elements(body, claim.domain):
@@ -96,6 +86,40 @@ def find_quoted(parts: Iterable[HtmlElement], phrase: str) -> str:
     return str(min(matching, key=len, default=""))
 
 
+def _plan_rows(
+    body: HtmlElement, claims: Mapping[str, ReportedClaim]
+) -> tuple[dict[_RowKey, _Cut], list[_RowKey]]:
+    """Return the rows that survive, each with the text to cut from it, and the rows to drop."""
+    surviving, dropped = {}, []
+    for row in body.xpath(_ROWS_XPATH):
+        dependencies = element_dependencies(row)
+        row_claims = [claims[dependency] for dependency in dependencies & claims.keys()]
+        if _row_survives(row, row_claims):
+            withdrawn = [claim for claim in row_claims if claim.withdrawn_on]
+            surviving[dependencies] = _plan_cut(row, withdrawn)
+        else:
+            dropped.append(dependencies)
+    return surviving, dropped
+
+
+def _must_drop(
+    dependencies: frozenset[str],
+    lost: Collection[str],
+    surviving_rows: Collection[_RowKey],
+    dropped_rows: Collection[_RowKey],
+) -> bool:
+    """Return whether an element must go because its `lost` dependencies are withdrawn.
+
+    An element such as a total counts each row whose dependencies it includes. It stays only if it
+    counts no dropped row, and everything that it lost belongs to a surviving row that it counts.
+    """
+    counts_dropped_row = any(row <= dependencies for row in dropped_rows)
+    if counts_dropped_row and dependencies not in surviving_rows:
+        return True
+    in_counted_rows = {key for row in surviving_rows if row <= dependencies for key in row}
+    return not in_counted_rows.issuperset(lost)
+
+
 def _split_at_subject(row: HtmlElement) -> tuple[str, str]:
     """Return a row's main quotation and the text after it; both empty for a launch or stop."""
     quotes = row.xpath("p//bdi[not(@dir)][starts-with(., '“')]")
@@ -106,7 +130,8 @@ def _row_survives(row: HtmlElement, claims: Sequence[ReportedClaim]) -> bool:
     """Return whether the claim that opens a row is still valid."""
     if not any(claim.withdrawn_on for claim in claims):
         return True
-    if subject := _split_at_subject(row)[0]:
+    subject, _suffix = _split_at_subject(row)
+    if subject:
         quoted = [claim for claim in claims if contains_phrase(subject, claim.phrase)]
         opening = [claim for claim in quoted if claim.kind not in ENDINGS] or quoted
         return bool(opening) and not any(claim.withdrawn_on for claim in opening)
@@ -127,15 +152,16 @@ def _plan_cut(row: HtmlElement, withdrawn: Sequence[ReportedClaim]) -> _Cut:
         claim.kind in ENDINGS or not contains_phrase(other_text, claim.phrase)
         for claim in withdrawn
     )
-    return _Cut(phrases, _FIRST_STEP_PATTERN.sub("", suffix, count=1) if loses_later_step else "")
+    later_steps = _FIRST_STEP_PATTERN.sub("", suffix, count=1) if loses_later_step else ""
+    return _Cut(phrases, later_steps)
 
 
 def _without_quotations(clause: str, cut: _Cut) -> str:
     """Remove withdrawn quotations from a clause that lists them; return "" if none remains."""
-    for quote in map(re.escape, filter(cut.is_in, _QUOTE_PATTERN.findall(clause))):
+    for quote in map(re.escape, filter(cut.occurs_in, _QUOTE_PATTERN.findall(clause))):
         # Remove it with its separator: without “B”, `“A”, “B” and “C”` becomes `“A” and “C”`.
-        clause = re.sub(f"{quote}(?:,? and |, )(?=“)|(?<=”)(?:,? and |, ){quote}", "", clause)
-    return "" if cut.is_in(clause) else clause
+        clause = re.sub(f"{quote}{_LIST_SEPARATOR}(?=“)|(?<=”){_LIST_SEPARATOR}{quote}", "", clause)
+    return "" if cut.occurs_in(clause) else clause
 
 
 def _shorten(part: HtmlElement, cut: _Cut) -> None:
@@ -152,7 +178,7 @@ def _shorten(part: HtmlElement, cut: _Cut) -> None:
     for element in list(part.iter()):
         element.tail = element.tail and shorten(element.tail)
         element.text = element.text and shorten(element.text)
-        if not len(element) and cut.is_in(element.text or ""):
+        if len(element) == 0 and cut.occurs_in(element.text or ""):
             element.drop_tree()
     for members in part.find_class("members"):
         if members.find(".//bdi") is None:

@@ -34,12 +34,7 @@ from ppcfetch.reports.drafts import (
     merge_fields,
     without_empty,
 )
-from ppcfetch.reports.edits import (
-    Edits,
-    key_domain,
-    lock_hidden_names,
-    without_hidden_names,
-)
+from ppcfetch.reports.edits import Edits, key_domain, lock_hidden_names, without_hidden_names
 from ppcfetch.reports.period import ReportPeriod
 
 _MAX_SUBMISSION_IDS = 100

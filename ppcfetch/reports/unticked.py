@@ -43,21 +43,21 @@ CROSS JOIN LATERAL (
 _CONTENT_COLUMNS = "headline, description, picture_text, picture, look"
 
 _SELECT_AD_CONTENT = text(f"""
-SELECT requested.domain, requested.creative_id, said.*
+SELECT requested.domain, requested.creative_id, content.*
 FROM unnest(CAST(:domains AS text[]), CAST(:creatives AS text[])) AS requested (domain, creative_id)
 CROSS JOIN LATERAL (
     SELECT {_CONTENT_COLUMNS}, jsonb_path_query_array(earlier, '$[*].headline') AS earlier_headlines
     FROM ad_content WHERE creative_id = requested.creative_id AND domain = requested.domain OFFSET 0
-) said
+) content
 ORDER BY requested.creative_id
 """)
 
 _SELECT_LAUNCH_CONTENT = text(f"""
-SELECT DISTINCT said.* FROM ads CROSS JOIN LATERAL (
+SELECT DISTINCT content.* FROM ads CROSS JOIN LATERAL (
     SELECT {_CONTENT_COLUMNS}, CAST('[]' AS jsonb) AS earlier_headlines FROM ad_content
     WHERE (domain, advertiser_id, creative_id) = (ads.domain, ads.advertiser_id, ads.creative_id)
     OFFSET 0
-) said
+) content
 WHERE domain = :domain AND format = ANY(CAST(:formats AS smallint[]))
     AND first_shown >= :start AND first_shown < :end
 """)
@@ -75,17 +75,19 @@ def read_repeats(
     domains = {ad.domain.name for ad in ads}
     parameters: dict[str, list[str]] = {"domains": [], "creatives": []}
     for key in unticked:
-        domain, _slash, suffix = key.partition("/")
+        domain, _slash, creative_id = key.partition("/")  # Other kinds of key match no ad.
         if domain in domains:
             parameters["domains"].append(domain)
-            parameters["creatives"].append(suffix)
-    rows = connection.execute(_SELECT_AD_CONTENT, parameters) if parameters["domains"] else ()
-    return {
-        key_of_ad(ad): f"{row.domain}/{row.creative_id}"
-        for row in rows
-        for ad in ads
-        if ad.domain.name == row.domain and key_of_ad(ad) not in unticked and _is_duplicate(ad, row)
-    }
+            parameters["creatives"].append(creative_id)
+    if not parameters["domains"]:
+        return {}
+    ticked_ads = [ad for ad in ads if key_of_ad(ad) not in unticked]
+    repeats = {}
+    for row in connection.execute(_SELECT_AD_CONTENT, parameters):
+        for ad in ticked_ads:
+            if ad.domain.name == row.domain and _is_duplicate(ad, row):
+                repeats[key_of_ad(ad)] = f"{row.domain}/{row.creative_id}"
+    return repeats
 
 
 def _is_duplicate(stored: StoredAd, other: Row[Any]) -> bool:
@@ -188,16 +190,18 @@ class Unticked:
     @cached_property
     def _hidden_rows(self) -> dict[DomainName, list[RivalChange]]:
         """Each rival's excluded rows: main (`listed`), collapsed (`further`), nested (`under`)."""
-        return {
-            rival.domain: [
-                row
-                for parent in (*rival.listed, *rival.further)
-                for row in (parent, *parent.under)
-                if any(key in self.keys for key in (row.key, *row.former_keys))
-                or (rival.key_of_further in self.keys and row in rival.further)
-            ]
-            for rival in self.changes
-        }
+        hidden = {}
+        for rival in self.changes:
+            parents = (*rival.listed, *rival.further)
+            rows = [row for parent in parents for row in (parent, *parent.under)]
+            hidden[rival.domain] = [row for row in rows if self._hides_row(rival, row)]
+        return hidden
+
+    def _hides_row(self, rival: RivalChanges, row: RivalChange) -> bool:
+        if any(key in self.keys for key in (row.key, *row.former_keys)):
+            return True
+        # One checkbox unticks all of a rival's collapsed rows.
+        return rival.key_of_further in self.keys and row in rival.further
 
     def _names_client(self, stored: StoredAd) -> bool:
         """Return whether an ad shows one of its rival's unticked `quotes`."""
