@@ -129,12 +129,7 @@ def show_facts(
     if facts.day < activity.first_day:
         return ShownFacts(facts, _("No figures"), "", _("The archive keeps only a year."), chart)
     if comparison.ads is None:
-        if activity.completeness.knows(facts.day, facts.day):
-            reason = _(
-                "Its ads were removed from the archive, and no check saw until when they ran."
-            )
-        else:
-            reason = _("No check has read all the ads of that day.")
+        reason = _explain_missing_count(facts)
         return ShownFacts(facts, _("No count"), qualifier, reason, chart, dated=qualifier)
     figure, count = format_ad_count(comparison.ads), describe_count(comparison)
     if comparison.is_lower_bound and not comparison.ads:
@@ -142,19 +137,13 @@ def show_facts(
     if comparison.is_outdated:
         return ShownFacts(facts, count, qualifier, "", chart, dated=qualifier, figure=figure)
     baseline, caveat = describe_before(comparison), remark_on(activity, comparison, today)
+    sentences = [_describe_started(facts, caveat.began), _explain_mismatch(facts)] if axis else []
+    needs_disclaimer = bool(caveat.words) and not facts.running_ads and not is_stop_reported
+    sentences += _archive_notes(facts, needs_disclaimer=needs_disclaimer)
     # Either "53 running ads, up from about 28" or "22 … on average (June: 20)".
     baseline_template = ", {}" if comparison.direction and not comparison.is_average else " ({})"
-    sentences = [_describe_started(facts, caveat.began), _explain_mismatch(facts)] if axis else []
-    if comparison.is_before_lower_bound or activity.is_undercounted(comparison.first, facts.day):
-        sentences.append(_RARE_ADS_NOTE)
-    if facts.is_taken_down:
-        sentences.append(_("Its ads were removed from the archive."))
-    elif caveat.words and not (facts.running_ads or is_stop_reported):
-        sentences.append(_("Google’s public archive may not show every ad."))
-    endings = (
-        baseline_template.format(baseline) if baseline else "",
-        f"; {caveat}" if str(caveat) else "",
-    )
+    baseline_ending = baseline_template.format(baseline) if baseline else ""
+    caveat_ending = f"; {caveat}" if str(caveat) else ""
     formats = describe_formats(activity, comparison)
     basis = ""
     if baseline and not comparison.is_average:
@@ -163,9 +152,9 @@ def show_facts(
     return ShownFacts(
         facts,
         count,
-        qualifier + "".join(endings),
-        " ".join(filter(None, sentences)),
-        chart,
+        change=qualifier + baseline_ending + caveat_ending,
+        rest=" ".join(filter(None, sentences)),
+        chart=chart,
         dated=qualifier,
         remark=baseline,
         caveat=str(caveat),
@@ -173,10 +162,27 @@ def show_facts(
         past_day=facts.day if facts.day < activity.checked_on else None,
         figure=figure,
         formats=_("Its {}.").format(formats) if formats else "",
-        endings=endings,
+        endings=(baseline_ending, caveat_ending),
         none_since=caveat.none_since,
         basis=basis,
     )
+
+
+def _explain_missing_count(facts: Facts) -> str:
+    if facts.activity.completeness.knows(facts.day, facts.day):
+        return _("Its ads were removed from the archive, and no check saw until when they ran.")
+    return _("No check has read all the ads of that day.")
+
+
+def _archive_notes(facts: Facts, *, needs_disclaimer: bool) -> Iterator[str]:
+    """Yield the sentences that say why the archive may show too few of a domain's ads."""
+    comparison, activity = facts.numbers, facts.activity
+    if comparison.is_before_lower_bound or activity.is_undercounted(comparison.first, facts.day):
+        yield _RARE_ADS_NOTE
+    if facts.is_taken_down:
+        yield _("Its ads were removed from the archive.")
+    elif needs_disclaimer:
+        yield _("Google’s public archive may not show every ad.")
 
 
 def _count_suffix(facts: Facts, today: date) -> str:

@@ -24,11 +24,7 @@ from ppcfetch.formatting import day as format_day
 from ppcfetch.news.sentences.clause import Clause
 from ppcfetch.news_kinds import NEWS, Kind
 from ppcfetch.reports.brand_use import BrandUse
-from ppcfetch.reports.changes import (
-    RivalChange,
-    keys_of_offers,
-    unconfirmed_keys,
-)
+from ppcfetch.reports.changes import RivalChange, keys_of_offers, unconfirmed_keys
 from ppcfetch.reports.competitor_report import CompetitorReport
 from ppcfetch.reports.dependencies import FALL, IDLE
 from ppcfetch.reports.mention_rows import is_mention
@@ -201,37 +197,46 @@ def _summary(
     report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]
 ) -> Sequence[Sequence[Clause]]:
     """Return the summary's paragraphs: the top rivals' biggest changes, then counts of the rest."""
+    top_rows = _top_rows(report)
+    rivals = list(dict.fromkeys(domain for domain, _row in top_rows))
+    described = rivals[:_MAX_SUMMARY_RIVALS]
+    paragraphs = [
+        [summary_clause(domain, row, report.options.edits.wording_of(row))]
+        for domain, row in top_rows
+        if domain in described
+    ]
+    if not paragraphs and _key_of_figures(report) not in report.left_out:
+        paragraphs = [[_summarise_figures(report, facts)]]
+    other_rows = [(domain, row) for domain, row in top_rows if domain not in described]
+    counts = _count_clauses(report, other_rows)
+    return [*paragraphs, counts] if counts else paragraphs
+
+
+def _top_rows(report: CompetitorReport) -> list[tuple[DomainName, RivalChange]]:
+    """Return each rival's top change and its top mention of the client, the lead first."""
     edits, began = report.options.edits, report.options.period.first
     rows = [(rival.domain, row) for rival in report.changes for row in rival.listed]
     rows.sort(key=lambda pair: (not edits.is_lead(pair[1]), pair[1].place))
-    # Pick each rival's top change and, separately, its top mention of the client.
-    biggest: dict[tuple[DomainName, bool], RivalChange] = {}
+    top_rows: dict[tuple[DomainName, bool], tuple[DomainName, RivalChange]] = {}
     for domain, row in rows:
         is_removal = row.is_takedown and (row.day or date.min) >= began
         if (row.sentence and not row.is_only_listed) or is_removal or edits.is_lead(row):
-            biggest.setdefault((domain, is_mention(row)), row)
-    rivals = list(dict.fromkeys(domain for domain, _is_mention in biggest))
-    sentences = [
-        summary_clause(domain, row, edits.wording_of(row))
-        for (domain, _is_mention), row in biggest.items()
-        if domain in rivals[:_MAX_SUMMARY_RIVALS]
-    ]
-    if not sentences and _key_of_figures(report) not in report.left_out:
-        sentences = [_summarise_figures(report, facts)]
-    paragraphs = [[clause] for clause in sentences]
+            top_rows.setdefault((domain, is_mention(row)), (domain, row))
+    return list(top_rows.values())
 
-    # The last paragraph counts the remaining rivals and the brand uses.
+
+def _count_clauses(
+    report: CompetitorReport, other_rows: Sequence[tuple[DomainName, RivalChange]]
+) -> list[Clause]:
+    """Return the sentences that count the rivals of `other_rows`, and the uses of the brand."""
     counts = []
-    others = rivals[_MAX_SUMMARY_RIVALS:]
-    if others:
+    if other_rows:
+        rivals = {domain for domain, _row in other_rows}
         words = plural(
-            len(others), "{} other rival changed its ads.", "{} other rivals changed their ads."
+            len(rivals), "{} other rival changed its ads.", "{} other rivals changed their ads."
         )
-        dependencies: list[str] = []
-        for (domain, _is_mention), row in biggest.items():
-            if domain in others:
-                dependencies += opening_dependencies(domain, row)
-        counts.append(Clause((words,), dependencies))
+        keys = [key for domain, row in other_rows for key in opening_dependencies(domain, row)]
+        counts.append(Clause((words,), keys))
     uses = [use for use in report.brand_uses if use.ads]
     if uses:
         words = plural(
@@ -239,9 +244,9 @@ def _summary(
             "Your brand was used by {} advertiser.",
             "Your brand was used by {} advertisers.",
         )
-        dependencies = [key for use in uses for key in _use_dependencies(report, use)]
-        counts.append(Clause((words,), dependencies))
-    return [*paragraphs, counts] if counts else paragraphs
+        keys = [key for use in uses for key in _use_dependencies(report, use)]
+        counts.append(Clause((words,), keys))
+    return counts
 
 
 def _summarise_figures(report: CompetitorReport, facts: Mapping[DomainName, ShownFacts]) -> Clause:
@@ -314,8 +319,10 @@ def _caption(period: ReportPeriod, stored: StoredAd, until: date) -> str:
     ended = _("{}, on {}") if first == last else _("{}, {} to {}")
     template = _("{}, since {}") if last >= until - ARCHIVE_LAG else ended
     headline = sanitise_text(stored.content.words.headline, _MAX_QUOTE_LENGTH)
-    is_hidden = headline and stored.content.picture and ad.format is not AdFormat.TEXT
-    name = f"“{isolate_bidi(headline)}”" if is_hidden else AD_KIND_LABELS[ad.format]
+    is_picture_ad = stored.content.picture and ad.format is not AdFormat.TEXT
+    name = (
+        f"“{isolate_bidi(headline)}”" if headline and is_picture_ad else AD_KIND_LABELS[ad.format]
+    )
     # If the years differ, both days get a year.
     last_period = period if first.year == last.year else ReportPeriod(first, last)
     return template.format(name, _short_day(period, first), _short_day(last_period, last))

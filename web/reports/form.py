@@ -1,9 +1,12 @@
 """Prefill the client report form, and parse it into `ReportOptions`.
 
 The author ticks the news rows, saved ads and findings (third parties that used the client's brand)
-to include. `views` passes in three lists of checkbox keys: `ticked` has the ordinary boxes,
-`confirmed` the opt-in boxes for content that is unverified or reveals an unticked rival, and
-`was_ticked` the boxes that were ticked when the form was rendered.
+to include. A saved ad's or finding's *target* is its ID. `views` passes in three lists of keys:
+
+- `ticked` has the ordinary boxes, whose key is a target or the key of a row.
+- `confirmed` has the *opt-in* boxes, for content that is unverified or reveals an unticked rival.
+  Their keys come from `_opt_in_key`, or are those of rows.
+- `was_ticked` has the boxes that were ticked when the form was rendered.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -72,6 +75,17 @@ class CheckboxState:
     """The keys that the author has deliberately left out, now or earlier."""
     note_hashes: str
     """Hashes of the saved ads' notes. The form sends them back, to detect concurrent edits."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Ticks:
+    """The submitted checkboxes. `ticked` and `was_ticked` include the targets of opt-in boxes."""
+
+    ticked: set[str]
+    was_ticked: set[str]
+    confirmed: set[str]
+    opted_in: set[str]
+    """The targets whose opt-in key is in `confirmed`."""
 
 
 def prefill_form(
@@ -149,8 +163,8 @@ def read_checkboxes(
     all_uses = _read_findings(options)
     uses = {use.target: use for use in all_uses[:_MAX_FINDINGS]}
 
-    # Whatever reveals an unticked rival needs a tick under a key of its own, so that no tick counts
-    # which was given while the report still named the rival.
+    # A target that reveals an unticked rival gets a different key, so that a tick given while the
+    # report still named that rival does not count.
     revealing = read(read_revealing, options, list(uses.values()), list(saved.values()))
     opt_in_keys = {target: _opt_in_key(options.client, "use", target) for target in uses}
     opt_in_keys |= {target: _opt_in_key(options.client, "hidden", target) for target in revealing}
@@ -159,24 +173,12 @@ def read_checkboxes(
     opt_ins = {target: key for target, key in opt_in_keys.items() if target not in preticked}
     _confirm_new_ticks(form, opt_ins)
 
-    # Read the ticks. An opt-in finding arrives under its key, and is mapped back to its target.
-    confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
-    if len(confirmed) > _MAX_KEYS:
-        raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_MAX_KEYS)))
-    ticked = confirmed.union(form.getlist("ticked"))
-    was_ticked = set(form.getlist("was_ticked"))
-    opted_in = {target for target, key in opt_in_keys.items() if key in confirmed}
-    # Since the form preticked a box, its finding may have lost its verdict, or its rival may have
-    # been unticked. Ignore that tick, but record no untick.
-    suggested = (ticked & opt_ins.keys()) - opted_in
-    ticked = (ticked - suggested) | opted_in
-    was_opted_in = {target for target, key in opt_in_keys.items() if key in was_ticked}
-    was_ticked = (was_ticked - suggested) | was_opted_in
-    ticked = _with_collapsed_rows(form, ticked, was_ticked)
+    ticks = _read_ticks(form, opt_in_keys, needs_opt_in=opt_ins)
+    ticked = _with_collapsed_rows(form, ticks.ticked, ticks.was_ticked)
 
     # Left out: unticked earlier or in this submission, and not ticked again.
-    rows = set(filter(ROW_KEY.fullmatch, was_ticked)).difference(opt_in_keys.values())
-    shown_as_ticked = was_ticked & {*saved, *uses, *rows}
+    rows = set(filter(ROW_KEY.fullmatch, ticks.was_ticked)).difference(opt_in_keys.values())
+    shown_as_ticked = ticks.was_ticked & {*saved, *uses, *rows}
     left_out = {*unticked, *shown_as_ticked} - ticked
     if len(left_out) > _MAX_KEYS:
         raise NotAllowedNow(_("At most {} rows can be unticked.").format(number(_MAX_KEYS)))
@@ -190,7 +192,7 @@ def read_checkboxes(
     def build_box(target: str, name: str, detail: str) -> Box:
         if target in revealing:
             detail += _(", linked to a company that this report does not name")
-        if target in opt_ins or target in opted_in:
+        if target in opt_ins or target in ticks.opted_in:
             return Box(opt_in_keys[target], name, detail, target in ticked, "confirmed")
         return Box(target, name, detail, target in ticked)
 
@@ -200,7 +202,7 @@ def read_checkboxes(
             saved=[ad for key, ad in saved.items() if key in ticked],
             findings=ticked & set(uses),
             unticked=set(filter(ROW_KEY.fullmatch, left_out)),
-            ticked=confirmed,
+            ticked=ticks.confirmed,
         ),
         saved=[
             build_box(key, title_of(ads[ad.key]), ad.domain.unicode)
@@ -220,6 +222,27 @@ def require_same_notes(options: ReportOptions, form: MultiDict[str, str]) -> Non
     shown_hashes = form.get("note_hashes", "").split()
     if shown_hashes and any(_note_hash(ad) not in shown_hashes for ad in options.saved):
         raise NotAllowedNow(_("A note has changed meanwhile. Read it, then create the link again."))
+
+
+def _read_ticks(
+    form: MultiDict[str, str], opt_in_keys: Mapping[str, str], needs_opt_in: Collection[str]
+) -> _Ticks:
+    """Read the checkboxes. `opt_in_keys` maps targets to their keys. Raises: NotAllowedNow."""
+    confirmed = set(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
+    if len(confirmed) > _MAX_KEYS:
+        raise NotAllowedNow(_("At most {} rows can be ticked.").format(number(_MAX_KEYS)))
+    ticked, was_ticked = confirmed.union(form.getlist("ticked")), set(form.getlist("was_ticked"))
+    opted_in = {target for target, key in opt_in_keys.items() if key in confirmed}
+    was_opted_in = {target for target, key in opt_in_keys.items() if key in was_ticked}
+    # Since the form preticked a box, its finding may have lost its verdict, or its rival may have
+    # been unticked. Ignore that tick, but record no untick.
+    outdated = ticked.intersection(needs_opt_in) - opted_in
+    return _Ticks(
+        ticked=(ticked - outdated) | opted_in,
+        was_ticked=(was_ticked - outdated) | was_opted_in,
+        confirmed=confirmed,
+        opted_in=opted_in,
+    )
 
 
 def _read_findings(options: ReportOptions) -> Sequence[BrandUse]:

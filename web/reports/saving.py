@@ -89,15 +89,15 @@ def save_changes(
     baseline, current = _parse_fields(form, _WAS_PREFIX), _parse_fields(form)
     # If the author typed first, and then pressed a `period` button or changed the dates (the page's
     # script sends `typed_before_dates`), the text belongs to the period that was shown.
-    if shown_period and ("period" in form or "typed_before_dates" in form):
+    is_leaving_period = "period" in form or "typed_before_dates" in form
+    if shown_period and is_leaving_period:
         period = shown_period
     elif shown_period != period:  # Text typed along with new dates belongs to the new period.
-        unchanged = {
-            key
-            for key, value in baseline.items()
-            if current.get(key) == value and not _is_for_all_periods(key)
+        current = {
+            field: value
+            for field, value in current.items()
+            if _is_for_all_periods(field) or value != baseline.get(field)
         }
-        current = {key: value for key, value in current.items() if key not in unchanged}
         baseline = _fields_for_all_periods(baseline)
     key = _form_key(options.list_id, options.client, period, links)
     if _DRAFT_OF not in form:  # A script sent the form, so its values overwrite the saved ones.
@@ -243,11 +243,11 @@ def _parse_fields(full_form: Form, prefix: str = "") -> dict[str, str]:
         with suppress(InvalidDomain):
             rivals.add(DomainName.parse(typed).name)
     lines = edit_fields(edits_in(form)) | {field: form.get(field, "") for field in _ONE_LINE_FIELDS}
-    return without_empty(
-        {field: clean_line(value) for field, value in lines.items()}
-        | {"comment": clean_lines(form.get("comment", "")), "rival": join_keys(rivals)}
-        | {"confirmed": join_keys(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))}
-    )
+    fields = {field: clean_line(value) for field, value in lines.items()}
+    fields["comment"] = clean_lines(form.get("comment", ""))
+    fields["rival"] = join_keys(rivals)
+    fields["confirmed"] = join_keys(filter(ROW_KEY.fullmatch, form.getlist("confirmed")))
+    return without_empty(fields)
 
 
 def _with_defaults(saved: SavedForm, form: Form) -> Fields:

@@ -23,12 +23,7 @@ from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor
 from ppcfetch.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
 from ppcfetch.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from ppcfetch.reports.period import DAY
-from ppcfetch.reports.report import (
-    MAX_COMMENT,
-    MAX_COMPARED,
-    MAX_SENDER,
-    MAX_TITLE,
-)
+from ppcfetch.reports.report import MAX_COMMENT, MAX_COMPARED, MAX_SENDER, MAX_TITLE
 from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import keep_private, require_user, services
 from web.lists.periods import describe_early_end, is_over, named_periods, user_local_date
@@ -52,11 +47,7 @@ from web.reports.saving import (
     save_changes,
     save_ticks,
 )
-from web.reports.secret_links import (
-    create_link,
-    read_corrections,
-    report_context,
-)
+from web.reports.secret_links import create_link, read_corrections, report_context
 
 _SCOPE_FIELDS = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
 """These fields decide which rows and offers the form shows."""
@@ -169,9 +160,8 @@ def _handle_form(
             problem, is_rejected = str(error), True
             if leads_to_saved_form(submitted):  # Stay on the period of the rejected text.
                 form["from"], form["to"] = submitted.get("from", ""), submitted.get("to", "")
-            scope = MultiDict(pair for pair in form.items(multi=True) if pair[0] in _SCOPE_FIELDS)
-            with suppress(InvalidDomain, NotAllowedNow):  # Rebuild the rows without the texts.
-                ticks, report = _build_report(list_id, scope, unticked)
+            with suppress(InvalidDomain, NotAllowedNow):
+                ticks, report = _build_report(list_id, _without_texts(form), unticked)
                 if is_posted:
                     save_ticks(ticks, form, unticked)
                     saved = read_saved_form(ticks, links)
@@ -222,6 +212,11 @@ def _build_report(
     ticks = read_checkboxes(options, form, unticked, suggests="print" not in form)
     read = services().catalogue.read
     return ticks, read(read_competitor_report, ticks.options, is_over=is_over(options.period))
+
+
+def _without_texts(form: MultiDict[str, str]) -> MultiDict[str, str]:
+    fields = form.items(multi=True)
+    return MultiDict((name, value) for name, value in fields if name in _SCOPE_FIELDS)
 
 
 def _render_for_print(
