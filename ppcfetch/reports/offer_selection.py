@@ -3,8 +3,8 @@
 A row of `offer_runs` is a *run*: one advertiser showed one offer, say "Tents $80", for some time.
 
 - `topic` is the offer's ID within its domain.
-- `first_day` and `last_day` are the days on which it was shown. It counts as ended from `ends_on`,
-  up to 30 days later. While it is still shown, `last_day` and `ends_on` are 'infinity'.
+- It was shown from `first_day` to `last_day`, and counts as ended from `ends_on`, up to 30 days
+  later. While it is still shown, `last_day` and `ends_on` are 'infinity'.
 - `moves` is a JSON array of its copy changes, such as its launch or a price cut. `move_days` has
   their days, so `width_bucket(day, move_days)` is the number of changes up to that day.
 - `benefit` is price, discount, trial or perk. A lower `cost` is better for the buyer.

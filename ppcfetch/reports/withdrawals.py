@@ -103,7 +103,7 @@ ORDER BY revised_at DESC
 _SELECT_LATE_AD_TIME = text(f"""
 SELECT min(coalesce(checks.finished_at, pruned.finished_at)) FROM ads
 LEFT JOIN fetches checks ON checks.id = first_fetch_id
-LEFT JOIN fetch_times pruned ON pruned.fetch_id = first_fetch_id -- This outlives the check.
+LEFT JOIN fetch_times pruned ON pruned.fetch_id = first_fetch_id -- For checks since deleted.
 WHERE ads.format = ANY(CAST(:formats AS smallint[])) AND ads.domain = :domain
     AND last_shown >= :shown_from AND first_shown < :begun_before
     AND coalesce(checks.finished_at, pruned.finished_at) > :created
@@ -168,7 +168,7 @@ def read_invalid_parts(
         claim = _build_claim(event, reported_kind, is_withdrawn=event.id in withdrawn_ids)
         claims.setdefault(f"event:{event.id}", claim)  # A withdrawn fall already has its claim.
     claims.update(_read_misread_uses(connection, options, dependencies))
-    # A quotation naming the client is gone. Its ads show why.
+    # A quotation naming the client is gone. Its ads show whether it was edited or misread.
     for key in keys_of_kind(MENTION, invalid):
         dependency, rival = f"{MENTION}:{key}", key.partition("/")[0]
         quote = find_quotation(key, page.texts)

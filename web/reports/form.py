@@ -1,7 +1,8 @@
 """Prefill the client report form, and parse it into `ReportOptions`.
 
 The author ticks the news rows, saved ads and findings (third parties that used the client's brand)
-to include. A saved ad's or finding's *target* is its ID. `views` passes in three lists of keys:
+to include. A *target* is a saved ad's ID, or a finding's advertiser ID or domain. `views` passes in
+three lists of keys:
 
 - `ticked` has the ordinary boxes, whose key is a target or the key of a row.
 - `confirmed` has the *opt-in* boxes, for content that is unverified or reveals an unticked rival.
