@@ -34,7 +34,8 @@ FIRST_RETRY = timedelta(hours=1)
 """The delay after a failed scheduled check. It doubles each time, up to a day or the interval."""
 DUE_SOON_MARGIN = timedelta(minutes=5)
 
-# `:every` is the interval of watches, null for never.
+# `:every` is the interval of watches, null for never. In `domains`, `checked_at` is the time of the
+# last complete check, and `attempted_at` that of any check.
 DUE_TIMES_SQL = f"""
 SELECT wanted.user_id, wanted.domain, wanted.every IS NULL AS is_watch, actual.every,
     actual.stretch, greatest(regular.at, retry.at) AS due_at
@@ -72,6 +73,7 @@ CROSS JOIN LATERAL (
     WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
         AND fetches.domain = wanted.domain AND fetches.id > coalesce(domains.complete_fetch_id, 0)
         AND NOT finished_at {IN_THE_FUTURE} AND NOT needs_consent
+        -- Count scheduled checks since the due time, and checks of this user that were cancelled.
         AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
             ELSE state = 'cancelled' AND asked_by = wanted.user_id END
 ) retry
@@ -93,6 +95,10 @@ SELECT domain, true, NULL, id FROM stopped_checks
 `limited_by` is the spending limit that an active check waits for, if any.
 """
 
+_IS_PARTLY_READ = """(
+    SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
+)"""
+
 # One row that summarises a user's domains, each at its shortest interval; `NextCheck` explains the
 # columns. `needs_consent` is true for a stopped check, false for an active one, and otherwise null.
 # `:domains` holds the names as keys of a JSON object, which is faster to search than an array.
@@ -110,12 +116,8 @@ SELECT greatest(
         SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
         WHERE domains.domain = fastest.domain
     )) AS postponed,
-    count(*) FILTER (WHERE needs_consent AND (
-        SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
-    )) AS partly_read,
-    count(*) FILTER (WHERE NOT needs_consent AND (
-        SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
-    )) AS completing,
+    count(*) FILTER (WHERE needs_consent AND {_IS_PARTLY_READ}) AS partly_read,
+    count(*) FILTER (WHERE NOT needs_consent AND {_IS_PARTLY_READ}) AS completing,
     count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
         SELECT bool_or({IS_OUT_OF_ORDER})
         FROM domains JOIN fetches ON fetches.id IN (complete_fetch_id, running.fetch_id)
@@ -159,6 +161,7 @@ class NextCheck:
     limits: Sequence[str] = ()
     """The `WaitReason` of each check that is waiting at a user's spending limit."""
     is_all_waiting: bool = False
+    """Whether every domain's check has stopped or waits at a spending limit."""
     partly_read: int = 0
     """How many `stopped` domains never had a complete check. Their table rows explain why."""
     out_of_order: int = 0
@@ -192,14 +195,14 @@ class NextCheck:
 
     @property
     def _schedule_sentences(self) -> str:
-        to_report = self.stopped - self.partly_read
+        unexplained_stops = self.stopped - self.partly_read
         if self.is_all_stopped:
             newest_only = _("Only the newest ads are checked until all have been read once.")
-            reason = describe_limits(to_report, ()) or self.held or newest_only
+            reason = describe_limits(unexplained_stops, ()) or self.held or newest_only
             return f"{reason} {self.slowed}".strip()
         if self.held:
             return f"{self.held} {self.slowed}".strip()
-        waiting = describe_limits(to_report, self.limits)
+        waiting = describe_limits(unexplained_stops, self.limits)
         postponed = plural(
             self.postponed,
             "The full check of {} domain is postponed: it does not fit your share or allowance."
@@ -219,7 +222,7 @@ class NextCheck:
             return _("A check has been requested.")
         if wait < DUE_SOON_MARGIN:
             return "" if self.is_all_waiting else _("The next check is due.")
-        if self.longest == DAY <= wait < 1.5 * DAY:  # Checks are spread over some hours.
+        if self.longest == DAY and DAY <= wait < 1.5 * DAY:  # Jitter adds some hours.
             return _("Next check in about {}.").format(_("a day"))
         return _("Next check in about {}.").format(duration(wait))
 
@@ -312,4 +315,6 @@ def _why_plan_blocks(connection: Connection, quota: Quota, user_id: int) -> str:
     reason = quota.hold(is_automatic=True)
     if not reason and read_allowance(connection, quota, user_id, None).automatic == 0:
         reason = QuotaPause.SHARE_USED
-    return quota.explain(reason) if reason and reason is not QuotaPause.HOURLY else ""
+    if not reason or reason is QuotaPause.HOURLY:
+        return ""
+    return quota.explain(reason)

@@ -42,7 +42,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
     """Request checks of the domains that are due; return how many were requested.
 
     `every` is the interval of watches, None for never; lists and alerts have their own. If
-    `is_paced`, watches stay within their share of the archive's rate limit. `reach` sets how far
+    `is_paced`, watches stay within their share of the archive's rate limit. `depth` sets how far
     back checks read. Each check counts against the `pages_per_day` of a user who wants it.
 
     Nothing is requested while the bulk pool is paused; due domains stay due.

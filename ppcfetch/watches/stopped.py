@@ -21,7 +21,8 @@ from ppcfetch.watches.budget.consent import read_unagreed
 from ppcfetch.watches.budget.share import DueDomain
 from ppcfetch.watches.due import DUE_TIMES_SQL, UNFINISHED_CHECKS_SQL
 
-# `limited_by` names the limit that a check waits at. `is_read_all` marks a click on "Read all".
+# One row per stopped check. `limited_by` names the spending limit that it waits at, if any.
+# `is_read_all` means that a user has accepted its cost by clicking "Read all".
 _SELECT_STOPPED_CHECKS = text(f"""
 SELECT {CHECK_COLUMNS}, coalesce(
     (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
@@ -36,10 +37,11 @@ JOIN fetches ON id = fetch_id
 WHERE is_at_ceiling OR limited_by IS NOT NULL
 """)
 
-# One row per watcher of a due or partly read domain.
+# One row per watcher of a domain that is due, or whose first check has never finished.
 _SELECT_DUE_WATCHES = text(f"""
 SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
     clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,  -- with the greatest jitter
+    -- No check of the domain has been continued within the last interval.
     bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
     -- Earlier checks have left a time from which a check can read just the recent ads.
     bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
@@ -88,18 +90,22 @@ def read_stopped_due(
 
 
 def _may_replace(check: Row[Any], watch: Row[Any]) -> bool:
-    """Return whether a new check would not just repeat the stopped one within an interval."""
+    """Return whether a new check may take the place of the stopped one now."""
     is_scheduled = check.reason == CheckReason.SCHEDULE
+    is_waiting = bool(check.limited_by)
+    is_short = check.until is not None  # `until` is how far back a short check reads.
     if is_scheduled and check.limited_by == WaitReason.DAILY_ALLOWANCE:
         return False  # The check resumes by itself within a day.
-    if check.limited_by and not (is_scheduled or check.is_read_all):
+    if is_waiting and not is_scheduled and not check.is_read_all:
         return True  # The check has not even had the searches of an ordinary look-up.
-    # `until` is how far back a short check reads, and None for a check of all ads.
-    is_first_check = not watch.has_short_checks and check.until is None
-    is_waiting_read_all = check.limited_by and check.is_read_all
+
+    is_first_check = not watch.has_short_checks and not is_short
+    is_waiting_read_all = is_waiting and check.is_read_all
     if (is_first_check or is_waiting_read_all) and check.pages > 1:
         # Keep the cursor of these paid pages longer: somebody may agree to the rest the next
         # morning. Count from when the check stopped, because only then could anybody be asked.
         return bool(check.stopped_at <= watch.longest_interval_ago)
-    would_repeat = not watch.has_short_checks or (is_scheduled and check.until is not None)
+
+    # A new check that would read the same pages again has to wait for one interval.
+    would_repeat = not watch.has_short_checks or (is_scheduled and is_short)
     return not would_repeat or check.asked_at <= watch.interval_ago

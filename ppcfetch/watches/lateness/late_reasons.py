@@ -158,27 +158,24 @@ def explain_late(
     if not late:
         return ()
     contact = who_can_fix(connection, user_id)
-    reasons = _read_reasons(connection, late)
-    limited_domains = {
-        watch.domain
-        for watch, reason in zip(late, reasons, strict=True)
-        if reason.is_limit and watch.payer == user_id
+    explained = list(zip(late, _read_reasons(connection, late), strict=True))
+    at_own_limit = {
+        watch.domain for watch, reason in explained if reason.is_limit and watch.payer == user_id
     }
-    costliest_note = _describe_costliest_domain(connection, user_id, limited_domains, may_name)
+    costliest_note = _describe_costliest_domain(connection, user_id, at_own_limit, may_name)
     # Watches with the same explanation and kind form one `Stoppage`.
     groups = defaultdict[tuple[str, WatchConcern], list[WatchNotice]](list)
     intervals = defaultdict[tuple[str, WatchConcern], list[float]](list)
-    for watch, reason in zip(late, reasons, strict=True):
-        is_user_limit = reason.is_limit and watch.payer == user_id
-        parts = (
-            reason.sentence,
-            costliest_note if is_user_limit else "",
-            contact if reason.needs_fix else "",
-        )
-        key = " ".join(filter(None, parts)), watch.kind
-        groups[key].append(watch)
+    for watch, reason in explained:
+        sentences = [reason.sentence]
+        if reason.is_limit and watch.payer == user_id:
+            sentences.append(costliest_note)
+        if reason.needs_fix:
+            sentences.append(contact)
+        wording = " ".join(sentence for sentence in sentences if sentence)
+        groups[wording, watch.kind].append(watch)
         if reason.interval_days:
-            intervals[key].append(reason.interval_days)
+            intervals[wording, watch.kind].append(reason.interval_days)
     titles = read_titles(
         connection, [watch.domain for group in groups.values() for watch in group[:_MAX_NAMES]]
     )
@@ -239,11 +236,11 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
     def explain(watch: WatchNotice) -> _Reason:
         check = checks[watch.domain.name]
         if watch.kind is WatchConcern.RESUMED:
-            sentence = watch.reason and _("The reason then: {}").format(watch.reason)
+            sentence = _("The reason then: {}").format(watch.reason) if watch.reason else ""
             return _Reason(sentence, needs_fix=False)
         if watch.payer in site.disabled:
             return _Reason(_("The account that its list is checked for is disabled."))
-        stretch, share_reason = _read_stretch(site, watch)
+        stretch, share_reason = _stretch_and_reason(site, watch)
         limit_reason = payer_reasons[watch.payer] or share_reason
         # A slowed watch is blamed on the payer's limit, unless an outage explains it better.
         past_outage = next((outage for outage in standstills if outage.explains(watch.since)), None)
@@ -283,12 +280,13 @@ def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> _Rea
     return None
 
 
-def _read_stretch(site: Row[Any], watch: WatchNotice) -> tuple[float, _Reason | None]:
+def _stretch_and_reason(site: Row[Any], watch: WatchNotice) -> tuple[float, _Reason | None]:
     """Return a watch's stretch factor, and the reason to show if its share slows it."""
     factors = site.stretch or {}
     factor = factors.get(watch_key(watch.payer, watch.domain.name), factors.get(str(watch.payer)))
-    reason = _SMALL_PLAN if site.has_plan else _SMALL_SHARE
-    return (factor or 1, reason if factor or watch.kind is WatchConcern.SLOWED else None)
+    if not factor and watch.kind is not WatchConcern.SLOWED:
+        return 1, None
+    return factor or 1, _SMALL_PLAN if site.has_plan else _SMALL_SHARE
 
 
 def _backlog_reason(site: Row[Any], payer: int) -> _Reason | None:

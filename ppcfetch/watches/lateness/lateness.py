@@ -21,7 +21,29 @@ from ppcfetch.followed import EXPECTED_CHECKS_SQL
 from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.watches.budget.share import stretch_factor_sql
 
-# One row per user and watched domain, with its worst status. `chosen` is the unstretched interval.
+# Conditions on one watch in `_WATCH_STATUS_SQL`, which defines their columns.
+# A first attempt that is running, as after a restart, gets an hour of grace.
+_HAS_NO_GRACE = """(
+    attempted_at IS DISTINCT FROM read_at OR NOT EXISTS (
+        SELECT FROM fetches WHERE fetches.domain = expected.domain AND state = 'active'
+            AND asked_at > now() - interval '1 hour'
+    )
+)"""
+# Intervals shrink when a provider's plan renews, so a slowed watch gets one interval to catch up.
+_IS_CATCHING_UP = """(
+    stretch > 1 AND EXISTS (SELECT FROM quota WHERE began_at + chosen * stretch > now())
+    AND NOT EXISTS (
+        SELECT FROM watch_notices notice WHERE kind = 'stopped'
+            AND (notice.user_id, notice.domain) = (expected.user_id, expected.domain)
+    )
+)"""
+# The latest attempt has ended early, and no other is running.
+_IS_FAILING = """attempted_at IS DISTINCT FROM read_at AND NOT EXISTS (
+    SELECT FROM fetches WHERE fetches.domain = expected.domain AND state = 'active'
+)"""
+
+# One row per user and watched domain, with its worst status. `chosen` is the configured interval,
+# and `stretch` the factor by which the scheduler lengthens it.
 _WATCH_STATUS_SQL = f"""
 SELECT DISTINCT ON (user_id, domain) user_id, domain, payer, last_at, stretch > 1 AS is_stretched,
     is_late, is_overdue, partly_read_at, read_at, chosen, stretch,
@@ -42,26 +64,10 @@ CROSS JOIN LATERAL (
         {stretch_factor_sql("payer", "every", "expected.domain")} AS stretch
 ) timing
 CROSS JOIN LATERAL (
-    SELECT last_at + 2 * chosen < now() AND (
-            -- A first attempt that is running, as after a restart, gets an hour of grace.
-            attempted_at IS DISTINCT FROM read_at OR NOT EXISTS (
-                SELECT FROM fetches WHERE fetches.domain = expected.domain AND state = 'active'
-                    AND asked_at > now() - interval '1 hour'
-            )
-        ) AS is_late,
-        -- `is_overdue` makes a late watch stopped. It is true after two stretched intervals.
-        last_at + 2 * chosen * stretch < now() AND NOT (
-            -- Intervals shrink when a plan renews, so a slowed watch gets one interval to catch up.
-            stretch > 1 AND EXISTS (SELECT FROM quota WHERE began_at + chosen * stretch > now())
-            AND NOT EXISTS (
-                SELECT FROM watch_notices notice WHERE kind = 'stopped'
-                    AND (notice.user_id, notice.domain) = (expected.user_id, expected.domain)
-            )
-        -- It is also true if an attempt has ended early and none is running.
-        ) OR attempted_at IS DISTINCT FROM read_at
-            AND NOT EXISTS (
-                SELECT FROM fetches WHERE fetches.domain = expected.domain AND state = 'active'
-            ) AS is_overdue
+    SELECT last_at + 2 * chosen < now() AND {_HAS_NO_GRACE} AS is_late,
+        -- A late watch that is also overdue is stopped. Otherwise it is only slowed.
+        last_at + 2 * chosen * stretch < now() AND NOT {_IS_CATCHING_UP}
+            OR {_IS_FAILING} AS is_overdue
 ) lateness
 WHERE chosen IS NOT NULL
 ORDER BY user_id, domain, is_late AND is_overdue DESC, is_late DESC, is_behind DESC, last_at, payer
@@ -88,27 +94,33 @@ WHERE is_late AND is_overdue AND NOT (
 )
 """)
 
+# The domain's first check is unfinished and has been put off. With a provider, this counts only
+# after the payer has agreed to the check.
+_IS_FIRST_CHECK_POSTPONED = """partly_read_at IS NOT NULL AND (
+    NOT EXISTS (SELECT FROM quota) OR partly_read_at > (
+        SELECT agreed_at FROM watch_agreements WHERE user_id = payer AND domain = statuses.domain
+    )
+) AND EXISTS (
+    SELECT FROM fetches WHERE domain = statuses.domain AND postpones_full
+    UNION ALL  -- The scheduler has counted the stopped attempt, and has not continued it.
+    SELECT FROM stopped_checks stopped JOIN jobs ON jobs.id = job_id
+    JOIN watch_agreements agreed ON agreed.fetch_id = stopped.id
+    WHERE stopped.domain = statuses.domain AND counted_searches = jobs.searches
+)"""
+
 # Adds a notice when its cause begins, and deletes it when the cause ends. A notice's `position` is
 # its serial number in the news.
 _SYNC_NOTICES = text(f"""
 WITH statuses AS MATERIALIZED ({_WATCH_STATUS_SQL}), causes AS MATERIALIZED (
-    -- One row for each watch and kind of notice whose condition (`lasts`) applies.
+    -- One row per watch and kind of notice. Each kind has three conditions:
+    --   `lasts`       an existing notice stays
+    --   `begins`      a new notice is added
+    --   `goes_along`  a new notice is added if one of this kind begins for the same user
     SELECT user_id, domain, kind, payer, last_at, chosen, begins, goes_along
     FROM statuses, LATERAL (VALUES
         ('stopped', is_behind, is_late AND is_overdue, is_behind_stretched),
         ('slowed', is_stretched, is_late AND NOT is_overdue, true),
-        ('postponed', partly_read_at IS NOT NULL AND (
-                NOT EXISTS (SELECT FROM quota) OR partly_read_at > (
-                    SELECT agreed_at FROM watch_agreements
-                    WHERE user_id = payer AND domain = statuses.domain
-                )
-            ) AND EXISTS (
-                SELECT FROM fetches WHERE domain = statuses.domain AND postpones_full
-                UNION ALL  -- A sweep has counted the stopped attempt, and has not continued it.
-                SELECT FROM stopped_checks stopped JOIN jobs ON jobs.id = job_id
-                JOIN watch_agreements agreed ON agreed.fetch_id = stopped.id
-                WHERE stopped.domain = statuses.domain AND counted_searches = jobs.searches
-            ), true, true)
+        ('postponed', {_IS_FIRST_CHECK_POSTPONED}, true, true)
     ) cause (kind, lasts, begins, goes_along)
     WHERE lasts
 ), ended AS (
@@ -135,8 +147,7 @@ WITH statuses AS MATERIALIZED ({_WATCH_STATUS_SQL}), causes AS MATERIALIZED (
     ON CONFLICT (user_id, domain, kind) DO UPDATE SET since = excluded.since,
         position = excluded.position, reason = excluded.reason, ended_at = excluded.ended_at
 ), unreported AS (
-    -- Watches that stop together become late one by one. So the first (`begins`) is reported
-    -- with all watches of its user that are behind (`goes_along`).
+    -- Watches that stop together become late one by one, so the others go along with the first.
     SELECT causes.*, bool_or(begins) OVER (PARTITION BY user_id, kind) AS any_begins
     FROM causes LEFT JOIN watch_notices notice USING (user_id, domain, kind)
     WHERE notice.position IS NULL OR kind = 'stopped' AND notice.since < last_at
