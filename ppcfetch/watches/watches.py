@@ -34,6 +34,7 @@ from ppcfetch.watches.budget.consent import agree_to_first_checks, record_consen
 from ppcfetch.watches.budget.debts import Debts, update_stretches
 from ppcfetch.watches.budget.fitting import CheckBudget, fit_check
 from ppcfetch.watches.budget.plan_share import update_plan_shares
+from ppcfetch.watches.budget.selection import CheckSelection
 from ppcfetch.watches.budget.share import DueDomain, record_deferred_users, total_daily_share
 from ppcfetch.watches.budget.watch_cost import record_watch_costs
 from ppcfetch.watches.due import DUE_TIMES_SQL
@@ -111,6 +112,8 @@ WITH due AS (
     FROM ({_DUE_NOW_SQL}) due_now, LATERAL (
         SELECT EXISTS (SELECT FROM fetches WHERE domain = due_now.domain AND state = 'active')
     ) active (is_queued)
+    -- Skip the users (`without`) and watches (`waiting`) that must wait, unless the check is free
+    -- because it is already queued for another user.
     WHERE is_queued OR (user_id = ANY(CAST(:without AS bigint[]))) IS NOT true
         AND NOT CAST(:waiting AS jsonb) ? (user_id || ' ' || domain)
 ), capacity AS MATERIALIZED (
@@ -250,7 +253,7 @@ class Watches:
             stopped = _fit_stopped(connection, every, depth, share=daily_share, pages=pages)
             watch_share = daily_share if is_paced else inf
             update_stretches(connection, every, watch_share)
-            if watch_share == inf:
+            if watch_share == inf:  # Nothing limits the watches.
                 record_deferred_users(connection, (), pages)
                 return [*stopped, *read_due()], ()
             # Without a watch interval, only lists and alerts are due.
@@ -287,8 +290,8 @@ def _plan_billed(
     selected: list[DueDomain] = []
     if pace.quota and not pace.continues_at:
         stopped = read_stopped_due(connection, every, shares.attempts)
-        days = pace.quota.days_left
-        selected = shares.choose(connection, read_due, depth, days, stopped=stopped, per_day=pages)
+        selection = CheckSelection(connection, shares, pace.quota.days_left, pages)
+        selected = selection.choose(read_due, stopped, depth)
     # These writes come last, because they may block finishing checks until the commit.
     record_attempts(connection, shares.attempts, selected)
     record_watch_costs(connection)

@@ -1,7 +1,7 @@
 """Throttle scheduled checks of watched domains to their share of the ad archive's rate limit.
 
 The scheduler uses this throttle unless the operator has fixed the watch interval, or a provider
-bills the searches. With a provider, `plan_share` takes its place and reuses only
+bills the searches. With a provider, `selection` takes its place and reuses only
 `SELECT_RECENT_REQUESTS`.
 
 `share` is the number of requests a day for all watches together. `update_stretches` lengthens the

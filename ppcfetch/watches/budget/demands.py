@@ -60,18 +60,20 @@ SELECT user_id, CAST(sum(checks * cost) AS float8) FROM ({_DEMANDS_SQL}) demands
 # One row per user and domain, followed by the fields of `Demand` in order. `:began` is the start of
 # the billing period.
 _SELECT_BY_DOMAIN = text(f"""
-SELECT user_id, domain, CAST(checks AS float8), cost, CAST(interval_days AS float8),
+SELECT user_id, domain, CAST(checks AS float8) AS checks_a_day, cost, CAST(interval_days AS float8),
     CAST(coalesce(extract(epoch FROM now() - coalesce(checked_at, partly_read_at)) / 86400, 0)
-        AS float8),  -- days_since_check
-    coalesce(used, 0), coalesce(used_today, 0),
-    domain = '{NAME_SEARCHES}' OR own.user_id IS NOT NULL,  -- is_own
-    partly_read_at IS NOT NULL,  -- is_partly_read
+        AS float8) AS days_since_check,
+    coalesce(used, 0) AS used, coalesce(used_today, 0) AS used_today,
+    domain = '{NAME_SEARCHES}' OR own.user_id IS NOT NULL AS is_own,
+    partly_read_at IS NOT NULL AS is_partly_read,
+    -- A check was continued in this period, and none had completed before that.
     (continued_at >= :began AND used > 0) IS true AND NOT EXISTS (
         SELECT FROM fetches
         WHERE domain = domains.domain AND state = 'done' AND finished_at < continued_at
-    ),  -- had_first_check
-    -- is_out_of_order. Without a `mark`, no short check is possible.
+    ) AS had_first_check,
+    -- Without a `mark`, the time before which all ads are stored, no short check is possible.
     mark IS NULL AND (SELECT {IS_OUT_OF_ORDER} FROM fetches WHERE id = complete_fetch_id) IS true
+        AS is_out_of_order
 FROM ({_DEMANDS_SQL}) demands
 LEFT JOIN domains USING (domain)
 LEFT JOIN ({OWN_DOMAINS_SQL}) own USING (user_id, domain)

@@ -96,7 +96,7 @@ class DomainShares:
         }
         weights = {name: sqrt(self.demands[name].cost) for name in needs}
         minimums = divide_fairly(self.weekly_needs, self.searches) if self.has_agreed else {}
-        # Pin any domain that falls below its minimum, then divide again among the others.
+        # A domain that falls below its minimum is pinned at it. Then divide again among the others.
         pinned = dict[str, float]()
         while True:
             others = {name: need for name, need in needs.items() if name not in pinned}
@@ -145,14 +145,14 @@ class DomainShares:
         """
         allocations = self.allocations()
         weekly_needs = self.weekly_needs if self.has_agreed else {}
-        for_rivals = self.searches - sum(weekly_needs.values())
+        for_others = self.searches - sum(weekly_needs.values())
         remaining = self.searches
         limits_by_cost: dict[int, float] = {}
         limits = {}
         for name, demand in sorted(self.demands.items(), key=lambda entry: entry[1].cost):
             # Domains of equal cost get the same limit, whichever of them is sorted first.
             cost_limit = limits_by_cost.setdefault(demand.cost, remaining)
-            limit = self.searches if name in weekly_needs else min(cost_limit, for_rivals)
+            limit = self.searches if name in weekly_needs else min(cost_limit, for_others)
             limits[name] = limit + _EPSILON
             if demand.cost <= self.ordinary:
                 remaining -= allocations[name] / 2
@@ -167,7 +167,7 @@ class DomainShares:
     def waiting(self) -> set[str]:
         """Return the domains whose next check has to wait for the renewal.
 
-        An ordinary check that would not fit after the renewal either runs now, as far as it can.
+        Exception: if a domain that is not large would not fit then either, its check runs now.
         """
         limits = self.limit_by_domain()
         renewed_limits = self.renewed.limit_by_domain()

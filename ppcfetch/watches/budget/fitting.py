@@ -109,11 +109,9 @@ def _fit_new_check(
     else:  # The ceiling `unattended` covers the largest check that the domain has completed so far.
         ceiling = max(price.ceiling, int(min(price.unattended, limit)))
 
-    # At a provider, a check that could not finish reads one page, except for the monthly retry.
     needed = _estimate_needed(size, short_price, due.replaces)
-    if budget.available and (
-        size.partly_read_ads or needed > max(min(ceiling, budget.available(needed)), price.ordinary)
-    ):
+    if _cannot_finish(size, budget, needed, ceiling):
+        # Read only the newest page, except for the monthly retry of a complete check.
         is_retry = _is_retry_due(size)
         return replace(
             due,
@@ -126,10 +124,22 @@ def _fit_new_check(
     return replace(due, requests=requests, postpones_full=postpones, ceiling=ceiling)
 
 
+def _cannot_finish(size: DomainSize, budget: CheckBudget, needed: int, ceiling: int) -> bool:
+    """Return whether a check that needs `needed` paid searches would stop before its end."""
+    if budget.available is None:  # Without a provider, an attempt costs no money.
+        return False
+    if size.partly_read_ads:  # The first check has stopped, and none has completed since.
+        return True
+    affordable = min(ceiling, budget.available(needed))
+    return needed > max(affordable, size.ordinary)
+
+
 def _estimate_needed(size: DomainSize, short: CheckCost, replaced: Check | None) -> int:
     """Return the searches of the shortest complete check, given what stopped checks have shown."""
-    # `tried_pages` is how far a recent check got before it stopped. Only short checks have `until`.
-    needed = max(short.estimate, with_margin(size.tried_pages) if size.tried_pages else 0)
+    needed = short.estimate
+    if size.tried_pages:  # A recent check stopped after this many pages, so they are not enough.
+        needed = max(needed, with_margin(size.tried_pages))
+    # A stopped full check says nothing about a short one. Only short checks have `until`.
     if replaced and (replaced.until or short.kind is CheckKind.FULL):
         return max(needed, estimate_remaining(size, replaced))
     return needed
@@ -148,8 +158,9 @@ def _fit_continuation(
     """Plan the continuation of a stopped check; None if its remainder exceeds the budget."""
     remaining = estimate_remaining(size, stopped)
     allows_short = price_check(size, depth.without_full_checks).kind is CheckKind.SHORT
-    is_replaceable_full = allows_short and not stopped.until and stopped.needs_consent
-    if budget.available is None or is_replaceable_full:
+    is_full_at_ceiling = stopped.until is None and stopped.needs_consent
+    can_be_postponed = is_full_at_ceiling and allows_short
+    if budget.available is None or can_be_postponed:
         limit = budget.for_full_check
     else:
         limit = budget.available(remaining + stopped.pages) - budget.promised
@@ -167,9 +178,9 @@ def continue_within(
     The ceiling allows for the whole domain, since nobody knows how far a short check has to go.
     An agreed first check comes with a ceiling, which is what is left of its maximum.
     """
-    estimate = price_check(size, CheckDepth(), stopped).estimate
-    total = max(price_check(size, CheckDepth(full=True)).estimate, estimate + stopped.pages)
-    ceiling = due.ceiling or with_margin(total)
+    stopped_check_cost = stopped.pages + price_check(size, CheckDepth(), stopped).estimate
+    full_check_cost = price_check(size, CheckDepth(full=True)).estimate
+    ceiling = due.ceiling or with_margin(max(full_check_cost, stopped_check_cost))
     return replace(due, requests=remaining, ceiling=int(min(ceiling, limit)))
 
 

@@ -5,12 +5,13 @@ automatic searches, and may use what others leave: of 800, users who need 100 an
 700. Searches that nobody needs are *spare*. A domain's first check reads all its ads; if the user
 has agreed to it and it can start, its cost is reserved, oldest agreement first.
 
-The scheduler calls this in every round, and `checks.permits.meter` enforces the shares.
+The scheduler calls this in every round. `selection` then chooses the checks that start, and
+`checks.permits.meter` enforces the shares.
 """
 
 import json
-from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
 from itertools import groupby
@@ -20,28 +21,20 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING, Pace, read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota
-from ppcfetch.checks.lifecycle.check import CheckDepth, CheckState
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES, read_sizes
-from ppcfetch.checks.lifecycle.price import DomainSize
-from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.checks.lifecycle.check import CheckState
+from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.watches.budget.attempts import AgreedAttempt, read_attempts
-from ppcfetch.watches.budget.debts import SELECT_RECENT_REQUESTS
 from ppcfetch.watches.budget.demands import NAME_SEARCHES, read_domain_demands
 from ppcfetch.watches.budget.domain_shares import PERIOD_DAYS, Demand, DomainShares
 from ppcfetch.watches.budget.first_checks import RemainingSearches, Start, forecast_first_checks
-from ppcfetch.watches.budget.fitting import CheckBudget
 from ppcfetch.watches.budget.share import (
-    DAY,
-    DueDomain,
     divide_remaining,
     read_daily_allowance,
-    record_deferred_users,
     store_stretches,
     total_daily_share,
     watch_key,
 )
-from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
+from ppcfetch.watches.budget.sweep_budget import ChecksInProgress
 
 _EPSILON = 1e-6
 
@@ -56,16 +49,6 @@ _SUM_USED_SEARCHES = text("""
 SELECT user_id, sum(searches) FROM spending
 WHERE purpose = 'automatic' AND user_id IS NOT NULL AND sent_at BETWEEN :began AND :now
 GROUP BY user_id
-""")
-
-# The pages, of 100 ads each, that running scheduled checks of whole domains have yet to read. A job
-# with a `payer` is charged to that payer instead of a share.
-_SUM_FULL_CHECK_PAGES_LEFT = text("""
-SELECT CAST(coalesce(sum(greatest(sizes.ads / 100 - jobs.pages, 0)), 0) AS bigint)
-FROM fetches JOIN jobs ON jobs.id = job_id
-JOIN check_sizes sizes ON sizes.domain = fetches.domain
-WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
-    AND payer IS NULL
 """)
 
 # One row per user with large scheduled checks in progress: the ID, then `ChecksInProgress`.
@@ -95,16 +78,17 @@ class Shares:
     spare: float
     """The searches that no user's repeated checks need."""
     assured: Mapping[int, float] = field(default_factory=dict)
-    """The searches that each user would still get if all users needed as many as possible."""
+    """Each user's guaranteed searches: what they would get if every need were unlimited."""
     demands: _Demands = field(default_factory=dict)
     ordinary: int = DEFAULT_SEARCH_CEILING
     """The most searches that a check may use without consent."""
     renewed: "Shares | None" = None
-    """The shares of a whole period."""
+    """The shares of a whole billing period, as they will be once the plan has renewed."""
     too_large: Collection[str] = ()
     """The domains that get only their newest page, because they fit into no watcher's share."""
     in_progress: Mapping[int, ChecksInProgress] = field(default_factory=dict)
     used: Mapping[int, int] = field(default_factory=dict)
+    """The automatic searches that each user has spent in this billing period."""
     needs: Mapping[int, float] = field(default_factory=dict)
     """The searches that each user's repeated checks need."""
     reserved: Mapping[int, float] = field(default_factory=dict)
@@ -139,62 +123,6 @@ class Shares:
         """The IDs of the users who have no search left."""
         return [user for user, searches in self.left.items() if not _round_up(searches)]
 
-    def choose(
-        self,
-        connection: Connection,
-        read_due: Callable[..., list[DueDomain]],
-        depth: CheckDepth,
-        days_left: float,
-        *,
-        stopped: Sequence[DueDomain] = (),
-        per_day: int | None = None,
-    ) -> list[DueDomain]:
-        """Return the checks that start or continue now: agreed first checks, then repeated ones.
-
-        `stopped` has each stopped check once for everybody who wants its domain now, and `per_day`
-        is each user's daily allowance.
-        """
-        budgets = self._read_budgets(connection, days_left)
-        due = [*stopped, *self._read_undeferred(connection, read_due, budgets, per_day)]
-        if not due:
-            return []
-        sizes = read_sizes(connection, {check.domain.name for check in due})
-        spare = self.spare - connection.execute(_SUM_FULL_CHECK_PAGES_LEFT).scalar_one()
-        selected: dict[DomainName, DueDomain] = {}
-
-        # Start at most one agreed first check per user.
-        for user, agreed in _agreed_first_checks(stopped, sizes).items():
-            if user not in budgets:
-                continue
-            allowance = checks_left(connection, user, per_day)
-            first_check = budgets[user].start_first_check(
-                [check for check in agreed if check.domain not in selected],
-                sizes,
-                self.for_first_check(user, days_left),
-                CheckBudget(spare, allowance=allowance, per_day=per_day),
-            )
-            if first_check:
-                selected[first_check.domain] = first_check
-                spare -= first_check.requests
-
-        # Fit the repeated checks. Any cost above a domain's usual check uses up spare searches.
-        for check in due:
-            user, name = check.user_id, check.domain.name
-            if not check.requests or check.domain in selected or user not in budgets:
-                continue
-            allowance = checks_left(connection, user, per_day) if check.stopped else None
-            check_budget = CheckBudget(spare, self.left[user], allowance, per_day)
-            fitted = budgets[user].fit(
-                check, sizes[name], depth, check_budget, is_too_large=name in self.too_large
-            )
-            if fitted:
-                selected[check.domain] = fitted
-                spare -= max(fitted.requests - sizes[name].short_requests, 0)
-
-        # A check with no `requests` is already queued for another user, so it is free.
-        queued = {check.domain: check for check in due if not check.requests}
-        return list((queued | selected).values())
-
     def domain_shares(self, user_id: int, days_left: float, spare: float) -> DomainShares:
         """Return a user's `DomainShares`, assuming that the user gets all `spare` searches."""
         without_spare = self.left[user_id] - self.spare / len(self.left)
@@ -202,12 +130,15 @@ class Shares:
         demands = self.demands.get(user_id, {})
         period_limit = 0.0
         if self.renewed and demands:
-            period_limit = self.renewed.domain_shares(
-                user_id, PERIOD_DAYS, self.renewed.spare
-            ).searches
-        has_agreed = any(demand.had_first_check for demand in demands.values())
+            after_renewal = self.renewed.domain_shares(user_id, PERIOD_DAYS, self.renewed.spare)
+            period_limit = after_renewal.searches
         return DomainShares(
-            demands, limit, days_left, self.ordinary, max(period_limit, limit), has_agreed
+            demands,
+            searches=limit,
+            days=days_left,
+            ordinary=self.ordinary,
+            period_searches=max(period_limit, limit),
+            has_agreed=any(demand.had_first_check for demand in demands.values()),
         )
 
     def for_first_check(self, user_id: int, days_left: float) -> DomainShares:
@@ -223,45 +154,6 @@ class Shares:
         shares = self.divide(sum(self.left.values()), needs, self.used, self.reserved)
         return shares.left[user_id] + _EPSILON
 
-    def _read_budgets(self, connection: Connection, days_left: float) -> dict[int, SweepBudget]:
-        spent_today = Counter[int]()
-        for row in connection.execute(SELECT_RECENT_REQUESTS):
-            if timedelta(minutes=row.minutes_ago) < DAY:
-                spent_today[row.asked_by] += row.requests
-        return {
-            user: SweepBudget(
-                self.domain_shares(user, days_left, self.spare),
-                self.in_progress.get(user, ChecksInProgress()),
-                per_day=(self.left[user] + self.spare) / days_left,
-                spent_today=spent_today[user],
-            )
-            for user in self.left.keys() - self.used_up
-        }
-
-    def _read_undeferred(
-        self,
-        connection: Connection,
-        read_due: Callable[..., list[DueDomain]],
-        budgets: Mapping[int, SweepBudget],
-        per_day: int | None,
-    ) -> list[DueDomain]:
-        """Record the users whose checks have to wait, and return the due checks that need not."""
-        deferred = [(user, name) for user in budgets for name in budgets[user].deferred_domains]
-        deferred_users = [user for user, _name in deferred]
-        record_deferred_users(connection, [*self.used_up, *deferred_users], per_day)
-        return read_due(without=self.used_up, waiting=[watch_key(*watch) for watch in deferred])
-
-
-def _agreed_first_checks(
-    stopped: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
-) -> dict[int, list[DueDomain]]:
-    """Return the stopped first checks that may continue, by user ID."""
-    by_user = defaultdict[int, list[DueDomain]](list)
-    for check in stopped:
-        if check.may_continue and sizes[check.domain.name].checked_at is None:
-            by_user[check.user_id].append(check)
-    return by_user
-
 
 def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Quota) -> Shares:
     """Return each user's share of a provider's plan, given everybody's demands."""
@@ -269,10 +161,7 @@ def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Qu
     ordinary = read_default_ceiling(connection)
     period = {"began": quota.began_at, "now": quota.now}
     used = {row[0]: row[1] for row in connection.execute(_SUM_USED_SEARCHES, period)}
-    rows = connection.execute(
-        _SELECT_LARGE_CHECKS, {"ordinary": ordinary, "limits": PAYER_LIMIT_CODES}
-    )
-    in_progress = {user: ChecksInProgress(*fields) for user, *fields in rows}
+    in_progress = _read_large_checks(connection, ordinary)
     remaining = total_daily_share(pace) * days
 
     def divide_for(demands: _Demands) -> Shares:
@@ -280,28 +169,46 @@ def read_shares(connection: Connection, demands: _Demands, pace: Pace, quota: Qu
         divided = Shares.divide(remaining, _needs(demands, days), used)
         return replace(divided, demands=demands, ordinary=ordinary, renewed=renewed)
 
-    # Find the domains that no watcher can afford, then divide again with those at one page each.
+    # 1. Divide for repeated checks alone. A domain that no watcher can afford counts as one page.
     too_large = _too_large_for_all(divide_for(demands), days)
-    shares = divide_for(_with_newest_page(demands, too_large))
-    attempts = read_attempts(connection)
-    shares = replace(shares, too_large=too_large, in_progress=in_progress, attempts=attempts)
+    shares = replace(
+        divide_for(_with_newest_page(demands, too_large)),
+        too_large=too_large,
+        in_progress=in_progress,
+        attempts=read_attempts(connection),
+    )
 
+    # 2. Reserve searches for first checks. Their domains then need repeated checks, and a first
+    # check that waits for the renewal must fit beside those.
     reserved, regular_costs = _reserve_first_checks(shares, days, read_daily_allowance(connection))
     if regular_costs and shares.renewed:
-        # A first check that waits for the renewal must fit beside the domains read by then.
-        with_regular = _with_costs(demands, regular_costs)
-        later = _with_newest_page(with_regular, _too_large_for_all(divide_for(with_regular), days))
-        shares = replace(shares, renewed=replace(shares.renewed, needs=_needs(later, PERIOD_DAYS)))
+        future_demands = _with_costs(demands, regular_costs)
+        future_too_large = _too_large_for_all(divide_for(future_demands), days)
+        future_needs = _needs(_with_newest_page(future_demands, future_too_large), PERIOD_DAYS)
+        shares = replace(shares, renewed=replace(shares.renewed, needs=future_needs))
 
-    # Divide a last time, including first checks. A running one may need more than its reserve.
-    needs = dict(shares.needs)
-    for user, running in in_progress.items():
-        if user in needs and running.has_first_check:
-            needs[user] += max(running.searches - reserved.get(user, 0), 0)
-    final = Shares.divide(remaining, needs, used, reserved)
+    # 3. Divide again, including first checks.
+    final = Shares.divide(remaining, _needs_with_running(shares, reserved), used, reserved)
     return replace(
         shares, left=final.left, spare=final.spare, assured=final.assured, reserved=reserved
     )
+
+
+def _read_large_checks(connection: Connection, ordinary: int) -> dict[int, ChecksInProgress]:
+    parameters = {"ordinary": ordinary, "limits": PAYER_LIMIT_CODES}
+    return {
+        user: ChecksInProgress(searches, has_first_check)
+        for user, searches, has_first_check in connection.execute(_SELECT_LARGE_CHECKS, parameters)
+    }
+
+
+def _needs_with_running(shares: Shares, reserved: Mapping[int, float]) -> dict[int, float]:
+    """Return each user's need, plus what a running first check may use beyond their reserve."""
+    needs = dict(shares.needs)
+    for user, running in shares.in_progress.items():
+        if user in needs and running.has_first_check:
+            needs[user] += max(running.searches - reserved.get(user, 0), 0)
+    return needs
 
 
 def _needs(demands: _Demands, days: float) -> dict[int, float]:
@@ -325,17 +232,19 @@ def _reserve_first_checks(
         and not attempt.failure
     ]
     reserved = defaultdict[int, float](float)
-    payers: dict[str, int] = {}
+    payers: dict[str, int] = {}  # By domain, the user whose reserve pays for its first check.
 
     # Running first checks come first.
     for attempt in attempts:
         running = shares.in_progress.get(attempt.user_id, ChecksInProgress())
         if attempt.state is CheckState.ACTIVE and running.has_first_check:
-            free = sum(shares.left.values()) - sum(reserved.values())
-            reserved[attempt.user_id] += min(attempt.check.remaining.now, running.searches, free)
+            unreserved = sum(shares.left.values()) - sum(reserved.values())
+            needed = min(attempt.check.remaining.now, running.searches)
+            reserved[attempt.user_id] += min(needed, unreserved)
             payers[attempt.check.domain.name] = attempt.user_id
 
-    # Then go through the agreements, oldest first, skipping domains that another user pays for.
+    # Then go through the agreements, oldest first. A user may come up several times; each time,
+    # forecast all their agreements so far, except for domains that another user pays for.
     costs = defaultdict[int, dict[str, RemainingSearches]](dict)
     for user, group in groupby(attempts, lambda attempt: attempt.user_id):
         agreed = costs[user] | {
@@ -356,22 +265,25 @@ def update_plan_shares(connection: Connection, every: timedelta | None, pace: Pa
         return Shares({}, inf)
     shares = read_shares(connection, read_domain_demands(connection, every, quota), pace, quota)
 
-    # Store the lowest factor for each user, and an override for each slower domain.
-    user_factors: dict[int, float] = {}
-    overrides: dict[tuple[int, str], float] = {}
-    for user in shares.demands:
-        factors = _stretch_factors(shares, user, quota.days_left)
-        lowest = min(factors.values())
-        if lowest > 1:
-            user_factors[user] = lowest
-        overrides |= {(user, name): factor for name, factor in factors.items() if factor > lowest}
-    store_stretches(connection, user_factors, overrides)
-
+    _store_stretch_factors(connection, shares, quota.days_left)
     limits = {
         user: shares.used.get(user, 0) + _round_up(unspent) for user, unspent in shares.left.items()
     }
     connection.execute(_STORE_SHARES, {"shares": json.dumps(limits, sort_keys=True)})
     return shares
+
+
+def _store_stretch_factors(connection: Connection, shares: Shares, days_left: float) -> None:
+    """Store the lowest factor of each user, and an override for each slower domain."""
+    user_factors: dict[int, float] = {}
+    overrides: dict[tuple[int, str], float] = {}
+    for user in shares.demands:
+        factors = _stretch_factors(shares, user, days_left)
+        lowest = min(factors.values())
+        if lowest > 1:
+            user_factors[user] = lowest
+        overrides |= {(user, name): factor for name, factor in factors.items() if factor > lowest}
+    store_stretches(connection, user_factors, overrides)
 
 
 def _stretch_factors(shares: Shares, user_id: int, days_left: float) -> dict[str, float]:
@@ -396,6 +308,7 @@ def _too_large_for_all(shares: Shares, days: float) -> set[str]:
 
 
 def _with_newest_page(demands: _Demands, domains: Collection[str]) -> _Demands:
+    """Return the demands if checks of `domains` read only the newest page, for one search."""
     return _with_costs(demands, dict.fromkeys(domains, 1))
 
 

@@ -1,0 +1,141 @@
+"""Select the checks that start in one round of the scheduler, if a provider bills each search.
+
+First checks, which read all ads of a domain once its watcher has agreed to the cost, go before
+repeated checks. Each user's checks must fit their share (see `plan_share`), which a `SweepBudget`
+tracks. The *spare* searches, which nobody's share needs, are common to all users.
+"""
+
+from collections import Counter, defaultdict
+from collections.abc import Callable, Mapping, Sequence
+from datetime import timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.checks.lifecycle.check import CheckDepth
+from ppcfetch.checks.lifecycle.postgres.budget import checks_left
+from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
+from ppcfetch.checks.lifecycle.price import DomainSize
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.watches.budget.debts import SELECT_RECENT_REQUESTS
+from ppcfetch.watches.budget.fitting import CheckBudget
+from ppcfetch.watches.budget.plan_share import Shares
+from ppcfetch.watches.budget.share import DAY, DueDomain, record_deferred_users, watch_key
+from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
+
+_ReadDue = Callable[..., list[DueDomain]]
+
+# The pages, of 100 ads each, that running scheduled checks of whole domains have yet to read. A job
+# with a `payer` is charged to that payer instead of a share.
+_SUM_FULL_CHECK_PAGES_LEFT = text("""
+SELECT CAST(coalesce(sum(greatest(sizes.ads / 100 - jobs.pages, 0)), 0) AS bigint)
+FROM fetches JOIN jobs ON jobs.id = job_id
+JOIN check_sizes sizes ON sizes.domain = fetches.domain
+WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
+    AND payer IS NULL
+""")
+
+
+class CheckSelection:
+    """The checks of one round. `per_day` is each user's daily allowance, or None if unlimited."""
+
+    def __init__(
+        self, connection: Connection, shares: Shares, days_left: float, per_day: int | None
+    ) -> None:
+        self._connection = connection
+        self._shares = shares
+        self._days_left = days_left
+        self._per_day = per_day
+        self._budgets = _read_budgets(connection, shares, days_left)
+        self._spare = shares.spare
+        self._selected: dict[DomainName, DueDomain] = {}
+
+    def choose(
+        self, read_due: _ReadDue, stopped: Sequence[DueDomain], depth: CheckDepth
+    ) -> list[DueDomain]:
+        """Return the checks that start or continue now. Call this only once.
+
+        `stopped` has each stopped check once for everybody who wants its domain now.
+        """
+        due = [*stopped, *self._read_undeferred(read_due)]
+        if not due:
+            return []
+        sizes = read_sizes(self._connection, {check.domain.name for check in due})
+        self._spare -= self._connection.execute(_SUM_FULL_CHECK_PAGES_LEFT).scalar_one()
+        for user, agreed in _agreed_first_checks(stopped, sizes).items():
+            if user in self._budgets:
+                self._select_first_check(user, agreed, sizes)
+        # A check with no `requests` is already queued for another user, so it is free.
+        free = {check.domain: check for check in due if not check.requests}
+        for check in due:
+            if check.requests and check.user_id in self._budgets:
+                self._select_repeated_check(check, sizes[check.domain.name], depth)
+        return list((free | self._selected).values())
+
+    def _read_undeferred(self, read_due: _ReadDue) -> list[DueDomain]:
+        """Record the users whose checks have to wait, and return the due checks that need not."""
+        used_up = self._shares.used_up
+        deferred_users, deferred_watches = set(used_up), []
+        for user, budget in self._budgets.items():
+            for name in budget.deferred_domains:
+                deferred_users.add(user)
+                deferred_watches.append(watch_key(user, name))
+        record_deferred_users(self._connection, deferred_users, self._per_day)
+        return read_due(without=used_up, waiting=deferred_watches)
+
+    def _select_first_check(
+        self, user: int, agreed: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
+    ) -> None:
+        """Select at most one of a user's agreed first checks."""
+        allowance = checks_left(self._connection, user, self._per_day)
+        first_check = self._budgets[user].start_first_check(
+            [check for check in agreed if check.domain not in self._selected],
+            sizes,
+            self._shares.for_first_check(user, self._days_left),
+            CheckBudget(self._spare, allowance=allowance, per_day=self._per_day),
+        )
+        if first_check:
+            self._selected[first_check.domain] = first_check
+            self._spare -= first_check.requests
+
+    def _select_repeated_check(self, due: DueDomain, size: DomainSize, depth: CheckDepth) -> None:
+        """Select a check if it fits. Any cost above a usual short check uses up spare searches."""
+        if due.domain in self._selected:
+            return
+        user = due.user_id
+        allowance = checks_left(self._connection, user, self._per_day) if due.stopped else None
+        budget = CheckBudget(self._spare, self._shares.left[user], allowance, self._per_day)
+        is_too_large = due.domain.name in self._shares.too_large
+        fitted = self._budgets[user].fit(due, size, depth, budget, is_too_large=is_too_large)
+        if fitted:
+            self._selected[due.domain] = fitted
+            self._spare -= max(fitted.requests - size.short_requests, 0)
+
+
+def _read_budgets(
+    connection: Connection, shares: Shares, days_left: float
+) -> dict[int, SweepBudget]:
+    """Return the budget of each user who has searches left, by user ID."""
+    spent_today = Counter[int]()
+    for row in connection.execute(SELECT_RECENT_REQUESTS):
+        if timedelta(minutes=row.minutes_ago) < DAY:
+            spent_today[row.asked_by] += row.requests
+    return {
+        user: SweepBudget(
+            shares.domain_shares(user, days_left, shares.spare),
+            shares.in_progress.get(user, ChecksInProgress()),
+            per_day=(shares.left[user] + shares.spare) / days_left,
+            spent_today=spent_today[user],
+        )
+        for user in shares.left.keys() - shares.used_up
+    }
+
+
+def _agreed_first_checks(
+    stopped: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
+) -> dict[int, list[DueDomain]]:
+    """Return the stopped first checks that may continue, by user ID."""
+    by_user = defaultdict[int, list[DueDomain]](list)
+    for check in stopped:
+        if check.may_continue and sizes[check.domain.name].checked_at is None:
+            by_user[check.user_id].append(check)
+    return by_user
