@@ -8,9 +8,8 @@ rival. The domains of a watched list are checked for new ads regularly, and appe
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
-from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, exc, text
+from sqlalchemy import Connection, Engine, exc, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
@@ -196,15 +195,16 @@ class Lists:
         """Return a user's own lists, the team's and then the shared ones, newest first."""
         params = {"user": user_id, "count": MAX_SHOWN}
         with translate_db_errors(), self._reading.begin() as connection:
-            return [_list_from_row(row) for row in connection.execute(_SELECT_LISTS, params)]
+            rows = connection.execute(_SELECT_LISTS, params)
+            return [UserDomainList(**row._asdict()) for row in rows]
 
     def get(self, list_id: int, user_id: int) -> UserDomainList:
         """Return a list that the user may see."""
         with translate_db_errors(), self._reading.begin() as connection:
             row = connection.execute(_SELECT_LIST, {"list": list_id, "user": user_id}).one_or_none()
         if row is None:
-            raise _list_not_found(list_id)
-        return _list_from_row(row)
+            raise NotFound(f"there is no list {list_id}")
+        return UserDomainList(**row._asdict())
 
     def named(self, user_id: int, name: str) -> int | None:
         """Return the ID of the user's own list with this name, or None."""
@@ -432,23 +432,6 @@ class Lists:
         return cancel_list(self._writing, list_id, owner_id)
 
 
-def _list_from_row(row: Row[Any]) -> UserDomainList:
-    return UserDomainList(
-        id=row.id,
-        name=row.name,
-        user_id=row.user_id,
-        shared=row.shared,
-        refresh_every=row.refresh_every,
-        created_at=row.created_at,
-        domains=row.domains,
-        running=row.running,
-        watched=row.watched,
-        rivals=row.rivals,
-        for_team=row.for_team,
-        can_edit=row.can_edit,
-    )
-
-
 def _clean_name(typed: str) -> str:
     """Normalise the whitespace in a list's name, and validate its length. Raises: NotAllowedNow."""
     printable = "".join(char if char.isprintable() else " " for char in typed)
@@ -471,10 +454,6 @@ def _too_many_lists() -> NotAllowedNow:
 
 def _too_many_domains() -> NotAllowedNow:
     return NotAllowedNow(_("A list can have at most {} domains.").format(number(MAX_DOMAINS)))
-
-
-def _list_not_found(list_id: int) -> NotFound:
-    return NotFound(f"there is no list {list_id}")
 
 
 def _format_domains(domains: Sequence[DomainName]) -> str:

@@ -1,7 +1,4 @@
-"""Handle the forms on a domain list's page: check, cancel, watch, share, rename and delete.
-
-The domains of a watched list are checked regularly.
-"""
+"""Handle the forms on a domain list's page: check, cancel, watch, share, rename and delete."""
 
 from datetime import timedelta
 from http import HTTPStatus
