@@ -35,7 +35,7 @@ FIRST_RETRY = timedelta(hours=1)
 DUE_SOON_MARGIN = timedelta(minutes=5)
 
 # `:every` is the interval of watches, null for never. In `domains`, `checked_at` is the time of the
-# last complete check, and `attempted_at` that of any check.
+# last complete check, and `attempted_at` the end of the last check, complete or not.
 DUE_TIMES_SQL = f"""
 SELECT wanted.user_id, wanted.domain, wanted.every IS NULL AS is_watch, actual.every,
     actual.stretch, greatest(regular.at, retry.at) AS due_at

@@ -167,7 +167,8 @@ class DomainShares:
     def waiting(self) -> set[str]:
         """Return the domains whose next check has to wait for the renewal.
 
-        Exception: if a domain that is not large would not fit then either, its check runs now.
+        Exception: if a domain that is not large would not fit then either, its check runs now, as
+        far as it can.
         """
         limits = self.limit_by_domain()
         renewed_limits = self.renewed.limit_by_domain()
