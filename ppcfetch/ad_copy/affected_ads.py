@@ -1,4 +1,4 @@
-"""Compute `Move.share`: the fraction of a domain's ads that a copy change affects.
+"""Compute `CopyChange.share`: the fraction of a domain's ads that a copy change affects.
 
 The fraction is measured before and after the copy change, and the larger counts. Multiplied by the
 copy change's size, it gives the *impact* that ranks news.

@@ -1,8 +1,8 @@
 """Detect copy changes in a domain's ads: phrases and offers that appear, change or end.
 
-`write_copy_changes` feeds `CopyChangeDetector` with versions of ads (see the package's docstring
-for terms). Copy changes are revised as more ads are read: "now also advertises" becomes a cut, or
-an OCR result is confirmed.
+`write_copy_changes` feeds `CopyChangeDetector` with *versions*: an ad's text over a range of days.
+A *sighting* is one phrase in a version, and equivalent phrases share a *topic* ID. Copy changes are
+revised as more ads are read: "now also advertises" becomes a cut, or an OCR result is confirmed.
 
 The history may be partial. The rules only need the latest sightings of the topics in question, and
 of the phrases that share a search key with them.
@@ -89,16 +89,19 @@ class CopyChangeDetector:
             sample = history.sample(topic)
             if not sample:
                 continue
-            last, end = last_seen(sample), self._log.ended.get(topic)
-            day = max(last + unshown, day_of_end(sample) if sample[0].phrase.terms else last)
-            is_reported = end is not None and (end.away_since or end.day) >= last
+            last_day = last_seen(sample)
+            day = last_day + unshown
+            if sample[0].phrase.terms:  # A rarely shown offer must be absent for longer.
+                day = max(day, day_of_end(sample))
+            previous = self._log.ended.get(topic)
+            is_reported = previous is not None and (previous.away_since or previous.day) >= last_day
             if is_reported or not self._first_day <= day <= history.today:
                 continue
             sightings = history.sightings[topic]
-            final = [seen for seen in sightings if seen.version.last_day > last - unshown]
+            final = [seen for seen in sightings if seen.version.last_day > last_day - unshown]
             if kind := self.kind_of_ending(topic, final):
                 event = build_event(kind, day, final)
-                event.away_since = last
+                event.away_since = last_day
                 self._update_ad_count(event, final, final)
                 endings.append(self._log.add(event))
         return endings
@@ -133,27 +136,35 @@ class CopyChangeDetector:
 
     def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
         """Classify a topic's ending from its last sightings; None if it is not reported."""
-        # `began` is the topic's latest start. A replaced or misread phrase has no ending.
-        began, phrase = self._log.began.get(topic), best_phrase(final)
-        since = max(began.day if began else date.min, last_seen(final) - REPLACEMENT_GRACE)
-        is_replaced = topic in self._log.replaced_on and self._log.replaced_on[topic] >= since
-        if is_replaced or self._log.is_suspect(topic):
+        if self._was_replaced(topic, last_seen(final)) or self._log.is_suspect(topic):
             return None
-        has_stopped = all(seen.version.is_current for seen in final)
-        is_sure = is_certain(self._history.sample(topic))
+        phrase = best_phrase(final)
         if phrase.terms and (is_unnamed_perk(phrase) or self.offers.runs_for_others(phrase)):
             return None
-        if phrase.is_offer and not began and self._is_duplicate_ending(phrase, last_seen(final)):
+        have_ads_stopped = all(seen.version.is_current for seen in final)  # None was edited.
+        if not phrase.is_offer:
+            is_headline = phrase.place is Place.HEADLINE and not ends_in_ellipsis(phrase.text)
+            return MoveKind.PHRASE_ENDED if is_headline and have_ads_stopped else None
+        start = self._log.began.get(topic)
+        if not start and self._is_duplicate_ending(phrase, last_seen(final)):
             return None
-        if phrase.is_offer:
-            # Say "ended" only if the text is certain and its ads stopped, or several dropped it.
-            # Otherwise, and for a minor sale, say only that the offer is no longer seen.
-            is_clear = is_sure and (has_stopped or len({seen.version.ad for seen in final}) > 1)
-            is_minor = began.move.is_minor if began else phrase.place is not Place.HEADLINE
-            is_minor_sale = phrase.is_sale and is_minor
-            return MoveKind.OFFER_ENDED if is_clear and not is_minor_sale else MoveKind.OFFER_UNSEEN
-        is_headline = phrase.place is Place.HEADLINE and not ends_in_ellipsis(phrase.text)
-        return MoveKind.PHRASE_ENDED if is_headline and has_stopped else None
+        # Say only that the offer is no longer seen if it is a minor sale, if OCR may have misread
+        # it, or if a single ad has dropped it in an edit.
+        is_minor = start.move.is_minor if start else phrase.place is not Place.HEADLINE
+        is_minor_sale = phrase.is_sale and is_minor
+        may_be_misread = not is_certain(self._history.sample(topic))
+        is_single_edit = not have_ads_stopped and len(_ads_of(final)) == 1
+        if is_minor_sale or may_be_misread or is_single_edit:
+            return MoveKind.OFFER_UNSEEN
+        return MoveKind.OFFER_ENDED
+
+    def _was_replaced(self, topic: int, last_day: date) -> bool:
+        """Return whether a topic was replaced since its latest start, and near its `last_day`."""
+        replaced_on = self._log.replaced_on.get(topic)
+        if replaced_on is None or replaced_on < last_day - REPLACEMENT_GRACE:
+            return False
+        start = self._log.began.get(topic)
+        return start is None or replaced_on >= start.day
 
     def _is_duplicate_ending(self, offer: Phrase, last_day: date) -> bool:
         """Return whether the same amounts end that day in other words, reported instead."""
@@ -186,11 +197,26 @@ class CopyChangeDetector:
         for version in versions:
             self._add_version(version)
         events = self._detect_offers(day, offers, earlier, previous)
-        reported_ads = {ad for event in events for ad in _ads_of(shown[event.move.topic])}
-        # A new phrase is minor if the offers' events already quote it, or cover all its ads.
-        major = [event.move for event in events if not event.move.is_minor]
-        major_phrases = (history.phrases[copy_change.phrase_id] for copy_change in major)
-        quoted = {(phrase.advertiser_id, phrase.headline) for phrase in major_phrases}
+        events += self._detect_phrases(day, new_phrases, shown, events)
+        self._index_words(sighting for group in shown.values() for sighting in group)
+        return events
+
+    def _detect_phrases(
+        self,
+        day: date,
+        new_phrases: Iterable[list[Sighting]],
+        shown: Mapping[int, list[Sighting]],
+        offer_events: Sequence[CopyEvent],
+    ) -> list[CopyEvent]:
+        """Return an event for each new phrase: minor if other events quote it or cover its ads."""
+        reported_ads: set[tuple[str, str]] = set()
+        quoted = set()
+        for offer_event in offer_events:
+            reported_ads |= _ads_of(shown[offer_event.move.topic])
+            if not offer_event.move.is_minor:
+                offer = self._history.phrases[offer_event.move.phrase_id]
+                quoted.add((offer.advertiser_id, offer.headline))
+        events = []
         for group in sorted(new_phrases, key=_prominence):
             is_quoted = all((phrase.advertiser_id, phrase.text) in quoted for _, phrase in group)
             is_reported = is_quoted or _ads_of(group) <= reported_ads
@@ -198,7 +224,6 @@ class CopyChangeDetector:
             events.append(event)
             if not event.move.is_minor:
                 reported_ads |= _ads_of(group)
-        self._index_words(sighting for group in shown.values() for sighting in group)
         return events
 
     def _detect_offers(
@@ -220,7 +245,6 @@ class CopyChangeDetector:
             detected = self.offers.detect(day, group, earlier[topic] + same_day, replaced)
             events += without_misread_repeats(history, self._log, detected)
             done_topics.add(topic)
-        # Flag likely OCR errors, then group the events that belong in one row of news.
         self.offers.flag_misreadings(events)
         self.offers.assign_families(events)
         return events
@@ -258,32 +282,40 @@ class CopyChangeDetector:
 
     def _revise_event(self, event: CopyEvent) -> None:
         """Recount a copy change's ads, and update its kind, family and `is_doubted`."""
-        copy_change, history, old_count = event.move, self._history, event.ads
+        history, copy_change = self._history, event.move
+        phrase = history.phrases[copy_change.phrase_id]
+        # A change of amount is about one wording of an offer, and a launch about all wordings.
+        is_amount_change = bool(copy_change.old_topic and copy_change.wording)
+        key = variant_hash(phrase) if is_amount_change else copy_change.topic
 
         def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
-            current = (seen for seen in sightings if seen.version.last_day >= event.day)
-            return [seen for seen in current if not variant or variant_hash(seen.phrase) == variant]
+            current = [seen for seen in sightings if seen.version.last_day >= event.day]
+            if is_amount_change:
+                return [seen for seen in current if variant_hash(seen.phrase) == key]
+            return current
 
-        # A change is about one wording of an offer, and a launch about all.
-        phrase_id, is_change = copy_change.phrase_id, copy_change.old_topic and copy_change.wording
-        variant = variant_hash(history.phrases[phrase_id]) if is_change else None
-        shown = showing(history.sightings[variant or copy_change.topic])
+        old_count = event.ads
+        shown = showing(history.sightings[key])
         added = showing(self._newly_shown[copy_change.topic]) if event.event_id else shown
         self._update_ad_count(event, added, shown)
-        if copy_change.old_topic and not variant:
+        if copy_change.old_topic and not is_amount_change:
             topics = (copy_change.topic, copy_change.old_topic)
             event.is_doubted = not all(is_certain(history.sample(topic)) for topic in topics)
-        elif copy_change.kind in _NEW_PHRASE_KINDS and not history.phrases[phrase_id].terms:
-            # Demote a phrase that follows an older template; promote a rare one that gained ads.
-            family = copy_change.family or self._families.get(copy_change.topic)
-            kind = copy_change.kind
-            if family and any(
-                sighting.version.first_day < event.day for sighting in history.sample(family)
-            ):
-                kind = MoveKind.VARIANT
-            elif kind is MoveKind.RARE_PHRASE and 0 < old_count < event.ads:
-                kind = MoveKind.NEW_PHRASE if is_worth_reading(history, shown) else kind
-            event.move = replace(event.move, kind=kind, family=family)
+        elif copy_change.kind in _NEW_PHRASE_KINDS and not phrase.terms:
+            self._reclassify_phrase(event, shown, has_gained_ads=0 < old_count < event.ads)
+
+    def _reclassify_phrase(
+        self, event: CopyEvent, shown: list[Sighting], *, has_gained_ads: bool
+    ) -> None:
+        """Demote a phrase that follows an older template; promote a rare one that gained ads."""
+        history, kind = self._history, event.move.kind
+        family = event.move.family or self._families.get(event.move.topic)
+        template_sightings = history.sample(family) if family else []
+        if any(seen.version.first_day < event.day for seen in template_sightings):
+            kind = MoveKind.VARIANT
+        elif kind is MoveKind.RARE_PHRASE and has_gained_ads and is_worth_reading(history, shown):
+            kind = MoveKind.NEW_PHRASE
+        event.move = replace(event.move, kind=kind, family=family)
 
     @cached_property
     def _families(self) -> Mapping[int, int]:

@@ -1,13 +1,14 @@
 """Detect new offers, and changed or restored amounts, for `CopyChangeDetector`.
 
-When "Tents $60" appears, it may be a cut from "Tents $80", a new offer, or an OCR error. This
-module finds the older ads to compare it with, and reports each copy change only once. "Tents $60"
-shares its `topic` with "Boots $60", and its *wording* with "Tents $80". A *claim* is what the ads
-prove; a copy change of `level` 1 has a proven direction.
+When "Tents $60" appears, it may be a cut from "Tents $80", a new offer (a *launch*), or an OCR
+error. This module finds the older ads to compare it with, and reports each copy change only once.
+
+The rules work on lists of *sightings*: an offer in one ad, with the days on which it was shown.
+"Tents $60" shares its *topic* with "Boots $60", and its *wording* with "Tents $80".
 """
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from dataclasses import replace
 from datetime import date, timedelta
 from itertools import chain
@@ -65,36 +66,43 @@ class OfferChangeDetector:
 
         `earlier` are the related sightings so far, and `replaced` the same ads' former versions.
         """
-        history, changes, covered = self._history, [], set[AdVersion]()
-        # Ads that begin together in nearly the same words must not make each other look old.
-        together = {sighting.version for sighting in shown}
-        for group, similar in split_by_wording(history, shown, earlier, replaced):
-            ads = {sighting.version for sighting in group}
-            if ads <= covered:
-                continue
-            if change := self._find_change(day, group[:MAX_SIGHTINGS], similar, together):
-                changes.append(change)
-                covered |= ads
-                together -= ads
-        if changes:
+        if changes := self._find_changes(day, shown, earlier, replaced):
             return changes
-        # If no amount has changed, the offer may have spread to many more ads, or be a launch.
-        if spread := find_outgrown(history, self._log, day, shown):
+        if spread := find_outgrown(self._history, self._log, day, shown):
             return [spread]
-        unended = [seen for seen in earlier if not self._log.has_ended(seen, day)]
-        launch = find_launch(history, day, shown, unended)
-        if not launch:
+        not_ended = [seen for seen in earlier if not self._log.has_ended(seen, day)]
+        launch = find_launch(self._history, day, shown, not_ended)
+        if launch is None or self._is_launch_reported(launch, day):
             return []
-        # An offer takes some weeks to reach all ads.
+        return [launch]
+
+    def _find_changes(
+        self, day: date, shown: list[Sighting], earlier: list[Sighting], replaced: set[AdVersion]
+    ) -> list[CopyEvent]:
+        """Return a change of amount for each wording of the offer that has one."""
+        changes = []
+        reported_ads: set[AdVersion] = set()
+        # Ads that begin together in nearly the same words must not make each other look old.
+        unreported_ads = {sighting.version for sighting in shown}
+        for new, similar in split_by_wording(self._history, shown, earlier, replaced):
+            ads = {sighting.version for sighting in new}
+            if ads <= reported_ads:
+                continue
+            if change := self._find_change(day, new[:MAX_SIGHTINGS], similar, unreported_ads):
+                changes.append(change)
+                reported_ads |= ads
+                unreported_ads -= ads
+        return changes
+
+    def _is_launch_reported(self, launch: CopyEvent, day: date) -> bool:
         recent = self._log.changes_to(launch.move.topic, launch.advertiser_id, day - ACTIVE_PERIOD)
+        if launch.move.kind is MoveKind.OFFER_SPREAD:
+            return bool(recent)  # An offer takes some weeks to reach all ads.
         # Correcting an OCR error may already have recorded this launch.
-        if launch.move.kind is not MoveKind.OFFER_SPREAD:
-            recent = [
-                event
-                for event in recent
-                if event.move.wording == launch.move.wording and event.day >= day - RECENT_PERIOD
-            ]
-        return [] if recent else [launch]
+        return any(
+            event.move.wording == launch.move.wording and event.day >= day - RECENT_PERIOD
+            for event in recent
+        )
 
     def reevaluate(self, event: CopyEvent, *, has_paused: bool = False) -> None:
         """Re-evaluate a change: "now also advertises" becomes a cut once the old ads stop."""
@@ -124,36 +132,47 @@ class OfferChangeDetector:
 
     def _find_return(self, change: CopyEvent) -> CopyEvent | None:
         """Return the reversal of a change, if an ad shows its old amount again."""
-        history, copy_change = self._history, change.move
+        history = self._history
         new, old = new_and_old_ads(history, change)
-        if not new or not (copy_change.level == 1 or copy_change.follows_pause):
-            return None
-        # Until a change is confirmed, the two amounts may only seem to alternate.
-        is_confirmed = copy_change.level == 1 or (
-            copy_change.kind in REPLACING_KINDS and last_seen(new) >= change.day + ARCHIVE_LAG
-        )
-        since = last_seen(new) + (_DAY if is_confirmed else ARCHIVE_LAG)
-        reported = self._log.changes_to(
-            copy_change.old_topic or 0, change.advertiser_id, change.day + _DAY
-        )
-        # The old amount is back if an ad shows it from `since` on, and no event says so yet.
-        quoted = {event.move.phrase_id for event in reported if event.move.old_topic}
-        unreported = (sighting for sighting in old if sighting.phrase.id not in quoted)
-        begun = (seen for seen in unreported if seen.version.first_day <= since + RECENT_PERIOD)
-        resumed = [seen for seen in begun if _last_listed(seen.version) >= since]
+        resumed = self._resumed_sightings(change, new, old)
         if not resumed:
             return None
+        original_size = change.move.size
         self.reevaluate(change, has_paused=True)
         day = max(change.day, min(history.today, last_seen(new) + _DAY))
-        evidence = AmountSightings(day, resumed, new, has_paused=True)
+        evidence = AmountSightings(day, new=resumed, old=new, has_paused=True)
         claim = strongest_claim(history, evidence)
-        if names_old_price(new[0].phrase, resumed[0].phrase):
-            claim = AmountClaim(MoveKind.PRICE_RISE, resumed[0], new[-1], copy_change.size)
+        if names_old_price(new[0].phrase, resumed[0].phrase):  # "Was $80, Now $60" is $80 again.
+            claim = AmountClaim(MoveKind.PRICE_RISE, resumed[0], new[-1], original_size)
         if not claim.old:
             return None
         reversal = self._build_event(evidence, claim)
         reversal.move = replace(reversal.move, is_inferred=change.event_id is None)
         return reversal
+
+    def _resumed_sightings(
+        self, change: CopyEvent, new: list[Sighting], old: list[Sighting]
+    ) -> list[Sighting]:
+        """Return those sightings of the `old` amount that outlast the `new` one, unreported."""
+        has_proven_direction = change.move.level == 1
+        if not new or not (has_proven_direction or change.move.follows_pause):
+            return []
+        # Until a change is confirmed, the two amounts may only seem to alternate, so wait longer.
+        is_confirmed = has_proven_direction or (
+            change.move.kind in REPLACING_KINDS and last_seen(new) >= change.day + ARCHIVE_LAG
+        )
+        back_from = last_seen(new) + (_DAY if is_confirmed else ARCHIVE_LAG)
+        later_events = self._log.changes_to(
+            change.move.old_topic or 0, change.advertiser_id, change.day + _DAY
+        )
+        reported_ids = {event.move.phrase_id for event in later_events if event.move.old_topic}
+        return [
+            sighting
+            for sighting in old
+            if sighting.phrase.id not in reported_ids
+            and sighting.version.first_day <= back_from + RECENT_PERIOD
+            and _last_listed(sighting.version) >= back_from
+        ]
 
     def change_between(
         self, new: Sighting, old: Sighting, day: date | None = None
@@ -165,13 +184,16 @@ class OfferChangeDetector:
 
     def runs_for_others(self, phrase: Phrase) -> bool:
         """Return whether part of an offer outlasts it, like the 20% of "20% Off, From $50"."""
-        history, advertiser_id = self._history, phrase.advertiser_id
-        sample = history.sample(phrase.topic)
-        keys = set(benefit_hashes(phrase))
-        if terms_of(phrase).of_role(AmountRole.THRESHOLD):  # The perk may go on without it.
-            keys |= mentioned_hashes(phrase.text, terms_of(phrase)) - {ANY_SALE}
-        shown = (history.sample(key, advertiser_id) for key in keys)
-        return any(sample and others and last_seen(others) > last_seen(sample) for others in shown)
+        sightings = self._history.sample(phrase.topic)
+        terms = terms_of(phrase)
+        part_keys = set(benefit_hashes(phrase))
+        if terms.of_role(AmountRole.THRESHOLD):  # Free delivery may outlast its minimum order.
+            part_keys |= mentioned_hashes(phrase.text, terms) - {ANY_SALE}
+        for key in part_keys:
+            part_sightings = self._history.sample(key, phrase.advertiser_id)
+            if sightings and part_sightings and last_seen(part_sightings) > last_seen(sightings):
+                return True
+        return False
 
     def flag_misreadings(self, events: list[CopyEvent]) -> None:
         """Among a day's many small changes, flag a big one that one wrong digit would explain."""
@@ -187,7 +209,7 @@ class OfferChangeDetector:
         feed_words = {word for new in small for word in new[0].phrase.subject}
         for event, new, old in changes:
             is_from_feed = not feed_words.isdisjoint(new[0].phrase.subject)
-            if is_from_feed and self._may_be_equal(new, old, 2 * SMALL_CHANGE):
+            if is_from_feed and self._is_either_misread(new, old, tolerance=2 * SMALL_CHANGE):
                 event.move = replace(event.move, kind=MoveKind.PERHAPS_CHANGED)
 
     def assign_families(self, events: list[CopyEvent]) -> None:
@@ -204,7 +226,7 @@ class OfferChangeDetector:
             if event.move.kind is MoveKind.NEW_OFFER and not phrases[event.move.phrase_id].is_sale
         }
         for event in events:
-            if not event.move.level:
+            if not event.move.level:  # Only launches, spreads and changes of offers have one.
                 continue
             kind, quoted_ad = event.move.kind, event.creative_ids[0]
             is_sale = phrases[event.move.phrase_id].is_sale
@@ -215,51 +237,54 @@ class OfferChangeDetector:
             else:
                 group_key = (kind, quoted_ad)
             groups[event.advertiser_id, group_key].append(event)
-        # The ID is that of the family's first phrase. A launch on its own gets no family.
-        for first, *others in groups.values():
-            if not (others or first.move.old_topic):
+        for members in groups.values():
+            first = members[0]
+            is_lone_launch = len(members) == 1 and not first.move.old_topic
+            if is_lone_launch:
                 continue
-            founder = (self._log.same_change(first, RECENT_PERIOD) or first).move
-            for event in (first, *others):
-                event.move = replace(event.move, family=founder.family or founder.phrase_id)
+            # The ID is that of the family's first phrase, which may be from the previous week.
+            founder = self._log.same_change(first, RECENT_PERIOD) or first
+            family = founder.move.family or founder.move.phrase_id
+            for event in members:
+                event.move = replace(event.move, family=family)
 
     def _find_change(
         self, day: date, new: list[Sighting], similar: list[Sighting], together: set[AdVersion]
     ) -> CopyEvent | None:
-        """Return the change that an offer makes in one wording, if there is an older amount."""
+        """Return the change that an offer makes in one wording, if there is an older amount.
+
+        For `new` ads with "Tents $60", `before` are the other recent ads with "Tents $60", except
+        those that began `together` with them. `other_amounts` has a list for $80, one for $90, etc.
+        """
         history, offer = self._history, new[0].phrase
-        # `before` gets the earlier sightings of this amount; `amounts` keeps the other amounts.
-        amounts = group_by_amount(self._history, new, similar, day - ACTIVE_PERIOD)
-        before = [
-            sighting
-            for sighting in amounts.pop(offer.topic, [])
-            if sighting not in new and sighting.version not in together
-        ]
+        by_amount = group_by_amount(history, new, similar, day - ACTIVE_PERIOD)
+        same_amount = by_amount.pop(offer.topic, [])
+        before = [seen for seen in same_amount if seen not in new and seen.version not in together]
+        other_amounts = list(by_amount.values())
         last_event = self._log.last_in_wording(offer)
-        # Re-evaluate a possibly misread amount once a second picture shows it.
-        if last_event and last_event.move.kind is MoveKind.PERHAPS_CHANGED and before:
-            new, before, day = new + before, [], max(last_event.day, day - RECENT_PERIOD)
+        if before and last_event and last_event.move.kind is MoveKind.PERHAPS_CHANGED:
+            # The amount was taken for an OCR error. If a second picture shows it, treat it as new.
+            new = new + before
             if not is_certain(new):
                 return None
-        if before and (change := self._change_to_known_amount(day, new, before, amounts.values())):
+            before = []
+            day = max(last_event.day, day - RECENT_PERIOD)
+        if before and (change := self._change_to_known_amount(day, new, before, other_amounts)):
             return change
         if any(_was_shown_before(sighting.version, day) for sighting in before):
             return None
         # The new amount may be an OCR error for an older or more credible amount.
-        for other in amounts.values():
-            is_first = first_seen(other) < day
-            is_likelier = is_first or credibility(history, other) > credibility(history, new)
+        for other in other_amounts:
+            is_older = first_seen(other) < day
+            is_likelier = is_older or credibility(history, other) > credibility(history, new)
             if is_likelier and is_misread(history, new + before, other):
-                if last_event:
-                    return None
-                claim = AmountClaim(MoveKind.PERHAPS_CHANGED, new[0], other[-1])
-                return self._build_event(AmountSightings(day, new, other), claim)
+                return None if last_event else self._perhaps_changed(day, new, other)
         # Conversely, another amount may be an OCR error for the new amount.
-        misread = [ads for ads in amounts.values() if is_misread(history, ads, new + before)]
-        older = [ads for ads in amounts.values() if first_seen(ads) < day and ads not in misread]
+        misread = [ads for ads in other_amounts if is_misread(history, ads, new + before)]
+        older = [ads for ads in other_amounts if first_seen(ads) < day and ads not in misread]
         change = self._best_change(day, new, older)
         if misread and not before:
-            return self._correct_misreading(AmountSightings(day, new, misread[0]), change)
+            return self._correct_misreading(day, new, misread[0], change)
         return change if change and self._is_news(change, before, older) else None
 
     def _change_to_known_amount(
@@ -267,18 +292,21 @@ class OfferChangeDetector:
         day: date,
         new: list[Sighting],
         before: list[Sighting],
-        others: Iterable[list[Sighting]],
+        other_amounts: list[list[Sighting]],
     ) -> CopyEvent | None:
         """Return the change of a whole ad to an amount which only other ads showed before.
 
         "Oslo - Grab yours for £49" may be a cut, although "Rome - Grab yours for £49" is old.
         """
-        history, older = self._history, [ads for ads in others if first_seen(ads) < day]
-        old_keys = {key for seen in before for key in (history.rest_of_ad(seen), seen.version.ad)}
-        fresh = (
-            seen for seen in new if old_keys.isdisjoint((history.rest_of_ad(seen), seen.version.ad))
-        )
-        changed = [seen for seen in fresh if have_equal_ads(history, [seen], chain(*older))]
+        history = self._history
+        older = [ads for ads in other_amounts if first_seen(ads) < day]
+        known_ads = {seen.version.ad for seen in before}
+        known_texts = {history.rest_of_ad(seen) for seen in before}
+        changed = []
+        for seen in new:
+            had_amount = seen.version.ad in known_ads or history.rest_of_ad(seen) in known_texts
+            if not had_amount and have_equal_ads(history, [seen], chain(*older)):
+                changed.append(seen)
         change = self._best_change(day, changed, older) if changed else None
         if not change or change.is_doubted or self._log.same_change(change, ACTIVE_PERIOD):
             return None
@@ -288,26 +316,27 @@ class OfferChangeDetector:
         self, day: date, new: list[Sighting], older: list[list[Sighting]]
     ) -> CopyEvent | None:
         """Return the change from that older amount which the new one most likely follows."""
-        history, ads = self._history, {sighting.version.ad for sighting in new}
+        if not older:
+            return None
+        history = self._history
+        new_ads = {sighting.version.ad for sighting in new}
 
         def likelihood(old: list[Sighting]) -> tuple[object, ...]:
-            last = min(last_seen(old), day - _DAY)
             is_credible = not any(
                 is_misread(history, old, other)
                 and credibility(history, other) > credibility(history, old)
                 for other in older
             )
-            is_equal = have_equal_ads(history, new[:1], old)
-            is_same_ad = any(sighting.version.ad in ads for sighting in old)
-            is_recent = last >= day - RECENT_PERIOD
-            began = max(sighting.version.first_day for sighting in old)
-            return is_credible, is_recent and is_equal, last, is_same_ad, began
+            last_day = min(last_seen(old), day - _DAY)
+            is_recent = last_day >= day - RECENT_PERIOD
+            has_equal_ad = have_equal_ads(history, new[:1], old)
+            is_same_ad = any(sighting.version.ad in new_ads for sighting in old)
+            latest_start = max(sighting.version.first_day for sighting in old)
+            return is_credible, is_recent and has_equal_ad, last_day, is_same_ad, latest_start
 
-        if not older:
-            return None
-        evidence = gather_evidence(self._history, day, new, max(older, key=likelihood))
+        evidence = gather_evidence(history, day, new, max(older, key=likelihood))
         claim = strongest_claim(history, evidence)
-        is_range = sum(last_seen(group) >= day for group in older) > _MAX_PARALLEL_PRICES
+        is_range = _count_still_shown(older, day) > _MAX_PARALLEL_PRICES
         if is_range and claim.kind is MoveKind.ALSO_ADVERTISED:
             claim = claim._replace(kind=MoveKind.VARIANT)
         return self._build_event(evidence, claim) if claim.old else None
@@ -319,40 +348,46 @@ class OfferChangeDetector:
         new, old = new_and_old_ads(self._history, change)
         old = old or new
         # The "new" amount was already shown during the old amount's time, so the two may alternate.
-        ran_beside = before and last_seen(before) > first_seen(old)
-        is_parallel = change.move.kind is MoveKind.ALSO_ADVERTISED
-        if ran_beside and (is_parallel or last_seen(old) < last_seen(before)):
-            return False
+        if before and last_seen(before) > first_seen(old):
+            is_parallel = change.move.kind is MoveKind.ALSO_ADVERTISED
+            if is_parallel or last_seen(old) < last_seen(before):
+                return False
         # After a change, a new combination of phrases may equal one from before the change.
         if self._log.same_change(change, ACTIVE_PERIOD) and last_seen(old) < change.day - _DAY:
             return False
-        is_range = sum(last_seen(group) >= change.day for group in older) >= MANY
-        return not is_range or have_equal_ads(self._history, new, old)
+        # Among the prices of a product range, only an otherwise equal ad shows a change.
+        if _count_still_shown(older, change.day) >= MANY:
+            return have_equal_ads(self._history, new, old)
+        return True
 
     def _correct_misreading(
-        self, evidence: AmountSightings, change: CopyEvent | None
+        self, day: date, new: list[Sighting], misread: list[Sighting], change: CopyEvent | None
     ) -> CopyEvent | None:
-        """Handle a correct $80 after an earlier picture of that price was misread as $30.
+        """Handle a `new`, correct $80 after another picture of that price was `misread` as $30.
 
-        Fix a recent event for $30 in place and return None, or return the event to add, if any.
+        `change` leads to $80 from a third amount. Fix a recent event for $30 in place and return
+        None, or return the event to add, if any.
         """
-        misread = evidence.old[0].phrase
-        reported = self._log.last_in_wording(misread)
-        if reported and not reported.move.is_minor and reported.day >= evidence.day - RECENT_PERIOD:
-            alone = evidence._replace(old=())
-            reported.restate(
-                change or self._build_event(alone, strongest_claim(self._history, alone))
-            )
+        reported = self._log.last_in_wording(misread[0].phrase)
+        if reported and not reported.move.is_minor and reported.day >= day - RECENT_PERIOD:
+            alone = AmountSightings(day, new)
+            correction = change or self._build_event(alone, strongest_claim(self._history, alone))
+            reported.restate(correction)
             self._log.index(reported)
             return None
-        if first_seen(evidence.old) >= evidence.day or (change and reported):
+        if first_seen(misread) >= day or (change and reported):
             return change
-        if self._log.is_suspect(evidence.new[0].phrase.topic):
+        if self._log.is_suspect(new[0].phrase.topic):
             return None
-        claim = AmountClaim(MoveKind.PERHAPS_CHANGED, evidence.new[0], evidence.old[-1])
-        return self._build_event(evidence, claim)
+        return self._perhaps_changed(day, new, misread)
 
-    def _may_be_equal(self, new: list[Sighting], old: list[Sighting], tolerance: float) -> bool:
+    def _perhaps_changed(self, day: date, new: list[Sighting], old: list[Sighting]) -> CopyEvent:
+        claim = AmountClaim(MoveKind.PERHAPS_CHANGED, new[0], old[-1])
+        return self._build_event(AmountSightings(day, new, old), claim)
+
+    def _is_either_misread(
+        self, new: list[Sighting], old: list[Sighting], tolerance: float
+    ) -> bool:
         return any(is_misread(self._history, *pair, tolerance) for pair in ((new, old), (old, new)))
 
     def _wording_key(self, evidence: AmountSightings, claim: AmountClaim, old: Sighting) -> int:
@@ -386,20 +421,26 @@ class OfferChangeDetector:
         event = build_event(claim.kind, evidence.day, [claim.new], size=claim.size)
         if claim.old is None:
             return event
-        event, last = event.replacing(claim.old), last_seen(evidence.old)
-        event.is_doubted = not all(map(self._history.is_confirmed, (evidence.new, evidence.old)))
+        event = event.replacing(claim.old)
+        is_confirmed = self._history.is_confirmed
+        event.is_doubted = not (is_confirmed(evidence.new) and is_confirmed(evidence.old))
+        old_last_day = last_seen(evidence.old)
         direction, _size = change_of([claim.new], [claim.old])
         event.move = replace(
             event.move,
             wording=self._wording_key(evidence, claim, claim.old),
             is_lower=direction is MoveKind.LOWER_PRICE or claim.kind is MoveKind.PRICE_CUT,
-            follows_pause=last < evidence.day,
+            follows_pause=old_last_day < evidence.day,
             old_first_day=first_seen(evidence.old),
-            old_last_day=None if claim.kind is MoveKind.ALSO_ADVERTISED else last,
+            old_last_day=None if claim.kind is MoveKind.ALSO_ADVERTISED else old_last_day,
         )
         if claim.kind is MoveKind.PRICE_RISE and self._log.undoes_cut(event):
             event.move = replace(event.move, kind=MoveKind.PRICE_RESTORED)
         return event
+
+
+def _count_still_shown(amounts: list[list[Sighting]], day: date) -> int:
+    return sum(last_seen(sightings) >= day for sightings in amounts)
 
 
 def _was_shown_before(version: AdVersion, day: date) -> bool:

@@ -110,13 +110,14 @@ class Phrasebook:
         if match := self._find_equivalent(new):
             new = replace(new, terms=_better_terms(match, new))
         elif match := self._find_untruncated(new):
-            if terms_key(match.terms) != terms_key(new.terms):
+            if not _have_same_terms(match, new):
                 return []  # The truncated text does not identify the offer.
         elif parts := self._split_merged(piece):
             return [*chain(*(self._recognise(advertiser_id, part) for part in parts))]
         # An offer takes its topic from a phrase with the same terms, however that is worded.
-        if new.terms and not (match and match.is_sale and new.is_sale):
-            match = next(iter(self._lookup(offer_key(new))), None)
+        is_known_sale = match is not None and match.is_sale and new.is_sale
+        if new.terms and not is_known_sale:
+            match = self._find_latest(offer_key(new))
             new = replace(new, is_variant=match is not None and not new.words <= match.words)
         return [self._add(new, match)]
 
@@ -144,64 +145,85 @@ class Phrasebook:
     def _lookup(self, key: str) -> list[Phrase]:
         """Return the latest phrases with a search key, the latest first."""
         self._load([key])
-        return self._by_key.get(key, [])[: -MAX_PHRASES_PER_KEY - 1 : -1]
+        latest = self._by_key.get(key, [])[-MAX_PHRASES_PER_KEY:]
+        return latest[::-1]
+
+    def _find_latest(self, key: str) -> Phrase | None:
+        return next(iter(self._lookup(key)), None)
 
     def _find_exact(self, phrase: Phrase) -> Phrase | None:
-        return next(iter(self._lookup(text_key(phrase))), None)
+        return self._find_latest(text_key(phrase))
 
     def _find_normalised(self, text: str) -> Phrase | None:
         return next(reversed(self._lookup(f"key {ocr_key(text)}")), None)
 
     def _find_equivalent(self, new: Phrase) -> Phrase | None:
         """Find a phrase that differs only in spelling, a misread letter, or a year or count."""
-        key, outline, terms = ocr_key(new.text), outline_of(new.text, None), terms_key(new.terms)
-        match = self._find_normalised(new.text)
-        if match and not (match.is_exact and new.is_exact and terms_key(match.terms) != terms):
-            return match
-        if (outline or new.terms) and (alike := self._lookup(outline_key(new))):
-            return alike[0]
-        # Allow one wrong letter, unless both texts are exact (not from OCR).
+        return (
+            self._find_respelled(new)
+            or self._find_same_outline(new)
+            or self._find_one_letter_off(new)
+            or self._find_incomplete_copy(new)
+        )
+
+    def _find_respelled(self, new: Phrase) -> Phrase | None:
+        old = self._find_normalised(new.text)
+        if old and old.is_exact and new.is_exact and not _have_same_terms(old, new):
+            return None  # Without OCR, other terms are no misreading.
+        return old
+
+    def _find_same_outline(self, new: Phrase) -> Phrase | None:
+        """Find "Best CRM 2026" for "Best CRM 2027"."""
+        if new.terms or outline_of(new.text, None):
+            return self._find_latest(outline_key(new))
+        return None
+
+    def _find_one_letter_off(self, new: Phrase) -> Phrase | None:
+        key, outline = ocr_key(new.text), outline_of(new.text, None)
         for old in chain(*map(self._lookup, end_keys(new))):
-            if (old.is_exact and new.is_exact) or not _is_same_kind(old, new):
+            is_from_ocr = not (old.is_exact and new.is_exact)
+            if not is_from_ocr or not _is_same_kind(old, new):
                 continue
-            if within_one_edit(ocr_key(old.text), key) or within_one_edit(
-                outline_of(old.text, None), outline
-            ):
+            if within_one_edit(ocr_key(old.text), key):
                 return old
-        # The stored phrase may also be a truncated or redacted copy of the new one.
-        truncated = (
-            old
-            for old in self._lookup(f"cut {key[:LONG_PREFIX]}")
-            if key.startswith(ocr_key(old.text))
-        )
-        redacted = (old for old in self._lookup(HIDDEN_MARKER) if _matches_redacted(old.text, key))
-        return next(
-            (old for old in chain(truncated, redacted) if terms_key(old.terms) == terms), None
-        )
+            if within_one_edit(outline_of(old.text, None), outline):
+                return old
+        return None
+
+    def _find_incomplete_copy(self, new: Phrase) -> Phrase | None:
+        """Find a truncated or redacted copy of a phrase, with the same terms."""
+        key = ocr_key(new.text)
+        truncated = self._lookup(f"cut {key[:LONG_PREFIX]}")
+        redacted = self._lookup(HIDDEN_MARKER)
+        copies = [old for old in truncated if key.startswith(ocr_key(old.text))]
+        copies += [old for old in redacted if _matches_redacted(old.text, key)]
+        return next((old for old in copies if _have_same_terms(old, new)), None)
 
     def _find_untruncated(self, new: Phrase) -> Phrase | None:
         """Find the full text of a truncated phrase. Titles are truncated without an ellipsis."""
-        key, terms = ocr_key(new.text), terms_key(new.terms)
+        key = ocr_key(new.text)
         candidates = (old for prefix in _prefix_keys(new) for old in self._lookup(prefix))
         longer = [old for old in candidates if ocr_key(old.text).startswith(key)]
         # A title that ends with a whole word may be a product's name.
         if not ends_in_ellipsis(new.text):
             words = ocr_word_keys(new.text)
             longer = [old for old in longer if ocr_word_keys(old.text)[: len(words)] != words]
-        return min(longer, key=lambda old: terms_key(old.terms) != terms, default=None)
+        return min(longer, key=lambda old: not _have_same_terms(old, new), default=None)
 
     def _split_merged(self, piece: Piece) -> Sequence[Piece]:
         """Split two phrases that OCR merged by misreading their separator, or return ()."""
         for separator, sides in _split_points(piece.text, piece.place, is_exact=piece.is_exact):
             matches = [phrase for side in sides if (phrase := self._find_normalised(side))]
-            is_sentence = piece.place is Place.DESCRIPTION and not sides[1][:1].islower()
-            is_likely = any(
-                phrase.place is piece.place and " " in phrase.text for phrase in matches
-            )
-            # Split if both sides are known phrases. At a likely boundary, one known side is enough.
-            is_boundary = separator in {" I ", " -", " –"} or (is_sentence and is_likely)
-            is_known = len(matches) == len(sides) and not (separator == " " and matches[-1].is_bare)
-            if is_known or (matches and is_boundary):
+            if not matches:
+                continue
+            # Split if both sides are known phrases, unless the text is just like "Tents $80".
+            are_both_known = len(matches) == len(sides)
+            is_amount_after_space = separator == " " and matches[-1].is_bare
+            # At a likely boundary, one known side is enough.
+            starts_sentence = piece.place is Place.DESCRIPTION and not sides[1][:1].islower()
+            is_long_match = any(old.place is piece.place and " " in old.text for old in matches)
+            is_boundary = separator in {" I ", " -", " –"} or (starts_sentence and is_long_match)
+            if is_boundary or (are_both_known and not is_amount_after_space):
                 return [replace(piece, text=side) for side in sides]
         return ()
 
@@ -230,11 +252,13 @@ def _quotations(ad: Sequence[Phrase]) -> list[Phrase]:
     has_discount = any(part.terms and part.terms.of_role(AmountRole.DISCOUNT) for part in ad)
     quotations = []
     for previous, offer in zip((None, *ad), ad, strict=False):
-        if offer.terms and not (offer.is_sale and has_discount):
-            is_labelled = previous and previous.place is offer.place and offer.needs_label
-            label = previous if is_labelled else _opening_sentence(offer, ad)
-            context = _with_context(headline, label) if label else headline
-            quotations.append(_with_context(context, offer))
+        if not offer.terms or (offer.is_sale and has_discount):
+            continue
+        # A label says what the offer is for, as "Adults." does in "Adults. £20."
+        follows_label = previous and previous.place is offer.place and offer.needs_label
+        label = previous if follows_label else _opening_sentence(offer, ad)
+        context = _with_context(headline, label) if label else headline
+        quotations.append(_with_context(context, offer))
     return quotations
 
 
@@ -298,6 +322,10 @@ def _split_points(text: str, place: Place, *, is_exact: bool) -> list[tuple[str,
     return [(separator, sides) for separator, sides in splits if all(sides)]
 
 
+def _have_same_terms(old: Phrase, new: Phrase) -> bool:
+    return terms_key(old.terms) == terms_key(new.terms)
+
+
 def _is_same_kind(old: Phrase, new: Phrase) -> bool:
     """Return whether two offers differ in nothing that one misread letter could not explain."""
     if old.terms is None or new.terms is None:
@@ -319,7 +347,7 @@ def _better_terms(old: Phrase, new: Phrase) -> Terms | None:
     if new.terms is None or old.terms is None:
         return new.terms or old.terms
     is_conditional = bool(new.terms.of_role(AmountRole.THRESHOLD))
-    if new.is_exact or is_conditional or terms_key(old.terms) == terms_key(new.terms):
+    if new.is_exact or is_conditional or _have_same_terms(old, new):
         return new.terms
     has_more_signs = len(re.findall(r"[.,%$£€]", new.text)) > len(re.findall(r"[.,%$£€]", old.text))
     return new.terms if has_more_signs and not old.is_exact else old.terms
@@ -328,6 +356,5 @@ def _better_terms(old: Phrase, new: Phrase) -> Terms | None:
 def _matches_redacted(hidden: str, key: str) -> bool:
     """Return whether `key` fits the text `hidden` with its redacted name filled in."""
     before, _name, after = map(ocr_key, hidden.partition(HIDDEN_MARKER))
-    return (
-        len(before + after) > min(PREFIX_LENGTHS) and key.startswith(before) and key.endswith(after)
-    )
+    has_enough_letters = len(before + after) > min(PREFIX_LENGTHS)
+    return has_enough_letters and key.startswith(before) and key.endswith(after)

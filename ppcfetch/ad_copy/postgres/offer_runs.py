@@ -160,9 +160,9 @@ def _rank_events(events: Sequence[OfferEvent]) -> Iterator[_RankedEvent]:
     for event in events:
         daily_impact[event.move.old_topic, event.day] += _impact(event)
     shifts = [_DAY * days for days in range(-RECENT_PERIOD.days, RECENT_PERIOD.days + 1)]
-    for event_id, day, copy_change, *_ in events:
-        impact = sum(daily_impact.get((copy_change.old_topic, day + shift), 0) for shift in shifts)
-        is_change = (
-            copy_change.kind in REPLACING_KINDS or copy_change.kind is MoveKind.PERHAPS_CHANGED
-        )
-        yield _RankedEvent(event_id, impact, is_change, copy_change.is_minor or impact < MIN_IMPACT)
+    for event in events:
+        kind, old_topic = event.move.kind, event.move.old_topic
+        impact = sum(daily_impact.get((old_topic, event.day + shift), 0) for shift in shifts)
+        is_change = kind in REPLACING_KINDS or kind is MoveKind.PERHAPS_CHANGED
+        is_minor = event.move.is_minor or impact < MIN_IMPACT
+        yield _RankedEvent(event.id, impact, is_change, is_minor)

@@ -1,9 +1,8 @@
 """Load just enough of a domain's history to detect copy changes in new ad text.
 
-A *version* is an ad's text over a range of days, and a *topic* is the ID shared by equivalent
-phrases. For a batch of versions, this loads the latest versions with the same or similar phrases,
-and the last copy changes of their topics. So the cost depends on the batch, not on the domain's
-size.
+A *version* is an ad's text over a range of days, and a *topic* is the ID of equivalent phrases. For
+a batch of versions, this loads the latest versions with the same or similar phrases, and the last
+copy changes of their topics. So the cost depends on the batch, not on the domain's size.
 """
 
 from collections import Counter
