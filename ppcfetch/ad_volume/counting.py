@@ -153,7 +153,8 @@ LATERAL (SELECT (last >= seen - :grace) IS true AS ran_until_removed) removal
 """
 
 # Step 4. One row per group and turning point (`turn`) in the life of its ads, with its `day` and
-# the signed number of ads (`delta`). Each series adds up the deltas of certain turns.
+# the signed number of ads (`delta`). Each series adds up the deltas of certain turns. Five ads
+# shown on days 10 to 20 give: start (10, +5), last (20, +5), end (21, -5) and expiry (24, -5).
 _DELTAS_SQL = """
 SELECT counted_groups.*, point.* FROM counted_groups, LATERAL (
     VALUES
@@ -178,7 +179,6 @@ WHERE pauses IS NOT NULL
 """
 
 # One row per format and day, with that day's change to each field of `Series`, in field order.
-# `Series` says what each of them means.
 _SELECT_DAILY_DELTAS = text(f"""
 WITH vanished AS MATERIALIZED (
     SELECT advertiser_id FROM domain_advertisers

@@ -6,9 +6,8 @@ check, because ads that the archive lists late change the past. Days are indexes
 `counts.Series`.
 """
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from itertools import accumulate, pairwise
 
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series
 from ppcfetch.ad_volume.rules import usual_level
@@ -60,21 +59,35 @@ def recount(
 
 def _dated_by_largest_drop(total: Series, cutback: DatedVolumeChange) -> DatedVolumeChange:
     """Redate a cutback to last from its largest daily drop to its last significant drop."""
-    levels, last = total.whole, min(cutback.day + cutback.act.days - 1, TODAY_INDEX)
-    usual = usual_level(levels, last)
-    days_above_half = (day for day in range(last + 1) if levels[day] > CUTBACK_SHARE * usual)
-    halved = max(days_above_half, default=0)
-    if not usual or not MONTH <= halved <= TODAY_INDEX - WEEK:
+    levels = total.whole
+    last_day = min(cutback.day + cutback.act.days - 1, TODAY_INDEX)
+    usual = usual_level(levels, last_day)
+    days_above_half = (day for day in range(last_day + 1) if levels[day] > CUTBACK_SHARE * usual)
+    halved_on = max(days_above_half, default=0)
+    if not usual or not MONTH <= halved_on <= TODAY_INDEX - WEEK:
         return cutback
-    # Count only lasting drops, and ignore peaks above the usual level, such as overlapping ads.
-    days = range(halved - MONTH, halved + WEEK + 1)
-    capped_backwards = (min(levels[day], usual) for day in reversed(days))
-    peaks_ahead = list(accumulate(capped_backwards, max))[::-1]
-    drops = {day: high - low for day, (high, low) in zip(days, pairwise(peaks_ahead), strict=False)}
-    first = max(drops, key=drops.__getitem__)
-    if not drops[first]:
+    drops = _lasting_drops(levels, halved_on - MONTH, halved_on + WEEK, usual)
+    largest = max(drops.values())
+    if not largest:
         return cutback
-    end = max(halved, *(day for day, ads in drops.items() if ads >= STRAY_SHARE * drops[first]))
+    first = min(day for day, ads in drops.items() if ads == largest)
+    last_drop_on = max(day for day, ads in drops.items() if ads >= STRAY_SHARE * largest)
+    end = max(halved_on, last_drop_on)
+    # Keep the day on which the cutback was confirmed.
     wait = cutback.act.established_after + cutback.day - first
     change = replace(cutback.act, days=end - first + 1, established_after=wait)
     return cutback._replace(day=first, act=change)
+
+
+def _lasting_drops(levels: Sequence[int], first: int, last: int, usual: int) -> dict[int, int]:
+    """Return how many ads were lost after each day, and not regained by day `last`.
+
+    Peaks above the `usual` level, such as those of overlapping ads, are ignored.
+    """
+    drops = {}
+    later_peak = min(levels[last], usual)
+    for day in reversed(range(first, last)):
+        peak = max(later_peak, min(levels[day], usual))
+        drops[day] = peak - later_peak
+        later_peak = peak
+    return drops

@@ -1,16 +1,18 @@
 """Detect volume changes in a domain's ads, such as a launch that takes it from 28 to 53 ads.
 
 Each kind has a `_detect_` function, which `find_volume_changes` tries on every day. Days are
-indexes, from 0 (a year ago) to `TODAY_INDEX`. A *level* is the number of ads shown on a day, in one
-of these series:
+indexes, from 0 (a year ago) to `TODAY_INDEX`. A *level* is the number of ads shown on a day. Each
+series of levels in `Series` includes different ads:
 
-- `stored` has all ads, and `listed` those still in Google's archive.
-- `regular` is `listed` without rarely shown ads. `drawn` adds the running ads that skip days.
-- `unlisted` is like `regular`, but for ads that have left the archive. `whole` is their sum.
+- `listed`: the ads that are still in Google's archive.
+- `stored`: those, and the ads that the archive has removed.
+- `regular`: the listed ads without the rarely shown ones.
+- `unlisted`: the removed ads without the rarely shown ones. `whole` is `regular` plus `unlisted`.
+- `drawn`: `regular`, and the running ads that skip days.
 
 A launch or a *fall* (cutback or stop) must show in both `regular` and `stored`, so that rare ads, a
-removed advertiser or a truncated listing cannot cause one. A volume change's figures are levels
-until `recount` replaces them with the counts that users see.
+removed advertiser or a truncated listing cannot cause one. A volume change's figures (`act`) are
+levels until `recount` replaces them with the counts that users see.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -42,19 +44,15 @@ def find_volume_changes(
 ) -> list[DatedVolumeChange]:
     """Return the confirmed changes from day `since` on that are not yet `known`, earliest first."""
     year = _Year(by_format, sum_series(by_format.values()), list(known))
+    first_day = max(since, 0)
     # Look a month further back for a stop: removed ads may have delayed its confirmation.
-    for day in range(max(since - MONTH, 0), max(since, 0)):
+    for day in range(max(since - MONTH, 0), first_day):
         has_later_ads = any(year.total.listed[day + 1 :])
         if not has_later_ads and (stop := _detect_stop(year, day)):
             year.known.append(stop)
-    for day in range(max(since, 0), TODAY_INDEX + 1):
-        for detect in (
-            _detect_return,
-            _detect_new_format,
-            _detect_launch,
-            _detect_stop,
-            _detect_cutback,
-        ):
+    detectors = (_detect_return, _detect_new_format, _detect_launch, _detect_stop, _detect_cutback)
+    for day in range(first_day, TODAY_INDEX + 1):
+        for detect in detectors:
             if change := detect(year, day):
                 year.known.append(change)
     return year.known[len(known) :]
@@ -81,8 +79,8 @@ def is_undone(total: Series, known: DatedVolumeChange) -> bool:
     """Return whether a known volume change is a fall that late-listed ads have disproved."""
     if known.kind not in FALL_KINDS or known.day < 0:
         return False
-    last = known.day + known.act.days - 1
-    fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
+    last_day = known.day + known.act.days - 1
+    fortnight = _fortnight_after(last_day)
     if known.kind is Kind.ADS_STOPPED:
         return any(total.listed[fortnight][: limits.SHORTEST_STOP])
     if known.day > TODAY_INDEX - CONFIRM_DAYS:
@@ -103,12 +101,12 @@ def is_false_rise(
     if not MONTH <= day <= TODAY_INDEX:
         return False
     if kind is Kind.ADS_LAUNCHED:
-        pairs = ((total.regular, total.whole), (total.listed, total.stored))
-        has_grown = all(
-            _has_grown(_recent_level(before, day), max(after[day : day + WEEK]))
-            for before, after in pairs
+        week = slice(day, day + WEEK)
+        return not (
+            _has_grown(_recent_level(total.regular, day), max(total.whole[week]))
+            and _has_grown(_recent_level(total.listed, day), max(total.stored[week]))
+            and _is_burst(sum(total.began[week]), total, day)
         )
-        return not (has_grown and _is_burst(sum(total.began[day : day + WEEK]), total, day))
     if kind is Kind.FORMAT_NEW:
         formats = by_format.keys() & set(change.new_formats or change.started)
         return bool(formats) and all(
@@ -204,7 +202,8 @@ def _detect_new_format(year: _Year, day: int) -> DatedVolumeChange | None:
     change = replace(
         _measure_batch(year, day, new_formats), absent_days=min(day, limits.FORMAT_UNUSED)
     )
-    candidate, launch = DatedVolumeChange(Kind.FORMAT_NEW, day, change), _detect_launch(year, day)
+    candidate = DatedVolumeChange(Kind.FORMAT_NEW, day, change)
+    launch = _detect_launch(year, day)
     is_part_of_launch = launch is not None and 2 * candidate.ads < launch.ads
     was_advertising = _recent_level(year.total.listed, day) > 0
     return candidate if was_advertising and not is_part_of_launch else None
@@ -221,41 +220,49 @@ def _detect_launch(year: _Year, day: int) -> DatedVolumeChange | None:
         return None
     if week_starts[0] < limits.STRAY_SHARE * max(week_starts):
         return None  # The first day has only stray ads.
-    if year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED):
+    if _is_launch_reported(year, day, new_ads) or not _has_level_risen(year, day, new_ads):
         return None
-    for new_format in year.between(day - WEEK, day, Kind.FORMAT_NEW):
-        if day < new_format.day + new_format.act.days and 2 * new_format.ads >= new_ads:
-            return None  # These ads are already reported as a new format.
-    # The level must also grow beyond what nearby volume changes have already reported.
+    return DatedVolumeChange(Kind.ADS_LAUNCHED, day, _measure_batch(year, day, year.by_format))
+
+
+def _is_launch_reported(year: _Year, day: int, new_ads: int) -> bool:
+    """Return whether another launch is too near, or a new format covers half the new ads."""
+    if year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED):
+        return True
+    return any(
+        day < new_format.day + new_format.act.days and 2 * new_format.ads >= new_ads
+        for new_format in year.between(day - WEEK, day, Kind.FORMAT_NEW)
+    )
+
+
+def _has_level_risen(year: _Year, day: int, new_ads: int) -> bool:
+    """Return whether the level grew after a day, even beyond what nearby changes have reported."""
     rise_kinds = {known.kind for known in year.known} - FALL_KINDS
     rises = year.between(day - MONTH, day + WEEK, *rise_kinds)
     reported_level = max((rise.act.after for rise in rises), default=0)
+
+    def has_risen(levels: Sequence[int], end: int) -> bool:
+        before = max(reported_level, _recent_level(levels, day))
+        after = min(median_high(levels[day:end]), levels[end - 1])
+        return _has_grown(before, after)
+
     # The ads may just replace a similar recent batch. If so, wait for the full week's levels.
-    may_replace = 2 * max(_preceding(starts, day, limits.REPLACED_WITHIN)) >= new_ads
+    total = year.total
+    may_replace = 2 * max(_preceding(total.starts, day, limits.REPLACED_WITHIN)) >= new_ads
     wait_days = WEEK if may_replace else LAG_DAYS
-    for end in range(day + wait_days, min(day + WEEK, TODAY_INDEX) + 1):
-        if all(
-            _has_grown(
-                max(reported_level, _recent_level(levels, day)),
-                min(median_high(levels[day:end]), levels[end - 1]),
-            )
-            for levels in (year.total.regular, year.total.stored)
-        ):
-            return DatedVolumeChange(
-                Kind.ADS_LAUNCHED, day, _measure_batch(year, day, year.by_format)
-            )
-    return None
+    ends = range(day + wait_days, min(day + WEEK, TODAY_INDEX) + 1)
+    return any(has_risen(total.regular, end) and has_risen(total.stored, end) for end in ends)
 
 
 def _detect_stop(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a stop: no ad is shown for two weeks, after at least a few had been running."""
     total = year.total
-    if not total.listed[day] or any(total.listed[day + 1 : day + 1 + CONFIRM_DAYS]):
+    if not total.listed[day] or any(total.listed[_fortnight_after(day)]):
         return None
     # An ad that has left the archive may have been the last one shown, and may be listed again.
     week = range(day, min(day + WEEK, TODAY_INDEX))
     last = max((index for index in week if total.unlisted[index]), default=day)
-    fortnight = slice(last + 1, last + 1 + CONFIRM_DAYS)
+    fortnight = _fortnight_after(last)
     listed_level = _recent_level(total.regular, day + 1)
     max_unlisted = max(1, limits.BIG_SHARE * listed_level)
     # No ad may have been shown in those two weeks, even if it has since left the archive.
@@ -278,7 +285,7 @@ def _detect_stop(year: _Year, day: int) -> DatedVolumeChange | None:
 
 def _detect_cutback(year: _Year, day: int) -> DatedVolumeChange | None:
     """Detect a cutback: for two weeks, some ads still run, but at most half the usual level."""
-    total, fortnight = year.total, slice(day + 1, day + 1 + CONFIRM_DAYS)
+    total, fortnight = year.total, _fortnight_after(day)
     if not MONTH <= day <= TODAY_INDEX - CONFIRM_DAYS:
         return None
     if not (stays_low(total.regular, day) and stays_low(total.stored, day)):
@@ -293,12 +300,12 @@ def _detect_cutback(year: _Year, day: int) -> DatedVolumeChange | None:
         index for index in range(day + 1) if total.regular[index] > limits.CUTBACK_SHARE * before
     )
     wait_days = _days_to_confirm_fall(total, fell_on, before - after)
-    if (
-        fell_on + wait_days > TODAY_INDEX
-        or year.between(fell_on - limits.USUAL_DAYS, fell_on + limits.USUAL_DAYS, Kind.ADS_CUT_BACK)
-        or year.between(fell_on, day, Kind.ADS_STOPPED)
-    ):
+    if fell_on + wait_days > TODAY_INDEX:
         return None
+    if year.between(fell_on - limits.USUAL_DAYS, fell_on + limits.USUAL_DAYS, Kind.ADS_CUT_BACK):
+        return None  # Another cutback is too near.
+    if year.between(fell_on, day, Kind.ADS_STOPPED):
+        return None  # The fall is already reported as a stop.
     # Add the running ads that skip days to both figures.
     rare = median_high(total.drawn[fortnight]) - after
     change = VolumeChange(before + rare, after + rare, established_after=wait_days)
@@ -307,7 +314,7 @@ def _detect_cutback(year: _Year, day: int) -> DatedVolumeChange | None:
 
 def stays_low(levels: Sequence[int], day: int) -> bool:
     """Return whether the two weeks after a day are as low as a cutback requires."""
-    usual, highest = usual_level(levels, day), max(levels[day + 1 : day + 1 + CONFIRM_DAYS])
+    usual, highest = usual_level(levels, day), max(levels[_fortnight_after(day)])
     return highest <= min(limits.CUTBACK_SHARE * usual, usual - limits.MIN_LAUNCH_ADS)
 
 
@@ -318,7 +325,9 @@ def _days_to_confirm_fall(total: Series, day: int, lost: int) -> int:
     so again, and the archive may be late in listing the replacements.
     """
     period = limits.REPLACED_WITHIN
-    started = min(sum(_preceding(total.starts, end + 1, period)) for end in (day, day - period))
+    started_lately = sum(_preceding(total.starts, day + 1, period))
+    started_earlier = sum(_preceding(total.starts, day + 1 - period, period))
+    started = min(started_lately, started_earlier)
     is_steady = all(_preceding(total.listed, day, limits.USUAL_DAYS))
     replaces_monthly = is_steady and started >= limits.REPLACED_SHARE * lost
     return limits.MAX_DELAY_DAYS if replaces_monthly else CONFIRM_DAYS
@@ -327,12 +336,11 @@ def _days_to_confirm_fall(total: Series, day: int, lost: int) -> int:
 def _measure_batch(year: _Year, day: int, formats: Iterable[AdFormat]) -> VolumeChange:
     """Return the change for the ads that start in the week from `day`, without late stragglers."""
     formats = list(formats)
-    week = [
+    daily_starts = [
         sum(_count_starts(year, formats, index, 1).values()) for index in range(day, day + WEEK)
     ]
-    days = max(
-        length for length, ads in enumerate(week, 1) if ads >= limits.STRAY_SHARE * max(week)
-    )
+    min_starts = limits.STRAY_SHARE * max(daily_starts)
+    days = max(length for length, ads in enumerate(daily_starts, 1) if ads >= min_starts)
     levels = year.total.drawn
     return VolumeChange(
         before=_recent_level(levels, day),
@@ -360,6 +368,10 @@ def _recent_level(levels: Sequence[int], day: int) -> int:
 def usual_level(levels: Sequence[int], day: int) -> int:
     """Return the median level of the eight weeks up to a day."""
     return median_low(_preceding(levels, day + 1, limits.USUAL_DAYS))
+
+
+def _fortnight_after(day: int) -> slice:
+    return slice(day + 1, day + 1 + CONFIRM_DAYS)
 
 
 def _preceding(series: Sequence[int], day: int, days: int) -> Sequence[int]:
