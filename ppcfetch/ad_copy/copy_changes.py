@@ -18,7 +18,6 @@ MIN_SPREAD_ADS = 5
 REPLACEMENT_GRACE = timedelta(days=14)
 """An offer last seen within this time of being replaced is not also reported as ended."""
 
-
 PRICE_CHANGE_KINDS = frozenset(
     {
         MoveKind.PRICE_CUT,
