@@ -4,7 +4,8 @@ When "Tents $60" appears, it may be a cut from "Tents $80", a new offer (a *laun
 error. This module finds the older ads to compare it with, and reports each copy change only once.
 
 The rules work on lists of *sightings*: an offer in one ad, with the days on which it was shown.
-"Tents $60" shares its *topic* with "Boots $60", and its *wording* with "Tents $80".
+"Tents $60" shares its *topic* with "Boots $60", and its *wording* with "Tents $80". A *claim* is
+what the ads prove.
 """
 
 from collections import defaultdict

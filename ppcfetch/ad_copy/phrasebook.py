@@ -221,8 +221,8 @@ class Phrasebook:
             is_amount_after_space = separator == " " and matches[-1].is_bare
             # At a likely boundary, one known side is enough.
             starts_sentence = piece.place is Place.DESCRIPTION and not sides[1][:1].islower()
-            is_long_match = any(old.place is piece.place and " " in old.text for old in matches)
-            is_boundary = separator in {" I ", " -", " –"} or (starts_sentence and is_long_match)
+            is_multiword = any(old.place is piece.place and " " in old.text for old in matches)
+            is_boundary = separator in {" I ", " -", " –"} or (starts_sentence and is_multiword)
             if is_boundary or (are_both_known and not is_amount_after_space):
                 return [replace(piece, text=side) for side in sides]
         return ()
