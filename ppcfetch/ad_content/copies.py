@@ -64,7 +64,7 @@ class PreviewReservations:
     def __init__(self, database: Engine, lease: Lease) -> None:
         self._database = database
         self._domain = lease.job.task["domain"]
-        self._holder = {"domain": self._domain, "job": lease.job.id, "fence": lease.fence}
+        self._run_parameters = {"domain": self._domain, "job": lease.job.id, "fence": lease.fence}
         self._reserved_ads: set[DueAd] = set()
         self._other_targets: set[str] = set()
 
@@ -81,14 +81,15 @@ class PreviewReservations:
             return ads
         with translate_db_errors(), self._database.begin() as connection:
             # An ad that another job holds is not written, and so is missing from the row count.
-            is_free = connection.execute(_RESERVE_ADS, parameters).rowcount == len(ads)
+            has_reserved_all = connection.execute(_RESERVE_ADS, parameters).rowcount == len(ads)
             due_keys = due_among(connection, self._domain, [ad.key for ad in ads])
-            ads_to_read = [ad for ad in ads if is_free and ad.key in due_keys]
-            if skipped_ads := [ad for ad in ads if ad not in ads_to_read]:
+            ads_to_read = [ad for ad in ads if ad.key in due_keys] if has_reserved_all else []
+            skipped_ads = [ad for ad in ads if ad not in ads_to_read]
+            if skipped_ads:
                 connection.execute(_RELEASE_ADS, self._parameters(skipped_ads))
         self._reserved_ads.update(ads_to_read)
         self._other_targets.update(other_targets)
-        return ads_to_read if is_free else None
+        return ads_to_read if has_reserved_all else None
 
     def give_back(self, ads: Collection[DueAd]) -> None:
         """Release ads whose download must wait for the rate limit, so other jobs can try."""
@@ -118,7 +119,7 @@ class PreviewReservations:
 
     def _parameters(self, ads: Collection[DueAd]) -> dict[str, object]:
         return {
-            **self._holder,
+            **self._run_parameters,
             "advertisers": [ad.advertiser_id for ad in ads],
             "creatives": [ad.creative_id for ad in ads],
         }

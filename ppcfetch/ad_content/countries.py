@@ -11,8 +11,7 @@ from collections.abc import Collection, Generator, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from datetime import UTC, datetime
 from functools import partial
-from math import inf
-from typing import Any
+from typing import NotRequired, TypedDict, cast
 
 from sqlalchemy import Connection, Engine, text
 
@@ -24,6 +23,7 @@ from ppcfetch.ad_content.window import (
     lock_advertisers,
     newest_ads_parameters,
 )
+from ppcfetch.archive.ad import Ad
 from ppcfetch.archive.order import last_shown_times, listed_back_to, without_strays
 from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, placement_query
 from ppcfetch.checks.paging.checkpoint import MAX_RESTARTS
@@ -76,6 +76,28 @@ class Placements:
     """The placements with a definite result, whether shown or not shown."""
 
 
+class _Search(TypedDict):
+    """How far the search of one placement has come."""
+
+    placement: str
+    cursor: str | None
+    pages: int
+    listed: list[int]  # the ads found so far
+    passed: NotRequired[float | None]  # the time that the last page went back to
+    is_unordered: NotRequired[bool]
+    rejected_after: NotRequired[list[int]]  # the page counts at which a cursor was rejected
+
+
+class _Checkpoint(TypedDict):
+    """The job's stored state. Times are Unix times, and found ads are indexes into `ads`."""
+
+    ads: list[list[str]]  # the advertiser ID and creative ID of each ad to look for
+    times: list[float | None]  # when each of these ads was last shown
+    shown: dict[str, list[int]]  # the ads found in each finished placement
+    reached: dict[str, float | None]  # the time that each finished search went back to
+    search: NotRequired[_Search | None]
+
+
 def read_countries(
     run: JobRun,
     *,
@@ -90,10 +112,10 @@ def read_countries(
     The task always has the key `domain`. If a user has requested the job, it also has `person` (the
     user's ID), `placements` (where to search) and `ads` (how many of the newest ads to look for).
     An automatic job searches for up to `window` active ads in `countries`, which may also include
-    platforms. `_initial_checkpoint` explains the keys of the checkpoint.
+    platforms.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
-    task, checkpoint = run.lease.job.task, run.lease.job.checkpoint
+    task, checkpoint = run.lease.job.task, cast("_Checkpoint", run.lease.job.checkpoint)
     domain, placements = DomainName(task["domain"]), task.get("placements", countries)
     if "times" not in checkpoint:  # a new job, or a stored checkpoint without this key
         checkpoint = _initial_checkpoint(database, domain, window, task.get("ads"))
@@ -112,13 +134,8 @@ def read_countries(
 
 def _initial_checkpoint(
     database: Engine, domain: DomainName, window: int, ad_count: int | None
-) -> Mapping[str, Any]:
-    """Select the ads to search for, and return the job's starting state.
-
-    `ads` has their IDs, and `times` their last-shown timestamps. For each finished placement,
-    `shown` gets the indexes of the ads found, and `reached` the timestamp that the search
-    went back to. While a placement is being searched, `search` holds its paging state.
-    """
+) -> _Checkpoint:
+    """Select the newest `ad_count` ads to search for, or without it up to `window` active ads."""
     statement = _SELECT_ACTIVE_ADS if ad_count is None else _SELECT_NEWEST_ADS
     with translate_db_errors(), database.connect() as connection:
         rows = connection.execute(
@@ -126,7 +143,7 @@ def _initial_checkpoint(
         ).all()
     return {
         "ads": [[row.advertiser_id, row.creative_id] for row in rows],
-        "times": [row.last_shown and row.last_shown.timestamp() for row in rows],
+        "times": [row.last_shown.timestamp() if row.last_shown else None for row in rows],
         "shown": {},
         "reached": {},
     }
@@ -136,58 +153,75 @@ def _search_next_page(
     run: JobRun,
     domain: DomainName,
     placement: str,
-    checkpoint: Mapping[str, Any],
+    checkpoint: _Checkpoint,
     *,
     access: ArchiveAccess,
-) -> Generator[None, None, Mapping[str, Any]]:
-    """Fetch the next page of results for a placement, and return the updated checkpoint.
-
-    In the paging state `search`, `listed` has the indexes of the ads found so far, `passed` is the
-    time that the previous page went back to, and `rejected_after` has the page counts at which the
-    archive rejected a cursor. A second rejection at the same count is raised.
-    """
+) -> Generator[None, None, _Checkpoint]:
+    """Fetch the next page of results for a placement, and return the updated checkpoint."""
     search = checkpoint.get("search")
     if not search or search["placement"] != placement:
-        search = {"placement": placement, "cursor": None, "pages": 0, "listed": []}
+        search = _Search(placement=placement, cursor=None, pages=0, listed=[])
     query = placement_query(domain, placement)
     try:
         page = yield from fetch_page(run, query, search["cursor"], access=access)
     except ArchiveRejected:
-        rejected = search.get("rejected_after", [])
-        if search["cursor"] is None or search["pages"] in rejected or len(rejected) >= MAX_RESTARTS:
+        if not _may_restart(search):
             raise
-        # The cursor may have expired while the job was postponed, so restart at the first page.
-        restart = {
-            "cursor": None,
-            "pages": 0,
-            "passed": None,
-            "rejected_after": [*rejected, search["pages"]],
-        }
-        return {**checkpoint, "search": {**search, **restart}}
-    page_ids = {ad.creative_id for ad in page.ads}
-    ads = checkpoint["ads"]
-    on_page = [index for index, (_advertiser, creative) in enumerate(ads) if creative in page_ids]
-    listed = sorted({*search["listed"], *on_page})
-    pages = search["pages"] + 1
-    cutoff = search.get("passed") and datetime.fromtimestamp(search["passed"], UTC)
+        return {**checkpoint, "search": _restarted(search)}
+
+    advanced = _after_page(search, page.ads, page.next_cursor, checkpoint["ads"])
+    if not _is_finished(advanced, checkpoint):
+        return {**checkpoint, "search": advanced}
+    return {
+        **checkpoint,
+        "search": None,
+        "shown": {**checkpoint["shown"], placement: advanced["listed"]},
+        "reached": {**checkpoint["reached"], placement: advanced["passed"]},
+    }
+
+
+def _may_restart(search: _Search) -> bool:
+    """Return whether to start over after a rejection: a postponed job's cursor may have expired."""
+    rejections = search.get("rejected_after", [])
+    is_new_rejection = search["pages"] not in rejections
+    return search["cursor"] is not None and is_new_rejection and len(rejections) < MAX_RESTARTS
+
+
+def _restarted(search: _Search) -> _Search:
+    rejections = [*search.get("rejected_after", []), search["pages"]]
+    return {**search, "cursor": None, "pages": 0, "passed": None, "rejected_after": rejections}
+
+
+def _after_page(
+    search: _Search, page_ads: Sequence[Ad], next_cursor: str | None, wanted: list[list[str]]
+) -> _Search:
+    """Return the state of a search for the `wanted` ads after one more page of results."""
+    page_ids = {ad.creative_id for ad in page_ads}
+    found = [index for index, (_advertiser, creative) in enumerate(wanted) if creative in page_ids]
+    is_unordered = search.get("is_unordered") or _is_out_of_order(page_ads, search.get("passed"))
+    back_to = None if is_unordered else listed_back_to(page_ads)
+    passed = back_to.timestamp() if back_to else None
+    return {
+        **search,
+        "cursor": next_cursor,
+        "pages": search["pages"] + 1,
+        "listed": sorted({*search["listed"], *found}),
+        "passed": _END_OF_RESULTS if next_cursor is None else passed,
+        "is_unordered": is_unordered,
+    }
+
+
+def _is_out_of_order(page_ads: Sequence[Ad], previous_time: float | None) -> bool:
+    cutoff = datetime.fromtimestamp(previous_time, UTC) if previous_time else None
     # `without_strays` returns None if too many of the page's ads are out of order.
-    is_unordered = (
-        search.get("is_unordered") or without_strays(last_shown_times(page.ads), cutoff) is None
-    )
-    back_to = None if is_unordered else listed_back_to(page.ads)
-    reached_at = back_to.timestamp() if back_to else None
-    if page.next_cursor is None:
-        reached_at = _END_OF_RESULTS
-    has_passed_all = all(_has_passed(reached_at, last_shown) for last_shown in checkpoint["times"])
-    if len(listed) == len(ads) or has_passed_all or pages >= max_search_pages(len(ads)):
-        return {
-            **checkpoint,
-            "search": None,
-            "shown": {**checkpoint["shown"], placement: listed},
-            "reached": {**checkpoint["reached"], placement: reached_at},
-        }
-    search = {**search, "cursor": page.next_cursor, "pages": pages, "listed": listed}
-    return {**checkpoint, "search": {**search, "passed": reached_at, "is_unordered": is_unordered}}
+    return without_strays(last_shown_times(page_ads), cutoff) is None
+
+
+def _is_finished(search: _Search, checkpoint: _Checkpoint) -> bool:
+    ad_count = len(checkpoint["ads"])
+    has_found_all = len(search["listed"]) == ad_count
+    has_passed_all = all(_has_passed(search["passed"], time) for time in checkpoint["times"])
+    return has_found_all or has_passed_all or search["pages"] >= max_search_pages(ad_count)
 
 
 def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Placements]) -> None:
@@ -201,10 +235,7 @@ def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Plac
 
 
 def _store_results(
-    connection: Connection,
-    domain: DomainName,
-    checkpoint: Mapping[str, Any],
-    placements: Sequence[str],
+    connection: Connection, domain: DomainName, checkpoint: _Checkpoint, placements: Sequence[str]
 ) -> None:
     indexes_by_placement = {
         placement: set(checkpoint["shown"][placement]) for placement in placements
@@ -231,8 +262,8 @@ def _store_results(
 
 def _would_list(placement: str, reached_at: float | None, last_shown: float | None) -> bool:
     """Return whether a search would have listed an ad, had it been shown in the placement."""
-    if is_platform(placement) and (last_shown or inf) < PLATFORMS_BEGIN.timestamp():
-        return False
+    if is_platform(placement) and last_shown and last_shown < PLATFORMS_BEGIN.timestamp():
+        return False  # the ad ended before the archive began to record platforms
     return _has_passed(reached_at, last_shown)
 
 

@@ -206,12 +206,12 @@ class _PreviewRun:
         while kinds := self._next_kinds():
             self._run.check()
             wait = self._read_next(kinds)
-            if wait is None and len(self._unsaved) < SAVE_BATCH_SIZE:
-                continue
-            if wait is None:
+            if wait is not None:
+                yield from self._wait(wait)
+            elif len(self._unsaved) >= SAVE_BATCH_SIZE:
                 yield from self._save()
             else:
-                yield from self._wait(wait)
+                continue
             self._competing = read_competing_work(self._access.database, self._job)
             if self._should_stop():
                 break
@@ -273,14 +273,16 @@ class _PreviewRun:
         ads = self._reservations.take(queue[0])
         if ads is None:
             self._skipped_reserved_ads = True
-        elif ads:
+            queue.popleft()
+            return None
+        if ads:
             result = read_preview(ads[0], self._job.pool, access=self._access)
             if not isinstance(result, PreviewResult):
                 self._reservations.give_back(ads)
                 return result
             self._unsaved += [replace(result, ad=ad) for ad in ads]
         # Ads that `take` left out were stored meanwhile by the job of another domain or advertiser.
-        already_read = [ad for ad in queue.popleft() if ads is not None and ad not in ads]
+        already_read = [ad for ad in queue.popleft() if ad not in ads]
         self._opened_count -= sum(ad.priority is Priority.OPENED for ad in already_read)
         return None
 

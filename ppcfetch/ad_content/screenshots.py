@@ -97,9 +97,7 @@ class PictureReader:
     def _read_text_ad(self, picture: Image.Image) -> Transcript | None:
         """Read the fields of a text ad; return None if the picture is not laid out as one."""
         # Find the fields from colours and positions alone, and confirm them by reading the URL.
-        scale = WIDTH / picture.width
-        cleaned = without_photos(picture) if picture.height * scale <= 2 * MAX_HEIGHT else None
-        rows = rows_of(_scale_and_pad(cleaned, scale)) if cleaned else []
+        rows = _text_rows(picture)
         parts = detect_layout([_to_line(row) for row in rows])
         if parts is None:
             return None
@@ -117,14 +115,11 @@ class PictureReader:
         for index in (*name_rows, *parts.sitelinks):
             words = self._models.row(attempt.model, rows[index].picture)
             words_by_row[index] = words if is_legible(words, MIN_CONFIDENCE) else ()
-        is_rtl = _is_rtl([word for row in attempt.rows for word in row])
+        is_rtl = _is_rtl(attempt.words)
         lines = [_to_line(row, words_by_row.get(index, ())) for index, row in enumerate(rows)]
         fields = parse_ad_fields([replace(line, is_right_to_left=is_rtl) for line in lines])
-        if fields and fields.display_url and confidence_in(url_words) < MIN_URL_CONFIDENCE:
-            # Drop a doubtful URL. In a non-Latin ad, blame the path and keep the host.
-            host, slash, _ = fields.display_url.partition("/")
-            has_foreign_path = slash and attempt.model not in WRITING_SYSTEMS[LATIN]
-            fields = replace(fields, display_url=host if has_foreign_path else None)
+        if fields and confidence_in(url_words) < MIN_URL_CONFIDENCE:
+            fields = _without_doubtful_url(fields, attempt.model)
         return Transcript(fields or "", attempt.model)
 
     def _read_url(self, row: RowImage) -> Sequence[OcrWord]:
@@ -145,18 +140,34 @@ class PictureReader:
         texts, empty_reason = [], UNCLEAR
         for line in self._models.load(latin_model).lines(large, is_block=False):
             words, row = line, _crop_line(line, large)
-            if writing_system := _other_writing_system(line, row):
+            writing_system = _other_writing_system(line, row)
+            if writing_system:
                 models = self._models.names(writing_system)
                 if models:
                     model = models[0]
                     words = self._models.row(model, row)
                 else:
                     words, empty_reason = (), writing_system
-            confident = [
-                Word(word.text, 0, 0) for word in words if word.confidence >= HIGH_CONFIDENCE
-            ]
-            texts.append(OcrLine(confident, is_blue=False, is_right_to_left=_is_rtl(words)).text)
+            texts.append(_confident_text(words))
         return Transcript(" ".join(filter(_WORD_PATTERN.search, texts)), model, empty_reason)
+
+
+def _text_rows(picture: Image.Image) -> list[RowImage]:
+    """Cut the enlarged picture into rows. Return none if it is too tall for a text ad."""
+    scale = WIDTH / picture.width
+    if picture.height * scale > 2 * MAX_HEIGHT:
+        return []
+    cleaned = without_photos(picture)
+    return rows_of(_scale_and_pad(cleaned, scale)) if cleaned else []
+
+
+def _without_doubtful_url(fields: Words, model: str) -> Words:
+    """Drop the display URL. In a non-Latin ad, blame the URL's path and keep its host."""
+    if not fields.display_url:
+        return fields
+    host, slash, _path = fields.display_url.partition("/")
+    has_foreign_path = slash and model not in WRITING_SYSTEMS[LATIN]
+    return replace(fields, display_url=host if has_foreign_path else None)
 
 
 def _other_writing_system(line: Sequence[OcrWord], row: Image.Image) -> str | None:
@@ -167,6 +178,12 @@ def _other_writing_system(line: Sequence[OcrWord], row: Image.Image) -> str | No
     return next(
         (name for name in WRITING_SYSTEMS if name != LATIN and odds[name] > MIN_LIKELIHOOD), None
     )
+
+
+def _confident_text(words: Sequence[OcrWord]) -> str:
+    """Join a banner line's confident words in reading order. Positions and colour do not matter."""
+    confident = [Word(word.text, 0, 0) for word in words if word.confidence >= HIGH_CONFIDENCE]
+    return OcrLine(confident, is_blue=False, is_right_to_left=_is_rtl(words)).text
 
 
 def _is_rtl(words: Sequence[OcrWord]) -> bool:

@@ -243,8 +243,9 @@ def _merge_content(
     if picture is not None:
         # A picture that was deleted is recognised by its address and perceptual hash.
         looks_the_same = same_address and picture.look == before["look"]
+        is_same_picture = picture.hash == before["picture"] or looks_the_same
         values |= {"picture": picture.hash, "look": picture.look}
-        if picture.hash != before["picture"] and not looks_the_same:
+        if not is_same_picture:
             values |= words_to_columns(Words(), None)
             values |= {"picture_text": None, "transcribe_at": None}
     # Text without a picture keeps a stored picture only if it is from the same address.
@@ -272,19 +273,20 @@ def _updated_history(
     """Return an ad's earlier versions, oldest first, adding `before` if its text was replaced."""
     old_text = {name: before[name] for name in ("headline", "description")}
     old_text["description"] = old_text["description"] or before["picture_text"] or None
-    # `_EXTRA_COLUMNS` are compared only if both texts are exact, not from OCR. Filling in one of
-    # the `compared` columns for the first time is no change.
-    is_exact = before["source"] == after["source"] == TextOrigin.SCRIPT
-    compared = ("landing_url", "picture_text", *(_EXTRA_COLUMNS if is_exact else ()))
-    is_unchanged = says_the_same(before, after) and all(
-        not before[name] or before[name] == after[name] for name in compared
-    )
-    had_text = any(old_text.values()) or any(
-        before[name] for name in ("landing_url", *_EXTRA_COLUMNS)
-    )
-    if is_unchanged or not had_text:
+    had_extras = any(before[name] for name in ("landing_url", *_EXTRA_COLUMNS))
+    had_text = any(old_text.values()) or had_extras
+    if not (had_text and _has_changed(before, after)):
         return list(before["earlier"])
     version = {name: before[name] for name in _TEXT_COLUMNS if before[name]}
     version["words_from"] = before["source"] or TextOrigin.PICTURE
     version["captured_at"] = before["captured_at"] and before["captured_at"].isoformat()
     return [*before["earlier"], {**version, **old_text, "until": now.isoformat()}]
+
+
+def _has_changed(before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
+    """Return whether an ad's text has changed. Filling in an empty minor column is no change."""
+    minor_columns = ["landing_url", "picture_text"]
+    if before["source"] == after["source"] == TextOrigin.SCRIPT:  # both are exact, not from OCR
+        minor_columns += _EXTRA_COLUMNS
+    has_replaced_value = any(before[name] and before[name] != after[name] for name in minor_columns)
+    return has_replaced_value or not says_the_same(before, after)

@@ -37,7 +37,8 @@ IS_OUTDATED = f"""(
             AND NOT tried_models @> CAST(:models AS text[])
     )
 )"""
-"""True for a row read by older OCR code, or without ad fields and not tried with all `:models`."""
+"""True if OCR should be run again on a row that is not queued for it: either older code has read
+it, or no ad fields were found and some of `:models` have not been tried on it."""
 
 SET_TRIED_SQL = f"""
 tried_version = {VERSION}, tried_models = ARRAY(
@@ -119,8 +120,8 @@ def cached_transcript(
     if ad is None:
         return None
     links = tuple(ad.sitelinks)
-    words = Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=links)
-    return Transcript(words if ad.source else ad.picture_text, _model(ad), ad.unread or UNCLEAR)
+    fields = Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=links)
+    return Transcript(fields if ad.source else ad.picture_text, _model(ad), ad.unread or UNCLEAR)
 
 
 def store_transcript(
@@ -128,31 +129,31 @@ def store_transcript(
 ) -> None:
     """Store a transcript with every ad that is waiting for it or has an outdated one.
 
-    Outdated text is not added to the ad's history, since the ad itself has not changed. It stays
-    only if the new transcript is empty and the model that read it is not among `models`.
+    The replaced text is not added to the ad's history, since the ad itself has not changed.
     """
     parameters = {"models": list(models)}
     lock_picture(connection, picture)
     for ad in connection.execute(_LOCK_WAITING_ADS, {"hash": picture, **parameters}).all():
         key = {name: getattr(ad, name) for name in ("domain", "advertiser_id", "creative_id")}
-        # The archive sometimes serves an error picture in place of the ad. Undo that download.
+        was_read_by_missing_model = ad.read_by and _model(ad) not in models
         if is_broken_text(transcript.found):
+            # The archive sometimes serves an error picture in place of the ad. Undo that download.
             restore_content(connection, ad, picture)
-        elif not transcript.found and ad.read_by and _model(ad) not in models:
-            connection.execute(_RECORD_TRY, key | parameters)
+        elif was_read_by_missing_model and not transcript.found:
+            connection.execute(_RECORD_TRY, key | parameters)  # keeps that model's text
         else:
-            connection.execute(
-                _STORE_TRANSCRIPT, _transcript_columns(ad, transcript) | key | parameters
-            )
+            columns = _transcript_columns(ad, transcript)
+            connection.execute(_STORE_TRANSCRIPT, columns | key | parameters)
 
 
 def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
+    """Return the parameters of `_STORE_TRANSCRIPT` that hold the text."""
     result = transcript.found
-    words, banner = (result, None) if isinstance(result, Words) else (Words(), result)
-    host = (words.display_url or "").partition("/")[0].removeprefix("www.")
-    # The ad may be listed under several domains; correct its URL towards the most similar.
-    nearest = min(ad.targets, key=lambda target: edit_distance(host, target))
-    words = replace(words, display_url=correct_display_url(words.display_url, nearest))
+    if isinstance(result, Words):
+        words, banner = result, None
+    else:
+        words, banner = Words(), result
+    words = _with_corrected_url(words, ad.targets)
     source = TextOrigin.PICTURE if banner is None else None
     values = {**words_to_columns(words, source), "picture_text": banner}
     earlier: list[Any] = ad.earlier
@@ -166,6 +167,13 @@ def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
         "read_by": f"{transcript.model}/{VERSION}" if result and transcript.model else None,
         "unread": None if result else transcript.unread,
     }
+
+
+def _with_corrected_url(words: Words, targets: Sequence[str]) -> Words:
+    """Correct the display URL towards the most similar of the domains that list the ad."""
+    host = (words.display_url or "").partition("/")[0].removeprefix("www.")
+    nearest = min(targets, key=lambda target: edit_distance(host, target))
+    return replace(words, display_url=correct_display_url(words.display_url, nearest))
 
 
 def _model(ad: Row[Any]) -> str | None:

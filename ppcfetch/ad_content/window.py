@@ -9,14 +9,14 @@ and the module `previews` does the downloads.
 round-robin, so that a large advertiser cannot crowd out a small one.
 """
 
-from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import IntEnum
+from itertools import islice, zip_longest
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.archive.ad import AdFormat, Preview
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
@@ -90,9 +90,9 @@ WHERE place <= {SCREEN_ADS} OR last_shown > {READ_SINCE_SQL}
 """  # noqa: S608 -- our own names
 """Selects the ads of `NEWEST_ADS_SQL` that are active or on the first screen."""
 
-# One row per ad of the subquery `{}`, saying whether its preview must be downloaded.
+# A template with one result row per ad of the subquery `ads`: must its preview be downloaded?
 _STATES_SQL = f"""
-WITH chosen AS MATERIALIZED ({{}})
+WITH chosen AS MATERIALIZED ({{ads}})
 SELECT chosen.advertiser_id, chosen.creative_id, format, latest.preview_kind, latest.preview_width,
     latest.preview_height, address, stored.problem, stored.is_pruned, stored.retry_at, is_due,
     CASE WHEN is_due THEN latest.preview_url END AS preview_url
@@ -133,6 +133,7 @@ _RETRY_PARAMETERS = {
     "forbidden": FORBIDDEN_ERROR,
 }
 
+# Loads the row of `ads` for each key in `named`.
 _JOIN_ADS_SQL = """
 CROSS JOIN LATERAL (
     SELECT * FROM ads WHERE domain = :domain AND advertiser_id = named.advertiser_id
@@ -145,22 +146,23 @@ unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
     AS named (advertiser_id, creative_id)
 """
 
-_SELECT_ACTIVE = text(_STATES_SQL.format(CURRENT_ADS_SQL))
-_SELECT_NEWEST = text(_STATES_SQL.format(NEWEST_ADS_SQL))
-_SELECT_BY_KEYS = text(_STATES_SQL.format(f"SELECT found.* FROM {_AD_KEYS_SQL} {_JOIN_ADS_SQL}"))  # noqa: S608 -- our own names
-_SELECT_OPENED = text(
-    _STATES_SQL.format(f"""
+
+def _states_of(ads_sql: str) -> TextClause:
+    return text(_STATES_SQL.format(ads=ads_sql))
+
+
+_SELECT_ACTIVE = _states_of(CURRENT_ADS_SQL)
+_SELECT_NEWEST = _states_of(NEWEST_ADS_SQL)
+_SELECT_BY_KEYS = _states_of(f"SELECT found.* FROM {_AD_KEYS_SQL} {_JOIN_ADS_SQL}")  # noqa: S608 -- our own names
+_SELECT_OPENED = _states_of(f"""
 SELECT found.* FROM ad_content named {_JOIN_ADS_SQL}
 WHERE named.domain = :domain AND named.asked_at IS NOT NULL
 """)  # noqa: S608 -- our own names
-)
-# The active ads of the advertisers `:others`. `place` numbers each advertiser's ads, so ordering by
-# it takes them round-robin. `searched` is a running total of ads from the smallest advertiser up,
-# so if there are too many ads to scan, the largest advertisers are left out.
-_SELECT_OTHERS_ADS = text(
-    _STATES_SQL.format(f"""
+
+# The active ads of the advertisers `:others`.
+_SELECT_OTHERS_ADS = _states_of(f"""
 SELECT found.* FROM (
-    SELECT advertiser_id, sum(ads) OVER (ORDER BY ads, advertiser_id) AS searched
+    SELECT advertiser_id, sum(ads) OVER (ORDER BY ads, advertiser_id) AS running_total
     FROM domain_advertisers
     WHERE domain = :domain AND advertiser_id = ANY(CAST(:others AS text[]))
 ) others
@@ -169,13 +171,14 @@ CROSS JOIN LATERAL (
     WHERE domain = :domain AND advertiser_id = others.advertiser_id
         AND last_shown > {READ_SINCE_SQL}
 ) found
-WHERE searched <= {MAX_SEARCHED}
+-- If there are too many ads to scan, the largest advertisers are left out.
+WHERE running_total <= {MAX_SEARCHED}
+-- Round-robin: the first ad of every advertiser, then the second, and so on.
 ORDER BY place, found.advertiser_id LIMIT :window
 """)  # noqa: S608 -- our own names
-)
 
-_SELECT_NEW_ADS = text(
-    _STATES_SQL.format(f"""
+# The ads that began in the last week, up to a quarter of the limit.
+_SELECT_NEW_ADS = _states_of(f"""
 SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
 CROSS JOIN LATERAL (
     SELECT * FROM ads
@@ -185,7 +188,6 @@ CROSS JOIN LATERAL (
 ) found
 ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :window / 4
 """)  # noqa: S608 -- our own names
-)
 
 _SELECT_ACTIVE_ADVERTISERS = text(f"""
 SELECT listed.advertiser_id, listed.ads, listed.advertiser_id IN (
@@ -250,34 +252,37 @@ class PendingPreviews:
 
 def pending_previews(connection: Connection, domain: str, window: int) -> PendingPreviews:
     """Return the ads whose previews were not read, have changed or are due for another try."""
-    values = {**newest_ads_parameters(domain, window), **_RETRY_PARAMETERS}
-    rows = {_key(row): row for row in connection.execute(_SELECT_ACTIVE, values)} if window else {}
-    # If the limit is reached, it may have cut off new ads and other advertisers' ads.
-    is_at_limit = window > 0 and len(rows) == window
-    # Advertisers only affect the order, so skip their query if there is nothing to order.
-    needs_order = is_at_limit or any(row.is_due for row in rows.values())
-    others = _other_advertisers(connection, domain) if needs_order else ()
-    if is_at_limit:
-        # New ads reveal what has changed, so they go right after the first screen.
-        new_ads = {_key(row): row for row in connection.execute(_SELECT_NEW_ADS, values)}
-        rows = dict(list(rows.items())[:SCREEN_ADS]) | new_ads | rows
-    if others and is_at_limit:
-        others_ads = connection.execute(_SELECT_OTHERS_ADS, {**values, "others": others})
-        rows |= {_key(row): row for row in others_ads}
+    parameters = {**newest_ads_parameters(domain, window), **_RETRY_PARAMETERS}
+    automatic_ads = _choose_automatic_ads(connection, domain, window, parameters) if window else []
     # Ads that users have opened come first, and do not count towards the limit.
-    automatic_ads = _prioritise(list(rows), others)[:window]
-    due = {
-        _key(row): _due_ad(row, Priority.OPENED)
-        for row in connection.execute(_SELECT_OPENED, values)
-    }
+    opened = connection.execute(_SELECT_OPENED, parameters)
+    due = {_key(row): _due_ad(row, Priority.OPENED) for row in opened}
     retry_times = []
-    for key, priority in automatic_ads:
-        row = rows[key]
+    for row, priority in automatic_ads:
         if row.is_due:
-            due.setdefault(key, _due_ad(row, priority))
+            due.setdefault(_key(row), _due_ad(row, priority))
         elif row.retry_at and row.problem in {NO_RESPONSE_ERROR, FORBIDDEN_ERROR}:
             retry_times.append(row.retry_at)
     return PendingPreviews(list(due.values()), min(retry_times, default=None))
+
+
+def _choose_automatic_ads(
+    connection: Connection, domain: str, window: int, parameters: dict[str, object]
+) -> list[tuple[Row[Any], Priority]]:
+    """Return up to `window` rows of `_STATES_SQL`, due or not, in download order."""
+    rows = _by_key(connection.execute(_SELECT_ACTIVE, parameters))
+    is_at_limit = len(rows) == window
+    # Advertisers only affect the order, so skip their query if there is nothing to order.
+    needs_order = is_at_limit or any(row.is_due for row in rows.values())
+    others = _other_advertisers(connection, domain) if needs_order else ()
+    if is_at_limit:  # The limit may have cut off new ads and other advertisers' ads.
+        first_screen = dict(islice(rows.items(), SCREEN_ADS))
+        new_ads = _by_key(connection.execute(_SELECT_NEW_ADS, parameters))
+        # New ads reveal what has changed, so they go right after the first screen.
+        rows = first_screen | new_ads | rows
+    if is_at_limit and others:
+        rows |= _by_key(connection.execute(_SELECT_OTHERS_ADS, {**parameters, "others": others}))
+    return [(rows[key], priority) for key, priority in _prioritise(list(rows), others)[:window]]
 
 
 def due_ads(connection: Connection, domain: str, window: int) -> Sequence[DueAd]:
@@ -337,20 +342,14 @@ def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
     rows = connection.execute(_SELECT_ACTIVE_ADVERTISERS, {"domain": domain}).all()
     records = read_records(connection, [(domain, row.advertiser_id) for row in rows])
     owners = [row for row in rows if records[domain, row.advertiser_id].proof]
-    owners = owners or sorted(rows, key=lambda row: row.ads)[-1:]
+    if not owners:
+        owners = sorted(rows, key=lambda row: row.ads)[-1:]
     return [row.advertiser_id for row in rows if row.is_new or row not in owners]
 
 
 def _prioritise(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tuple[AdKey, Priority]]:
-    """Return ads with their priorities in download order, interleaving other advertisers."""
-    rank_by_advertiser = {advertiser: rank for rank, advertiser in enumerate(others)}
-    counts: Counter[str] = Counter()
-    sort_keys = {}
-    for advertiser, creative in newest:
-        if advertiser in rank_by_advertiser:
-            counts[advertiser] += 1
-            sort_keys[advertiser, creative] = (counts[advertiser], rank_by_advertiser[advertiser])
-    others_ads = sorted(sort_keys, key=sort_keys.__getitem__)
+    """Return the ads in download order, each with the most urgent priority that applies to it."""
+    others_ads = _round_robin(newest, others)
     # Ad texts are compared only once all active ads are read, so do not leave a few for later.
     first_screen = newest if len(newest) <= SCREEN_ADS + SCREEN_ADS // 2 else newest[:SCREEN_ADS]
     ranked: dict[AdKey, Priority] = {}
@@ -365,6 +364,16 @@ def _prioritise(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tupl
     return list(ranked.items())
 
 
+def _round_robin(ads: Sequence[AdKey], advertisers: Sequence[str]) -> list[AdKey]:
+    """Return the first ad of each of these advertisers, then the second of each, and so on."""
+    ads_by_advertiser: dict[str, list[AdKey]] = {advertiser: [] for advertiser in advertisers}
+    for advertiser, creative in ads:
+        if advertiser in ads_by_advertiser:
+            ads_by_advertiser[advertiser].append((advertiser, creative))
+    rounds = zip_longest(*ads_by_advertiser.values())
+    return [ad for ads_of_round in rounds for ad in ads_of_round if ad is not None]
+
+
 def _select_states(
     connection: Connection, domain: str, ads: Collection[AdKey]
 ) -> Iterable[Row[Any]]:
@@ -375,13 +384,17 @@ def _select_states(
 def _key_parameters(domain: str, ads: Collection[AdKey]) -> dict[str, object]:
     return {
         "domain": domain,
-        "advertisers": [ad[0] for ad in ads],
-        "creatives": [ad[1] for ad in ads],
+        "advertisers": [advertiser for advertiser, _creative in ads],
+        "creatives": [creative for _advertiser, creative in ads],
     }
 
 
 def _key(row: Row[Any]) -> AdKey:
     return row.advertiser_id, row.creative_id
+
+
+def _by_key(rows: Iterable[Row[Any]]) -> dict[AdKey, Row[Any]]:
+    return {_key(row): row for row in rows}
 
 
 def _due_ad(row: Row[Any], priority: Priority) -> DueAd:

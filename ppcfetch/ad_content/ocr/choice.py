@@ -46,7 +46,7 @@ _DISTINCTIVE_LETTERS = {
 }
 # These share characters, so if either is the likeliest, both are tried.
 _HAN = ["Japanese", "Chinese"]
-_SHORT_WORD = 2
+_MIN_LATIN_LETTERS = 3
 _MODELS_WITHOUT_LATIN = {f"Tesseract {name}" for name in ("Cyrillic", "Greek", "Arabic", "Hebrew")}
 """These models often or always misread Latin words as letters of their own alphabet."""
 
@@ -87,6 +87,15 @@ class OcrAttempt:
         polysyllabic_count = sum(len(_VOWELS_PATTERN.findall(text)) > 1 for text in accented)
         return 5 * polysyllabic_count < len(accented)
 
+    def is_plausible_for(self, writing_system: str) -> bool:
+        """Return whether all rows are legible, and the text seems to be in the writing system."""
+        return all(map(is_legible, self.rows)) and self.shows(writing_system)
+
+    def is_certain_for(self, writing_system: str) -> bool:
+        """Return whether the result is so confident that no other model needs to be tried."""
+        is_doubtful_latin = writing_system == LATIN and self.has_doubts
+        return self.confidence >= HIGH_CONFIDENCE and not is_doubtful_latin
+
     def shows(self, writing_system: str) -> bool:
         """Return whether a confident word has a letter peculiar to the writing system.
 
@@ -121,44 +130,42 @@ class Models:
     def close(self) -> None:
         """Free the memory of the loaded models."""
         while self._loaded:
-            self._loaded.popitem()[1].close()
+            _name, engine = self._loaded.popitem()
+            engine.close()
 
     def read(self, rows: Sequence[Image.Image]) -> OcrAttempt | str:
         """Return the best OCR result for one ad's rows, or a reason if none is good enough.
 
         The reason is `UNCLEAR`, `UNSUPPORTED`, or a writing system whose model is not installed.
         """
-        odds = [likelihoods(row) for row in rows]
-        to_try = _rank_writing_systems(odds, [row.width for row in rows])
-        # The writing systems that appear to be present: the likeliest, and any likely in one row.
-        likely = [name for name in to_try if any(row_odds[name] > LIKELY for row_odds in odds)]
-        # Vietnamese is left out, because French has the same shapes.
-        present = [name for name in (to_try[0], *likely) if name != VIETNAMESE]
+        to_try, present = _guess_writing_systems(rows)
         attempts: list[OcrAttempt] = []
-        for name in to_try:  # The loop may append to this list.
-            if name not in {*present, LATIN, VIETNAMESE} and _any_confident(attempts):
+        for system in to_try:  # A Latin result can reveal another system, which is then appended.
+            is_unlikely = system not in {*present, LATIN, VIETNAMESE}
+            if is_unlikely and _any_confident(attempts):
                 continue  # one doubtful word is no reason to try a system seen in no row
-            for model in self.names(name):
+            for model in self.names(system):
                 attempt = self._attempt(model, rows)
-                if name == LATIN:
-                    # A Latin result can reveal another writing system, which is then tried too. If
-                    # the model has clearly misread that system, its result is discarded.
-                    other_system = _non_latin_system(attempt, rows, to_try[0])
-                    hint = other_system or (VIETNAMESE if attempt.may_be_vietnamese else LATIN)
-                    if hint not in to_try:
-                        to_try.append(hint)
-                    if other_system:
-                        present.append(other_system)
+                if system == LATIN:
+                    misread_system = _non_latin_system(attempt, rows, likeliest=to_try[0])
+                    if misread_system:
+                        _append_if_new(to_try, misread_system)
+                        present.append(misread_system)
                         continue
-                if not all(map(is_legible, attempt.rows)) or not attempt.shows(name):
+                    if attempt.may_be_vietnamese:
+                        _append_if_new(to_try, VIETNAMESE)
+                if not attempt.is_plausible_for(system):
                     continue
-                is_doubtful_latin = name == LATIN and attempt.has_doubts
-                if attempt.confidence >= HIGH_CONFIDENCE and not is_doubtful_latin:
+                if attempt.is_certain_for(system):
                     return attempt
                 attempts.append(attempt)
-        # No result was beyond doubt. Report a missing model, or else settle for the best result.
-        if missing := [name for name in present if not self.names(name)]:
-            return missing[0] if missing[0] in WRITING_SYSTEMS else UNSUPPORTED
+        return self._best_or_reason(attempts, present)
+
+    def _best_or_reason(self, attempts: list[OcrAttempt], present: list[str]) -> OcrAttempt | str:
+        """Report a missing model for a `present` system, or else settle for the best attempt."""
+        for system in present:
+            if not self.names(system):
+                return system if system in WRITING_SYSTEMS else UNSUPPORTED
         usable = (attempt for attempt in attempts if attempt.confidence >= MIN_CONFIDENCE)
         return max(usable, key=lambda attempt: attempt.confidence, default=None) or UNCLEAR
 
@@ -174,7 +181,7 @@ class Models:
         if lowest_confidence >= HIGH_CONFIDENCE and likelihoods(row)[LATIN] > LIKELY:
             return latin
         # The row mixes alphabets, so choose between the two models word by word.
-        return [next((alt for alt in latin if _prefer_latin(alt, word)), word) for word in words]
+        return [_latin_replacement(word, latin) or word for word in words]
 
     def _attempt(self, model: str, rows: Sequence[Image.Image]) -> OcrAttempt:
         """Read rows with one model, stopping after the first illegible row."""
@@ -188,16 +195,32 @@ class Models:
 
 def is_legible(row: Sequence[OcrWord], least: float = MIN_ROW_CONFIDENCE) -> bool:
     """Return whether a row's confidence reaches `least`, with no gap or long unreadable word."""
-    unreadable = (word.box for word in row if word.confidence < MIN_WORD_CONFIDENCE)
-    # An unreadable box is tolerated if it is under 1.5 times as wide as high, like an icon.
-    is_whole = all(right - left < 1.5 * (bottom - top) for left, top, right, bottom in unreadable)
-    return (
-        is_whole and confidence_in(row) >= least and all(word.text != SKIPPED_TEXT for word in row)
-    )
+    return confidence_in(row) >= least and not any(map(_is_missing_text, row))
+
+
+def _is_missing_text(word: OcrWord) -> bool:
+    left, top, right, bottom = word.box
+    may_be_icon = right - left < 1.5 * (bottom - top)
+    is_unreadable = word.confidence < MIN_WORD_CONFIDENCE
+    return word.text == SKIPPED_TEXT or (is_unreadable and not may_be_icon)
+
+
+def _append_if_new(systems: list[str], system: str) -> None:
+    if system not in systems:
+        systems.append(system)
 
 
 def _any_confident(attempts: Sequence[OcrAttempt]) -> bool:
     return any(attempt.confidence >= HIGH_CONFIDENCE for attempt in attempts)
+
+
+def _guess_writing_systems(rows: Sequence[Image.Image]) -> tuple[list[str], list[str]]:
+    """Return the writing systems to try, and those of them that appear to be present."""
+    odds = [likelihoods(row) for row in rows]
+    to_try = _rank_writing_systems(odds, [row.width for row in rows])
+    likely_in_a_row = [name for name in to_try if any(row[name] > LIKELY for row in odds)]
+    # Vietnamese is left out, because French has the same shapes.
+    return to_try, [name for name in (to_try[0], *likely_in_a_row) if name != VIETNAMESE]
 
 
 def _rank_writing_systems(odds: Sequence[Mapping[str, float]], widths: Sequence[int]) -> list[str]:
@@ -216,26 +239,40 @@ def _non_latin_system(
     """Return the other writing system that a Latin model has misread, or None."""
     if likeliest == VIETNAMESE and attempt.may_be_vietnamese:
         return VIETNAMESE  # a Latin model drops accents but still reports high confidence
-    # Classify each doubtful word by its shape, if it is over twice as wide as the row is high.
     for words, row in zip(attempt.rows, rows, strict=False):
-        for left, _, right, _ in (word.box for word in words if word.confidence < MIN_CONFIDENCE):
-            if right - left > 2 * row.height:
+        for word in words:
+            left, _top, right, _bottom = word.box
+            is_wide_enough_to_classify = right - left > 2 * row.height
+            if word.confidence < MIN_CONFIDENCE and is_wide_enough_to_classify:
                 odds = likelihoods(row.crop((left, 0, right, row.height)))
                 if odds[LATIN] + odds[VIETNAMESE] < POSSIBLE:
                     return max(odds, key=odds.__getitem__)
     return None
 
 
+def _latin_replacement(word: OcrWord, latin_words: Sequence[OcrWord]) -> OcrWord | None:
+    """Return the Latin model's word at the position of `word`, if it is the better reading."""
+    for latin in latin_words:
+        if _overlap(latin, word) and _prefer_latin(latin, word):
+            return latin
+    return None
+
+
+def _overlap(first: OcrWord, second: OcrWord) -> bool:
+    """Return whether two words share more than half of the width that they cover together."""
+    lefts, _tops, rights, _bottoms = zip(first.box, second.box, strict=True)
+    return 2 * (min(rights) - max(lefts)) > max(rights) - min(lefts)
+
+
 def _prefer_latin(latin: OcrWord, word: OcrWord) -> bool:
-    """Return whether the Latin model's word overlaps `word` and should replace it."""
-    lefts, _, rights, _ = zip(latin.box, word.box, strict=True)
-    # The boxes must share more than half of the width that they cover together.
-    overlaps = 2 * (min(rights) - max(lefts)) > max(rights) - min(lefts)
+    if latin.confidence < max(HIGH_CONFIDENCE, word.confidence):
+        return False
+    # Capitals often look the same in both alphabets, and so do short words.
     if latin.text.isupper() and word.text.isalpha() and word.confidence >= HIGH_CONFIDENCE:
-        return False  # capitals often look the same in both alphabets, and so do short words
-    # Accept a number, a word with punctuation, or an ASCII word of at least three letters.
-    is_safe = not latin.text.isalpha() or (latin.text.isascii() and len(latin.text) > _SHORT_WORD)
-    return overlaps and is_safe and latin.confidence >= max(HIGH_CONFIDENCE, word.confidence)
+        return False
+    has_digit_or_punctuation = not latin.text.isalpha()
+    is_long_ascii_word = latin.text.isascii() and len(latin.text) >= _MIN_LATIN_LETTERS
+    return has_digit_or_punctuation or is_long_ascii_word
 
 
 def _as_bar_or_letter(word: OcrWord, row: Image.Image) -> OcrWord:
@@ -243,7 +280,8 @@ def _as_bar_or_letter(word: OcrWord, row: Image.Image) -> OcrWord:
     if word.text not in {"I", "l", "|"}:
         return word
     letter = "I" if word.text == "|" else word.text
-    return replace(word, text="|" if descends(row, word.box[0], word.box[2]) else letter)
+    left, _top, right, _bottom = word.box
+    return replace(word, text="|" if descends(row, left, right) else letter)
 
 
 def _load_engine(name: str, rapid_models: Path | None) -> OcrEngine:

@@ -7,7 +7,6 @@ becomes a row, after logos are erased, accents attached and touching rows separa
 
 import re
 from bisect import bisect_left
-from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import accumulate
 from statistics import median
@@ -28,6 +27,8 @@ BLUE = 40
 """Text counts as blue if its blue channel exceeds its red channel by more than this."""
 GOLD = 110
 """A pixel belongs to a rating star if its red channel exceeds its blue channel by this much."""
+_FRAME_INK = 200
+"""A pixel column with more ink than this (of 255) is the side of a frame, and is erased."""
 MARGIN = 4
 
 Span = tuple[int, int]
@@ -50,8 +51,7 @@ class RowImage:
 def rows_of(picture: Image.Image) -> list[RowImage]:
     """Return the rows of dark text on white, from the top down."""
     ink = _ink_mask(picture)
-    # Erase the sides of a frame: pixel columns that are ink for over 200/255 of their height.
-    for left, right in _spans(_profile(ink.transpose(Image.Transpose.TRANSPOSE)), above=200):
+    for left, right in _spans(_column_profile(ink), above=_FRAME_INK):
         ink.paste(0, (left, 0, right, ink.height))
     bands = _spans(_profile(ink))
     if not bands:
@@ -85,12 +85,17 @@ def descends(row: Image.Image, left: int, right: int) -> bool:
     ink = _ink_mask(row)
     profile = _profile(ink)
     # The baseline is the lowest pixel row with over a third of the densest row's ink.
-    spans = _spans(profile, above=max(profile) / 3)
-    part = ink.crop((left, 0, max(right, left + 1), ink.height)).getbbox()
-    return bool(spans and part and part[3] > spans[-1][1] + row.height / 20)
+    dense_bands = _spans(profile, above=max(profile) / 3)
+    ink_box = ink.crop((left, 0, max(right, left + 1), ink.height)).getbbox()
+    if not dense_bands or ink_box is None:
+        return False
+    _, baseline = dense_bands[-1]
+    _, _, _, ink_bottom = ink_box
+    return ink_bottom > baseline + row.height / 20
 
 
 def _ink_mask(picture: Image.Image) -> Image.Image:
+    """Return an image that is 255 where the picture has ink, and 0 elsewhere."""
     return picture.convert("L").point([255] * INK + [0] * (256 - INK))
 
 
@@ -100,15 +105,20 @@ def _profile(ink: Image.Image) -> list[float]:
     return list(memoryview(means.tobytes()).cast("f"))
 
 
+def _column_profile(ink: Image.Image) -> list[float]:
+    return _profile(ink.transpose(Image.Transpose.TRANSPOSE))
+
+
 def _spans(profile: list[float], *, above: float = 0) -> list[Span]:
     """Return the runs of values greater than `above`: `[0, 5, 9, 0]` gives `[(1, 3)]`."""
-    return [run.span() for run in re.finditer(b"\x01+", bytes(ink > above for ink in profile))]
+    flags = bytes(ink > above for ink in profile)
+    return [run.span() for run in re.finditer(b"\x01+", flags)]
 
 
 def _columns(ink: Image.Image, gap: float) -> list[Span]:
     """Return the horizontal spans that contain ink, merging any less than `gap` apart."""
     spans: list[Span] = []
-    for left, right in _spans(_profile(ink.transpose(Image.Transpose.TRANSPOSE))):
+    for left, right in _spans(_column_profile(ink)):
         if spans and left - spans[-1][1] < gap:
             spans[-1] = (spans[-1][0], right)
         else:
@@ -126,38 +136,43 @@ def _remove_logo(ink: Image.Image, band: Span, line_height: float) -> None:
             continue
         erased = strip.copy()
         erased.paste(0, (left, 0, right, erased.height))
-        is_text = [
-            end - begin > ACCENT_HEIGHT * line_height for begin, end in _spans(_profile(erased))
-        ]
-        if sum(is_text) > 1:
+        text_rows = [part for part in _spans(_profile(erased)) if not _is_thin(part, line_height)]
+        if len(text_rows) > 1:
             ink.paste(erased, (0, top))
             return
 
 
+def _is_thin(band: Span, line_height: float) -> bool:
+    top, bottom = band
+    return bottom - top <= ACCENT_HEIGHT * line_height
+
+
 def _attach_accents(bands: list[Span], line_height: float) -> list[Span]:
     """Merge each thin band into the nearest row, or drop it if no row is close."""
-    rows = [band for band in bands if band[1] - band[0] > ACCENT_HEIGHT * line_height]
-    for top, bottom in (band for band in bands if band[1] - band[0] <= ACCENT_HEIGHT * line_height):
-        gaps = [max(begin - bottom, top - end) for begin, end in rows]
+    rows = [band for band in bands if not _is_thin(band, line_height)]
+    thin_bands = [band for band in bands if _is_thin(band, line_height)]
+    for top, bottom in thin_bands:
+        gaps = [max(row_top - bottom, top - row_bottom) for row_top, row_bottom in rows]
         if gaps and min(gaps) < ACCENT_HEIGHT * line_height / 2:
             nearest = gaps.index(min(gaps))
-            rows[nearest] = (min(top, rows[nearest][0]), max(bottom, rows[nearest][1]))
+            row_top, row_bottom = rows[nearest]
+            rows[nearest] = (min(top, row_top), max(bottom, row_bottom))
     return rows
 
 
-def _split_band(band: Span, profile: list[float], line_height: float) -> Iterator[Span]:
+def _split_band(band: Span, profile: list[float], line_height: float) -> list[Span]:
     """Split a tall band into its touching rows, cutting where there is hardly any ink."""
     top, bottom = band
-    if bottom - top > TALL * line_height:
-        # Cut at the emptiest pixel row near the middle, if it has under a tenth of the ink of the
-        # densest pixel row on each side.
-        margin = round(line_height * TALL / 3)
-        valley = min(range(top + margin, bottom - margin), key=profile.__getitem__)
-        if profile[valley] < min(max(profile[top : valley + 1]), max(profile[valley:bottom])) / 10:
-            yield from _split_band((top, valley), profile, line_height)
-            yield from _split_band((valley + 1, bottom), profile, line_height)
-            return
-    yield band
+    if bottom - top <= TALL * line_height:
+        return [band]
+    # The valley is the emptiest pixel row near the middle.
+    margin = round(line_height * TALL / 3)
+    valley = min(range(top + margin, bottom - margin), key=profile.__getitem__)
+    peak_above, peak_below = max(profile[top : valley + 1]), max(profile[valley:bottom])
+    if profile[valley] >= min(peak_above, peak_below) / 10:
+        return [band]
+    upper, lower = (top, valley), (valley + 1, bottom)
+    return _split_band(upper, profile, line_height) + _split_band(lower, profile, line_height)
 
 
 def _build_row(picture: Image.Image, ink: Image.Image, band: Span) -> RowImage:
