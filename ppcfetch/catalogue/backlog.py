@@ -114,13 +114,21 @@ def read_backlog(connection: Connection, domains: Collection[str] | None = None)
         _COUNT_TOTAL_BACKLOG if domains is None else _COUNT_DOMAINS_BACKLOG, parameters
     ).one()
     transcriber = _live_transcriber(counts)
-    ocr_time = timedelta(seconds=transcriber.seconds if transcriber else 0)
+    time_per_picture = timedelta(seconds=transcriber.seconds if transcriber else 0)
+    ocr_backlog = Backlog(
+        words=counts.words,
+        time=time_per_picture * counts.untranscribed,
+        is_transcribing=transcriber is not None,
+    )
     if not counts.ads:
-        return Backlog(
-            words=counts.words,
-            time=ocr_time * counts.untranscribed,
-            is_transcribing=transcriber is not None,
-        )
+        return ocr_backlog
+    return _with_downloads(connection, ocr_backlog, counts, time_per_picture)
+
+
+def _with_downloads(
+    connection: Connection, ocr_backlog: Backlog, counts: Row[Any], time_per_picture: timedelta
+) -> Backlog:
+    """Add the downloads in `counts`, a row of `_BACKLOG_SQL`, and the OCR that they will need."""
     queue = connection.execute(
         _COUNT_QUEUED_REQUESTS, {"pictures": counts.pictures, "scripts": counts.scripts}
     ).one()
@@ -132,17 +140,16 @@ def read_backlog(connection: Connection, domains: Collection[str] | None = None)
     work_time = max(
         picture_pace.time_for(queue.pictures) - picture_pace.wait,
         script_pace.time_for(queue.scripts) - script_pace.wait,
-        ocr_time * (counts.untranscribed + queue.pictures),
+        ocr_backlog.time + time_per_picture * queue.pictures,
     )
     delay = resumes_at - counts.now if resumes_at else timedelta(0)
     picture_outage = picture_pace.outage if counts.pictures else ""
     script_outage = script_pace.outage if counts.scripts else ""
-    return Backlog(
+    return replace(
+        ocr_backlog,
         previews=counts.ads,
-        words=counts.words,
         time=work_time + delay,
         resumes_at=resumes_at,
-        is_transcribing=transcriber is not None,
         is_paused=queue.is_paused,
         outage=picture_outage or script_outage or "",
     )
@@ -173,21 +180,21 @@ def describe_ad_backlog(backlog: Backlog, *, with_caveat: bool = True) -> str:
         "The words and pictures of {} ad are still to be read.",
         "The words and pictures of {} ads are still to be read.",
     )
+    return f"{summary} {_describe_outlook(backlog, with_caveat=with_caveat)}"
+
+
+def _describe_outlook(backlog: Backlog, *, with_caveat: bool) -> str:
     if backlog.is_paused:
-        outlook = _("Reading is paused.")
-    elif backlog.outage:
-        outlook = backlog.outage
-    elif backlog.resumes_at:
-        outlook = _("Reading continues on {}.").format(format_moment(backlog.resumes_at))
-    elif backlog.time < timedelta(minutes=2):
-        outlook = _("That takes a minute or two.")
-    elif not with_caveat:
-        outlook = _("That takes about {}.").format(duration(backlog.time))
-    else:
-        outlook = _("That takes about {}, longer if others add work.").format(
-            duration(backlog.time)
-        )
-    return f"{summary} {outlook}"
+        return _("Reading is paused.")
+    if backlog.outage:
+        return backlog.outage
+    if backlog.resumes_at:
+        return _("Reading continues on {}.").format(format_moment(backlog.resumes_at))
+    if backlog.time < timedelta(minutes=2):
+        return _("That takes a minute or two.")
+    if with_caveat:
+        return _("That takes about {}, longer if others add work.").format(duration(backlog.time))
+    return _("That takes about {}.").format(duration(backlog.time))
 
 
 def _read_request_rate(connection: Connection, lane: Lane) -> Pace:

@@ -12,12 +12,11 @@ from datetime import date
 
 from sqlalchemy import Connection
 
-from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.placements import PLATFORM_NAMES
 from ppcfetch.catalogue.ads import list_ads, newest_ads, unread_or_young_ads
 from ppcfetch.catalogue.coverage import count_by_format, count_undated
 from ppcfetch.catalogue.figures import AsOf, Bounds, Shown, new_ad_cutoff, read_figures
-from ppcfetch.catalogue.payers import read_domain_advertisers
+from ppcfetch.catalogue.payers import PayingAdvertiser, read_domain_advertisers
 from ppcfetch.catalogue.read_ads import (
     MAX_DISTINCT_ADS,
     is_blank,
@@ -98,14 +97,16 @@ def _select_from_large_domain(
         counters, is_undercounted = _read_facet_counts(connection, page, query, as_of), False
     total = counters[Facet.SHOWN][query.shown]
 
-    # `is_complete` says whether the batch contains every match.
+    # Choose the `batch` of ads to load in full; `is_complete` says that it contains every match.
+    # The `recent` ads supply those that fail only the time filter.
     is_current = query.shown in _CURRENT_CATEGORIES and query.on is None and not query.period
     if is_outlined and is_current and total >= reader.batch_size:
         batch = recent = reader.unread_or_new(page)
         is_complete = False
     elif query.period:
         recent = reader.recent()
-        batch, is_complete = reader.in_period() if total or is_undercounted else ((), True)
+        may_have_matches = total or is_undercounted
+        batch, is_complete = reader.in_period() if may_have_matches else ((), True)
     else:
         recent = reader.recent()
         batch, is_complete = reader.matching(recent)
@@ -122,20 +123,15 @@ def _select_from_large_domain(
         unread = [stored for stored in batch if is_blank(stored.content)]
         counted_ads = (*_merge_for_filtering(page.domain, outlines), *unread)
         filtered = filter_ads(counted_ads, query, as_of)
-        matching_outlines = _outlines_among(
-            [*outlines, *map(Outline.of, unread)], filtered.matching
-        )
+        all_outlines = [*outlines, *map(Outline.of, unread)]
+        matching_outlines = _outlines_among(all_outlines, filtered.matching)
 
-    counts: dict[Facet, Mapping[str, int]] = {
-        facet: filtered.counts[facet] for facet in _CONTENT_FACETS
-    }
-    if not query.needs_content:
-        counts.update(counters)
+    content_counts = {facet: filtered.counts[facet] for facet in _CONTENT_FACETS}
     return MatchingAds(
         tuple(filtered_batch.matching),
         is_whole=is_complete,
         at_other_times=tuple(filtered_recent.at_other_times),
-        counts=counts,
+        counts=content_counts if query.needs_content else {**content_counts, **counters},
         grouped=None if is_complete else (),
         outlined=matching_outlines,
         is_cut=len(outlines) >= MAX_DISTINCT_ADS,
@@ -178,9 +174,8 @@ def _count_known_values(
     """
     candidates = filtered.matching
     if query.needs_content:
-        candidates = filter_ads(
-            ads, replace(query, country=None, platform=None, place=None), as_of
-        ).matching
+        other_filters = replace(query, country=None, platform=None, place=None)
+        candidates = filter_ads(ads, other_filters, as_of).matching
     placements = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
     known_counts: Counter[Facet] = Counter()
     for stored in candidates:
@@ -221,15 +216,7 @@ def filter_ads(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Filt
     counts = result.counts
     counts[Facet.SHOWN].update(dict.fromkeys(Shown, 0))
     for stored in ads:
-        landing = landing_page(stored)
-        values: Mapping[Facet, Collection[str]] = {
-            Facet.SHOWN: _categories(stored, as_of) if query.period.has(stored.ad) else (),
-            Facet.FORMAT: (stored.ad.format,),
-            Facet.COUNTRY: stored.content.countries or (),
-            Facet.ADVERTISER: (stored.ad.advertiser_id,),
-            Facet.PLACE: (landing,) if landing else (),
-            Facet.PLATFORM: stored.content.platforms or (),
-        }
+        values = _facet_values(stored, query, as_of)
         failed = [facet for facet, value in filters if value not in values[facet]]
         if not failed:
             result.matching.append(stored)
@@ -244,6 +231,21 @@ def filter_ads(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Filt
             for value in PLATFORM_NAMES.keys() & stored.content.looked_up:
                 counts[Facet.PLATFORM][value] += 0  # show 0 for a platform that was searched
     return result
+
+
+def _facet_values(
+    stored: StoredAd, query: DomainQuery, as_of: AsOf
+) -> dict[Facet, Collection[str]]:
+    """Return the filter values that an ad matches. Outside the period, it is in no category."""
+    landing = landing_page(stored)
+    return {
+        Facet.SHOWN: _categories(stored, as_of) if query.period.has(stored.ad) else (),
+        Facet.FORMAT: (stored.ad.format,),
+        Facet.COUNTRY: stored.content.countries or (),
+        Facet.ADVERTISER: (stored.ad.advertiser_id,),
+        Facet.PLACE: (landing,) if landing else (),
+        Facet.PLATFORM: stored.content.platforms or (),
+    }
 
 
 def _categories(stored: StoredAd, as_of: AsOf) -> Sequence[Shown]:
@@ -272,15 +274,10 @@ class _NewestAdsReader:
 
     def unread_or_new(self, page: DomainPage) -> tuple[StoredAd, ...]:
         """Return the recent ads that outlines cannot replace: unread, or new in a listed check."""
-        oldest_check = min(
-            filter(None, (check.finished_at for check in page.checks)), default=page.now
-        )
+        check_ends = [check.finished_at for check in page.checks if check.finished_at]
+        new_since = new_ad_cutoff(min(check_ends, default=page.now))
         query = self._list_query(AdSort.LAST_SHOWN)
-        return tuple(
-            unread_or_young_ads(
-                self._connection, query, self.batch_size, new_ad_cutoff(oldest_check)
-            )
-        )
+        return tuple(unread_or_young_ads(self._connection, query, self.batch_size, new_since))
 
     def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
         """Return ads beginning with the matches, and whether all matches are among them."""
@@ -296,16 +293,9 @@ class _NewestAdsReader:
 
     def in_period(self) -> tuple[tuple[StoredAd, ...], bool]:
         """Return the period's ads from a bounded scan, and whether these are all of them."""
-        filters, bounds = self.query, self.as_of.bounds(self.query.shown)
-        sort = AdSort.natural(filters.shown, filters.period)
-        query = AdQuery(
-            filters.domain,
-            filters.format,
-            filters.advertiser_id,
-            sort,
-            bounds,
-            period=filters.period,
-        )
+        shown, period = self.query.shown, self.query.period
+        query = self._list_query(AdSort.natural(shown, period))
+        query = replace(query, bounds=self.as_of.bounds(shown), period=period)
         ad_list = list_ads(self._connection, query, self.batch_size)
         return ad_list.ads, ad_list.older is None
 
@@ -332,28 +322,24 @@ def _read_facet_counts(
     connection: Connection, page: DomainPage, query: DomainQuery, as_of: AsOf
 ) -> Mapping[Facet, Mapping[str, int]]:
     """Return a large domain's counts by time, format and advertiser, from the daily counters."""
-    figures, advertisers = page.figures, page.payers
+    figures = page.figures
+    advertisers: Sequence[PayingAdvertiser] = page.payers
     if query.advertiser_id is not None:
         figures = read_figures(connection, page.domain, as_of, query.advertiser_id)
     if query.format is not None:
         is_recent = query.shown in {*_CURRENT_CATEGORIES, Shown.NEW, Shown.QUIET}
-        advertisers = tuple(
-            read_domain_advertisers(
-                connection,
-                page.domain,
-                as_of,
-                count=MAX_PAGE_ADVERTISERS if is_recent else MAX_HISTORY_ADVERTISERS,
-                ad_format=query.format,
-                only_recent=is_recent,
-            )
+        limit = MAX_PAGE_ADVERTISERS if is_recent else MAX_HISTORY_ADVERTISERS
+        advertisers = read_domain_advertisers(
+            connection,
+            page.domain,
+            as_of,
+            count=limit,
+            ad_format=query.format,
+            only_recent=is_recent,
         )
-    selected = [
-        figures.get(ad_format) for ad_format in AdFormat if query.format in {None, ad_format}
-    ]
+    selected = [counts for kind, counts in figures.items() if query.format in {None, kind}]
     return {
-        Facet.SHOWN: {
-            shown: sum(counts.of(shown) for counts in selected if counts) for shown in Shown
-        },
+        Facet.SHOWN: {shown: sum(counts.of(shown) for counts in selected) for shown in Shown},
         Facet.FORMAT: {ad_format: counts.of(query.shown) for ad_format, counts in figures.items()},
         Facet.ADVERTISER: {
             advertiser.advertiser_id: advertiser.figures.of(query.shown)

@@ -172,19 +172,8 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
     advertiser = read_profiles(connection, advertiser_ids).get(domain.name)
     if row.domain is None:
         return DomainPage(domain, row.now, known=False, advertiser=advertiser)
-    check_rows = connection.execute(
-        _SELECT_LATEST_CHECKS, {"domain": domain.name, "count": MAX_LISTED_CHECKS}
-    )
-    # Sort by end time: a retried check has an older ID, but is the one that users want to see.
-    checks = sorted(
-        map(check_from_row, check_rows),
-        key=lambda check: check.finished_at or row.now,
-        reverse=True,
-    )
-    complete = next((check for check in checks if check.id == row.complete_fetch_id), None)
-    if complete is None and row.complete_fetch_id is not None:
-        older_rows = connection.execute(SELECT_CHECK, {"id": row.complete_fetch_id})
-        complete = next(map(check_from_row, older_rows), None)
+    checks = _read_latest_checks(connection, domain, row.now)
+    complete = _find_check(connection, row.complete_fetch_id, checks)
     return DomainPage(
         domain=domain,
         now=row.now,
@@ -197,7 +186,8 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         complete=complete,
         waiting=_read_wait_status(connection, checks[0] if checks else None, row.now, lease),
         previews=PreviewProgress(
-            pool=row.previews_pool and Pool(row.previews_pool), is_looking_up=row.is_looking_up
+            pool=Pool(row.previews_pool) if row.previews_pool else None,
+            is_looking_up=row.is_looking_up,
         ),
         backlog=read_backlog(connection, [domain.name]),
         revision=row.revision,
@@ -205,6 +195,24 @@ def read_state(connection: Connection, domain: DomainName, lease: timedelta) -> 
         is_unlisted=row.is_unlisted,
         promoted_at=row.promoted_at,
     )
+
+
+def _read_latest_checks(connection: Connection, domain: DomainName, now: datetime) -> list[Check]:
+    parameters = {"domain": domain.name, "count": MAX_LISTED_CHECKS}
+    checks = map(check_from_row, connection.execute(_SELECT_LATEST_CHECKS, parameters))
+    # Sort by end time: a retried check has an older ID, but is the one that users want to see.
+    return sorted(checks, key=lambda check: check.finished_at or now, reverse=True)
+
+
+def _find_check(connection: Connection, check_id: int | None, loaded: list[Check]) -> Check | None:
+    """Return a check by its ID, with a query only if it is not among those `loaded`."""
+    if check_id is None:
+        return None
+    for check in loaded:
+        if check.id == check_id:
+            return check
+    row = connection.execute(SELECT_CHECK, {"id": check_id}).one_or_none()
+    return check_from_row(row) if row else None
 
 
 def read_revisions(connection: Connection, domains: Sequence[str]) -> Mapping[str, str]:
@@ -221,41 +229,31 @@ def _read_wait_status(
         return WaitStatus(for_consent=True, stored_at=check.finished_at, pace=pace)
     if check is None or check.state is not CheckState.ACTIVE:
         return WaitStatus()
-    job_row = (
-        connection.execute(_SELECT_WAITING_JOB, {"id": check.job_id, "lease": lease})
-        .mappings()
-        .one_or_none()
-    )
+    job_key = {"id": check.job_id, "lease": lease}
+    job = connection.execute(_SELECT_WAITING_JOB, job_key).one_or_none()
     forecast = read_forecast(connection, check.job_id) if check.job_id else None
-    if job_row is None:  # the job is not waiting for a worker
+    if job is None:  # the job is not waiting for a worker
         return WaitStatus(pace=read_pace(connection, pool=Pool.INTERACTIVE), forecast=forecast)
-    job = dict(job_row)
-    pause = read_any_pause(connection, Pool(job["pool"]))
-    is_automatic = check.reason is CheckReason.SCHEDULE and job["requester"].startswith("schedule")
-    pace = read_pace(connection, pool=Pool(job["pool"]), is_automatic=is_automatic)
-    is_promotable = job["pool"] == Pool.BULK and awaits_visit(connection, check.id)
-    if job["due_at"] > now:  # the job was postponed, for example for a retry
-        return WaitStatus(
-            resumes_at=job["due_at"],
-            reason=WaitReason.of(job["wait_reason"]),
-            stored_at=job["progressed_at"],
-            error=job["error"],
-            pause=pause,
-            pace=pace,
-            awaits_visit=is_promotable,
-        )
+    pool = Pool(job.pool)
+    is_automatic = check.reason is CheckReason.SCHEDULE and job.requester.startswith("schedule")
+    status = WaitStatus(
+        error=job.error,
+        pause=read_any_pause(connection, pool),
+        pace=read_pace(connection, pool=pool, is_automatic=is_automatic),
+        awaits_visit=pool is Pool.BULK and awaits_visit(connection, check.id),
+    )
+    if job.due_at > now:  # the job was postponed, for example for a retry
+        reason = WaitReason.of(job.wait_reason)
+        return replace(status, resumes_at=job.due_at, reason=reason, stored_at=job.progressed_at)
     # The job is due, so report its queue position and how busy the workers are.
-    pool_parameters = {"pool": job["pool"], "lease": lease}
-    return WaitStatus(
-        since=job["due_at"],
-        ahead=connection.execute(_COUNT_JOBS_AHEAD, {**job, "most": MAX_AHEAD}).scalar_one(),
-        running=connection.execute(_COUNT_RUNNING_JOBS, pool_parameters).scalar_one(),
-        workers=connection.execute(_COUNT_LIVE_WORKERS, pool_parameters).scalar_one(),
-        is_blocked=connection.execute(_SELECT_IS_POOL_BLOCKED, job).scalar_one(),
-        typical=connection.execute(_SELECT_MEDIAN_DURATION, job).scalar_one(),
-        error=job["error"],
-        pause=pause,
-        pace=pace,
+    parameters = {**job._asdict(), "lease": lease, "most": MAX_AHEAD}
+    return replace(
+        status,
+        since=job.due_at,
+        ahead=connection.execute(_COUNT_JOBS_AHEAD, parameters).scalar_one(),
+        running=connection.execute(_COUNT_RUNNING_JOBS, parameters).scalar_one(),
+        workers=connection.execute(_COUNT_LIVE_WORKERS, parameters).scalar_one(),
+        is_blocked=connection.execute(_SELECT_IS_POOL_BLOCKED, parameters).scalar_one(),
+        typical=connection.execute(_SELECT_MEDIAN_DURATION, parameters).scalar_one(),
         forecast=forecast,
-        awaits_visit=is_promotable,
     )

@@ -197,9 +197,8 @@ def read_coverage(
     counts = _count_searchable(connection, filter_names, parameters)
     if counts.ads >= MAX_CANDIDATE_ADS:
         return None
-    stored_count = connection.scalar(
-        text(_COUNT_STORED.format(conditions=_where(filter_names))), parameters
-    )
+    statement = text(_COUNT_STORED.format(conditions=_where(filter_names)))
+    stored_count = connection.scalar(statement, parameters)
     return counts.with_words, max(stored_count, counts.with_words)
 
 
@@ -224,9 +223,8 @@ def read_gaps(
             note = _("Only {} ads with these words were looked at. Add a word or a filter.")
             yield note.format(number(MAX_CANDIDATE_ADS))
     if _COUNTRY_FILTERS & parameters.keys():
-        counts = _count_searchable(
-            connection, [name for name in parameters if name not in _COUNTRY_FILTERS], parameters
-        )
+        other_filters = [name for name in parameters if name not in _COUNTRY_FILTERS]
+        counts = _count_searchable(connection, other_filters, parameters)
         if counts.with_countries < counts.ads:
             yield _(
                 "Countries are known for {} of the {} ads looked at. They are collected only when"
@@ -250,7 +248,8 @@ def _query_parameters(search: SearchWords, resolved: filters.ResolvedFilters) ->
 
 
 def _content_where(names: Collection[str]) -> str:
-    return f"{_where(names)} AND {_URL_ALLOWED if 'not_domain' in names else 'true'} AND {_DEDUPE}"
+    url_condition = _URL_ALLOWED if "not_domain" in names else "true"
+    return f"{_where(names)} AND {url_condition} AND {_DEDUPE}"
 
 
 def _where(names: Iterable[str]) -> str:
