@@ -55,11 +55,7 @@ def _waiting_bar(page: DomainPage, check: Check, user: User | None) -> Freshness
         is_operator = user is not None and user.operator
         detail = join_details(_describe_pause(waiting.pause, is_operator=is_operator), ads_so_far)
         return FreshnessBar(BarState.PAUSED, _("Checks are paused."), detail, is_warning=True)
-    # `pace` is the rate limiter's state: all requests may be suspended, or failing (`outage`). An
-    # outage is not blamed if the check would have to wait anyway.
-    has_other_cause = waiting.workers == 0 or waiting.reason in _LOCAL_WAIT_REASONS
-    awaits_outage_end = waiting.pace.outage and not has_other_cause
-    if waiting.pace.continues_at or awaits_outage_end:
+    if _waits_for_archive(waiting):
         detail = join_details(waiting.pace.sentence, _("You may close this page."), ads_so_far)
         return FreshnessBar(
             BarState.RESTING, _("Waiting for the archive."), detail, is_warning=True
@@ -74,6 +70,14 @@ def _waiting_bar(page: DomainPage, check: Check, user: User | None) -> Freshness
         detail = join_details(describe_queue_wait(waiting, page.now), ads_so_far)
         return FreshnessBar(BarState.QUEUED, headline, detail)
     return None
+
+
+def _waits_for_archive(waiting: WaitStatus) -> bool:
+    """Return whether the rate limiter (`pace`) has suspended all requests, or sees an outage."""
+    if waiting.pace.continues_at:
+        return True
+    would_wait_anyway = waiting.workers == 0 or waiting.reason in _LOCAL_WAIT_REASONS
+    return bool(waiting.pace.outage) and not would_wait_anyway
 
 
 def _postponed_bar(waiting: WaitStatus, delay: timedelta, ads_so_far: str) -> FreshnessBar:
@@ -130,20 +134,28 @@ def _running_bar(page: DomainPage, check: Check, cost: RemainingCost | None) -> 
 def _describe_outlook(page: DomainPage, check: Check, cost: RemainingCost | None) -> str:
     """Say when a running check will end, or which limit will stop it."""
     pace, forecast = page.waiting.pace, page.waiting.forecast
-    outlook = (
-        _describe_forecast(forecast) if forecast else describe_time_left(check, page.now, pace)
-    )
+    if forecast:
+        time_left = _describe_forecast(forecast)
+    else:
+        time_left = describe_time_left(check, page.now, pace)
     if not cost:
-        return outlook
-    # A limit that will interrupt the check replaces the time estimate: the check's own cap
-    # (`searches_left`) or, more important, the provider's quota running out.
-    searches = min(cost.price.estimate, cost.searches_left)
-    if searches < cost.price.estimate:
-        template = _("It may use another {}, and then stops and offers the rest.")
-        outlook = template.format(count_searches(searches))
-    needed_searches = forecast.requests if forecast and forecast.knows_size else searches
-    outlook = describe_shortfall(pace.quota, needed_searches) or outlook
+        return time_left
+    outlook = _describe_interruption(page.waiting, cost) or time_left
     return f"{describe_hourly_limit(pace.quota)} {outlook}".strip() if forecast else outlook
+
+
+def _describe_interruption(waiting: WaitStatus, cost: RemainingCost) -> str:
+    """Say that the provider's quota, or else the check's own cap, will stop it; "" if neither."""
+    forecast = waiting.forecast
+    allowed_searches = min(cost.price.estimate, cost.searches_left)
+    needed_searches = forecast.requests if forecast and forecast.knows_size else allowed_searches
+    shortfall = describe_shortfall(waiting.pace.quota, needed_searches)
+    if shortfall:
+        return shortfall
+    if allowed_searches < cost.price.estimate:
+        template = _("It may use another {}, and then stops and offers the rest.")
+        return template.format(count_searches(allowed_searches))
+    return ""
 
 
 def _starting_bar(page: DomainPage) -> FreshnessBar:

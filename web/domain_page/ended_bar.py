@@ -125,28 +125,33 @@ def _describe_broken_listing(check: Check) -> str:
 
 def _incomplete_bar(page: DomainPage, latest: Check) -> FreshnessBar:
     """Return the bar of a domain whose checks have all failed or been stopped."""
-    total = describe_total(page.total, latest)
-    reference = _("Reference {}.").format(latest.id)
     if page.ads:
-        of_total = _("{} of {} ads were found").format(number(page.ads), total)
-        progress = of_total if page.total else _("{} were found").format(count_ads(page.ads))
-        if latest.state is CheckState.CANCELLED:
-            detail = _("{}, the most recently shown first.").format(progress)
-            return FreshnessBar(BarState.STOPPED, _("Stopped."), join_details(detail))
-        if latest.broke_off:
-            ending = _describe_broken_listing(latest)
-        else:
-            ending = _("Then the check failed. The most recently shown ads come first.")
-        return FreshnessBar(
-            BarState.PARTIAL, f"{progress}.", join_details(ending, reference), is_warning=True
-        )
+        return _partial_bar(page, latest)
     if latest.state is CheckState.CANCELLED:
         detail = _("The check was stopped before anything was found.")
         return FreshnessBar(BarState.STOPPED, _("Not checked yet."), join_details(detail))
     error = sanitise_text(public_error(latest.error)).rstrip(".")
     reason = _("Reason: {}.").format(error) if error else ""
-    headline = _("The check failed.")
-    return FreshnessBar(BarState.FAILED, headline, join_details(reason, reference), is_warning=True)
+    details = join_details(reason, _("Reference {}.").format(latest.id))
+    return FreshnessBar(BarState.FAILED, _("The check failed."), details, is_warning=True)
+
+
+def _partial_bar(page: DomainPage, latest: Check) -> FreshnessBar:
+    """Return the bar of a domain that has some ads, although no check is complete."""
+    if page.total:
+        total = describe_total(page.total, latest)
+        progress = _("{} of {} ads were found").format(number(page.ads), total)
+    else:
+        progress = _("{} were found").format(count_ads(page.ads))
+    if latest.state is CheckState.CANCELLED:
+        detail = _("{}, the most recently shown first.").format(progress)
+        return FreshnessBar(BarState.STOPPED, _("Stopped."), join_details(detail))
+    if latest.broke_off:
+        ending = _describe_broken_listing(latest)
+    else:
+        ending = _("Then the check failed. The most recently shown ads come first.")
+    details = join_details(ending, _("Reference {}.").format(latest.id))
+    return FreshnessBar(BarState.PARTIAL, f"{progress}.", details, is_warning=True)
 
 
 def _checked_bar(
@@ -168,12 +173,7 @@ def _checked_bar(
     if complete.shrunk or complete.lost:
         detail = join_details(_describe_missing_ads(complete))
         return FreshnessBar(BarState.SHRUNK, headline, detail, is_warning=True)
-    caveat = ""
-    if page.extent.is_lower_bound:  # The note above the chart says why.
-        caveat = _("Some ads may be missing.")
-        if page.total and page.ads < page.total.lower:
-            template = _("Only {} of {} ads were found.")
-            caveat = template.format(number(page.ads), describe_total(page.total, complete))
+    caveat = _describe_undercount(page, complete)
     if page.freshness.is_stale(page.now, max_age):
         return FreshnessBar(BarState.STALE, headline, join_details(caveat), is_warning=True)
     bar = FreshnessBar(BarState.FRESH, headline, join_details(caveat))
@@ -183,6 +183,16 @@ def _checked_bar(
     if complete.new or has_just_ended:
         return replace(bar, headline=escape(_("Checked {}: {}.")).format(checked_time_tag, outcome))
     return replace(bar, note=escape(_("The last check found {}.")).format(outcome))
+
+
+def _describe_undercount(page: DomainPage, complete: Check) -> str:
+    """Warn if ads may be missing. The note above the chart says why."""
+    if not page.extent.is_lower_bound:
+        return ""
+    if page.total and page.ads < page.total.lower:
+        template = _("Only {} of {} ads were found.")
+        return template.format(number(page.ads), describe_total(page.total, complete))
+    return _("Some ads may be missing.")
 
 
 def _no_ads_bar(page: DomainPage, checked: Markup) -> FreshnessBar:

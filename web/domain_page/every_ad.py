@@ -43,12 +43,7 @@ def render(domain: DomainName) -> str:
     _require_supported_filters(selection)
     shown = selection.query.shown if request.args.get("shown") else Shown.ALL
     domain_query = replace(selection.query, shown=shown)
-    after = _page_token("after")
-    query = replace(
-        list_query(domain_query, parse_enum(AdSort, request.args.get("sort"))),
-        after=after,
-        before=None if after else _page_token("before"),
-    )
+    query = _query_for_requested_page(domain_query)
     cohort = Cohort.parse(request.args)
 
     catalogue = services().catalogue
@@ -60,8 +55,8 @@ def render(domain: DomainName) -> str:
     if shown is Shown.RUNNING or not state.complete:  # The state lacks the count of running ads.
         page = read_domain(DomainQuery(domain, Shown.RUNNING), state)
 
-    is_cut = coverage.is_cut and not query.platform
-    heading = describe_matches(page, shown, count, count_ads(count), is_cut=is_cut)
+    is_undercounted = coverage.is_cut and not query.platform
+    heading = describe_matches(page, shown, count, count_ads(count), is_cut=is_undercounted)
     url_args = {
         "domain": domain.name,
         "shown": None if shown is Shown.ALL else shown,
@@ -81,21 +76,24 @@ def render(domain: DomainName) -> str:
         title=state.title,
         searched=domain.unicode,
         heading=heading[0].upper() + heading[1:],
-        count=_("at least {}").format(count_ads(count)) if is_cut else count_ads(count),
-        gaps=list(filter(None, (page.extent.note, *coverage.gaps))),
+        count=_("at least {}").format(count_ads(count)) if is_undercounted else count_ads(count),
+        gaps=[note for note in (page.extent.note, *coverage.gaps) if note],
         may_still_run=page.extent.may_lack_running_ads,
         # Ads that have left a cohort of ended ads because they were shown again.
         resumed=catalogue.read(count_resumed, cohort, query) if cohort else 0,
         ads=[SameAds((stored,)) for stored in ad_list.ads],
-        filters=[
-            Option(label, url, count=None)
-            for label, url in _active_filters(query, cohort or shown, ad_list, url_args)
-        ],
+        filters=list(_active_filters(query, cohort or shown, ad_list, url_args)),
         sorts=_sort_links(query.sort, url_args) if shown is Shown.ALL and not cohort else [],
         download=url_args,
         newer=ad_list.newer and _list_url(url_args, before=ad_list.newer),
         older=ad_list.older and _list_url(url_args, after=ad_list.older),
     )
+
+
+def _query_for_requested_page(filters: DomainQuery) -> AdQuery:
+    query = list_query(filters, parse_enum(AdSort, request.args.get("sort")))
+    after = _page_token("after")
+    return replace(query, after=after, before=None if after else _page_token("before"))
 
 
 def _require_supported_filters(selection: PageSelection) -> None:
@@ -133,20 +131,17 @@ def _sort_links(current: AdSort, url_args: _UrlArguments) -> list[tuple[str, str
     ]
 
 
-def _sort_order(shown: Shown, wanted: AdSort) -> AdSort:
-    """Return the sort order: `wanted` for all ads, else the order that keeps `shown` contiguous."""
-    if shown is Shown.ALL:
-        return wanted
-    return AdSort.natural(shown, Period())
-
-
 def list_query(filters: DomainQuery, sort: AdSort | None) -> AdQuery:
     """Convert the domain page's filters to a query for this list, sorted by `sort` if possible."""
+    if filters.shown is Shown.ALL:
+        order = sort or AdSort.natural(filters.shown, filters.period)
+    else:
+        order = AdSort.natural(filters.shown, Period())  # keeps the category's ads contiguous
     return AdQuery(
         domain=filters.domain,
         format=filters.format,
         advertiser_id=filters.advertiser_id,
-        sort=_sort_order(filters.shown, sort or AdSort.natural(filters.shown, filters.period)),
+        sort=order,
         bounds=_date_bounds(filters.domain, filters.shown),
         period=filters.period,
         platform=filters.platform,
@@ -166,21 +161,25 @@ def _page_token(name: str) -> str | None:
 
 def _active_filters(
     query: AdQuery, shown: Shown | Cohort, ad_list: AdList, url_args: _UrlArguments
-) -> Iterator[tuple[str, str]]:
-    """Yield the label of each active filter, and the URL of the list without that filter."""
+) -> Iterator[Option]:
+    """Yield a link for each active filter, which leads to the list without that filter."""
+
+    def link(label: str, *removed_args: str) -> Option:
+        return Option(label, _list_url(url_args, **dict.fromkeys(removed_args)), count=None)
+
     if isinstance(shown, Cohort):
-        yield str(shown), _list_url(url_args, started=None, ended=None)
+        yield link(str(shown), "started", "ended")
     elif shown is not Shown.ALL:
-        yield SHOWN_LABELS[shown], _list_url(url_args, shown=None)
+        yield link(SHOWN_LABELS[shown], "shown")
     if query.period:
-        yield str(query.period), _list_url(url_args, **{"from": None, "to": None})
+        yield link(str(query.period), "from", "to")
     if query.platform is not None:
-        yield PLATFORM_NAMES[query.platform], _list_url(url_args, platform=None)
+        yield link(PLATFORM_NAMES[query.platform], "platform")
     if query.format is not None:
-        yield FORMAT_LABELS[query.format], _list_url(url_args, format=None)
+        yield link(FORMAT_LABELS[query.format], "format")
     if query.advertiser_id is not None:
         name = sanitise_text(ad_list.ads[0].ad.advertiser_name) if ad_list.ads else None
-        yield name or query.advertiser_id, _list_url(url_args, advertiser=None)
+        yield link(name or query.advertiser_id, "advertiser")
 
 
 def _list_url(url_args: _UrlArguments, **changes: str | None) -> str:

@@ -14,6 +14,7 @@ from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES
 from ppcfetch.catalogue.absence import describe_absence
 from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.titles import id_first
 from ppcfetch.catalogue.views import DomainPage, Facet
@@ -76,15 +77,10 @@ def build_facets(
 
     Unless the visitor `can_look_up` platforms, only platforms with known ads are offered.
     """
-    # If advertisers share a name (`twin_name`), the label begins with the ID.
-    advertiser_names = {
-        advertiser.advertiser_id: id_first(advertiser.name, advertiser.advertiser_id)
-        if advertiser.twin_name
-        else advertiser.label
-        for advertiser in page.payers
-    }
+    advertiser_names = {payer.advertiser_id: _advertiser_label(payer) for payer in page.payers}
     period_labels = dict(SHOWN_LABELS)
-    if counted_on := _day_of_count(page):
+    counted_on = _day_of_count(page)
+    if counted_on:
         period_labels[Shown.RUNNING] = _("Running on {}").format(day(counted_on))
 
     def group(name: str, facet: Facet, labels: Mapping[Any, str], *, is_main: bool) -> FacetGroup:
@@ -102,6 +98,12 @@ def build_facets(
         group(_("Landing page"), Facet.PLACE, {}, is_main=False),
     )
     return [candidate for candidate in groups if _is_worth_showing(candidate)]
+
+
+def _advertiser_label(advertiser: PayingAdvertiser) -> str:
+    if advertiser.twin_name:  # another advertiser has the same name
+        return id_first(advertiser.name, advertiser.advertiser_id)
+    return advertiser.label
 
 
 def _is_worth_showing(group: FacetGroup) -> bool:
@@ -154,15 +156,16 @@ def needs_look_up(page: DomainPage, selection: PageSelection, facet: str) -> boo
 
 def gallery_heading(page: DomainPage, selection: PageSelection) -> str:
     """Return the heading, such as "12 running ads" or "Germany, at some time: 5 of 12 ads"."""
-    heading = _format_count(page, selection)
+    heading = _format_count(page, selection, count_matching_ads(page, selection))
     placements = _placement_names(selection)
     if not placements:
         return heading[0].upper() + heading[1:]
+    has_single_filter = len(placements) == 1 and not selection.query.place  # no landing page
     for facet, placement_name in placements.items():
         looked_up, total = page.choice.known.get(facet, (0, 0))
         if total and not looked_up:
             return _("{}: not looked up yet").format(placement_name)
-        if total and len(placements) == 1 and not selection.query.place:
+        if total and has_single_filter:
             return _placement_heading(
                 page, selection, placement_name, looked_up=looked_up, total=total
             )
@@ -186,11 +189,9 @@ def _placement_heading(
 
 def _describe_as_of(page: DomainPage) -> str:
     looked_up_at = next((absence.looked_up_at for absence in page.choice.absences), None)
-    return (
-        _("as of {}").format(day(archive_day(looked_up_at)))
-        if looked_up_at
-        else _("when last looked up")
-    )
+    if looked_up_at is None:
+        return _("when last looked up")
+    return _("as of {}").format(day(archive_day(looked_up_at)))
 
 
 def count_matching_ads(page: DomainPage, selection: PageSelection) -> int:
@@ -206,8 +207,7 @@ def _placement_names(selection: PageSelection) -> Mapping[Facet, str]:
     return {facet: names.get(code, code) for facet, code in codes.items() if code}
 
 
-def _format_count(page: DomainPage, selection: PageSelection, count: int | None = None) -> str:
-    count = count_matching_ads(page, selection) if count is None else count
+def _format_count(page: DomainPage, selection: PageSelection, count: int) -> str:
     query = selection.query
     is_undercounted = page.choice.is_undercounted and not query.needs_content
     phrase = _count_in_category(page, query.shown, count)
@@ -223,9 +223,9 @@ def describe_matches(
     """
     if count and _may_still_run(page, shown):
         return _("{} not seen lately").format(count_ads(count))
-    if not (is_cut or _is_lower_bound(page, shown)):
-        return phrase
-    return _("at least {}").format(phrase) if count else _("no matching ads found so far")
+    if is_cut or _is_lower_bound(page, shown):
+        return _("at least {}").format(phrase) if count else _("no matching ads found so far")
+    return phrase
 
 
 def _count_in_category(page: DomainPage, shown: Shown, count: int) -> str:
@@ -256,11 +256,11 @@ def _day_of_count(page: DomainPage) -> date | None:
 def _is_lower_bound(page: DomainPage, shown: Shown) -> bool:
     """Return whether more ads may belong to a category, such as "new", than are stored."""
     count = page.running_count if shown is Shown.RUNNING else None
-    if count:
-        # An early count may be of an earlier day than the listed ads, and then proves nothing.
-        running = page.as_of.running if page.as_of else None
-        if running and running.total == count.ads:
-            return count.is_lower_bound
+    listed = page.as_of.running if page.as_of else None
+    # A count made before the first check was complete may be of an earlier day than the listed
+    # ads. It applies to them only if the totals agree.
+    if count and listed and listed.total == count.ads:
+        return count.is_lower_bound
     return page.extent.is_lower_bound
 
 
@@ -308,8 +308,9 @@ def _offered_values(
     """Return a facet's values: periods and platforms in fixed order, others by ad count."""
     if facet is Facet.SHOWN:
         # Running ads cannot be listed when the user looks back at a past day (`on`).
-        is_present = selection.query.on is None
-        return [shown for shown in Shown if is_present or shown is not Shown.RUNNING]
+        if selection.query.on is not None:
+            return [shown for shown in Shown if shown is not Shown.RUNNING]
+        return list(Shown)
     if facet is Facet.PLATFORM:
         return list(PLATFORM_NAMES)
     if counts is None:
@@ -319,7 +320,8 @@ def _offered_values(
     values.sort(key=lambda value: (-counts[value], value))
     if facet is Facet.COUNTRY:
         return values
-    return values[: _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MAX_OPTIONS]
+    limit = _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MAX_OPTIONS
+    return values[:limit]
 
 
 def _toggle(facet: Facet, value: str, selected: str | None) -> str | None:

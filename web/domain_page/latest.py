@@ -85,47 +85,52 @@ def _removal_card(
         return None
     last_day = past_day or page.activity.checked_on
     marked_days = (event.day for event in chart_events if event.day <= last_day)
-    removals = page.activity.big_removals(
-        max(marked_days, default=page.activity.first_day), last_day
-    )
+    last_marked_day = max(marked_days, default=page.activity.first_day)
+    removals = page.activity.big_removals(last_marked_day, last_day)
     if not removals:
         return None
     day = max(removals)
     ads = plural(removals[day], "{} running ad", "{} running ads")
     text = EventText("", ads, _(" left Google’s archive, which gives no reason"))
     is_recent = day >= start_of_30_days(as_of_page(page, past_day).day)
-    return _NewsCard(text, _("Removal"), day, day, "", None, is_recent)
+    return _NewsCard(text, _("Removal"), day, day, address="", ad=None, is_major=is_recent)
 
 
 def _event_card(page: DomainPage, event: Event) -> _NewsCard:
     text = describe(event)
     # An event's text has three parts: `event` ("Oak launched"), `subject` ("25 ads") and `rest`
     # (" on 15 May"). If they form no sentence, the first part serves as the card's label.
-    label = text.label if text.is_sentence else text.event.removesuffix(":") or text.label
+    label = text.label
+    if not text.is_sentence:
+        label = text.event.removesuffix(":") or label
     url = site().prefix + text.path
     # The text of a copy change (`move`) says how long it lasted. Its last event may have been
     # noticed later, so that event's day is not used.
     first_day = first_day_of(event)
     last_day = event.day if event.move else event.latest.day
-    # Beside the count of running ads, any other number of ads has to say what it counts.
     if event.kind is Kind.TAKEN_DOWN:
         url += f"?shown={Shown.EARLIER}#ads"
-        if event.ads > 1:
-            text = replace(text, rest=text.rest + _(", counting past ads as well as running ones"))
+    # Beside the count of running ads, any other number of ads has to say what it counts.
+    if event.kind is Kind.TAKEN_DOWN and event.ads > 1:
+        text = replace(text, rest=text.rest + _(", counting past ads as well as running ones"))
     if event.kind is Kind.NEW_ADS and not text.is_warning:
-        suffix = _(" began")
-        day_count = (last_day - first_day).days + 1
-        if day_count > 1:
-            suffix += plural(day_count, " over {} day", " over {} days")
-        if event.ads > 1:
-            suffix += _(", counting any that have ended since")
-        ads = count_ads(event.ads)
-        if page.extent.is_lower_bound:
-            ads = _("At least {}").format(ads)
-        text = replace(text, subject=ads, rest=suffix)
+        text = _reword_new_ads(page, text, event.ads, day_count=(last_day - first_day).days + 1)
     # Minor changes, routine new ads and events that may not be a top story get a minor card.
     is_major = is_update(event) and not event.is_only_listed
     return _NewsCard(text, label, first_day, last_day, url, _example_ad(page, event), is_major)
+
+
+def _reword_new_ads(page: DomainPage, text: EventText, ad_count: int, day_count: int) -> EventText:
+    """Return a text such as "25 ads began over 3 days, counting any that have ended since"."""
+    subject = count_ads(ad_count)
+    if page.extent.is_lower_bound:
+        subject = _("At least {}").format(subject)
+    ending = _(" began")
+    if day_count > 1:
+        ending += plural(day_count, " over {} day", " over {} days")
+    if ad_count > 1:
+        ending += _(", counting any that have ended since")
+    return replace(text, subject=subject, rest=ending)
 
 
 def _example_ad(page: DomainPage, event: Event) -> StoredAd | None:

@@ -144,7 +144,7 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     starts_billed_check = bar.action is BarAction.CHECK and site().source.is_billed
     if unfinished or not starts_billed_check:
         return bar
-    # `reach` is how far back checks read, and `ordinary` the cost that needs no agreement.
+    # `depth` is how far back checks read, and `ordinary` the cost that needs no agreement.
     price = services().catalogue.read(read_price, page.domain.name, site().depth)
     return with_price(bar, price, allowance_left(price.ordinary))
 
@@ -476,7 +476,8 @@ def _cached_tabs(page: DomainPage, selection: PageSelection) -> tuple[Wordings, 
     cache, version = page_cache().tables, (data_version(page), progress_hash(page))
     tabs = cache.get(selection, version)
     if tabs is None:
-        tabs = wordings, cards = _build_tabs(page, selection)
+        tabs = _build_tabs(page, selection)
+        wordings, cards = tabs
         groups = (*cards.cards, *(row.same for row in wordings.rows))
         cache.put(selection, version, tabs, 1 + sum(group.count for group in groups))
     return tabs
