@@ -115,9 +115,10 @@ def read_countries(
     platforms.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
-    task, checkpoint = run.lease.job.task, cast("_Checkpoint", run.lease.job.checkpoint)
+    task, stored = run.lease.job.task, run.lease.job.checkpoint
     domain, placements = DomainName(task["domain"]), task.get("placements", countries)
-    if "times" not in checkpoint:  # a new job, or a stored checkpoint without this key
+    checkpoint = cast("_Checkpoint", stored)
+    if "times" not in stored:  # a new job, or a stored checkpoint without this key
         checkpoint = _initial_checkpoint(database, domain, window, task.get("ads"))
     remaining = [placement for placement in placements if placement not in checkpoint["shown"]]
     while remaining:
