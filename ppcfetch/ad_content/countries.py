@@ -183,9 +183,11 @@ def _search_next_page(
 
 def _may_restart(search: _Search) -> bool:
     """Return whether to start over after a rejection: a postponed job's cursor may have expired."""
+    if search["cursor"] is None:
+        return False
     rejections = search.get("rejected_after", [])
     is_new_rejection = search["pages"] not in rejections
-    return search["cursor"] is not None and is_new_rejection and len(rejections) < MAX_RESTARTS
+    return is_new_rejection and len(rejections) < MAX_RESTARTS
 
 
 def _restarted(search: _Search) -> _Search:

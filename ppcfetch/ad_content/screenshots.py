@@ -153,7 +153,7 @@ class PictureReader:
 
 
 def _text_rows(picture: Image.Image) -> list[RowImage]:
-    """Cut the enlarged picture into rows. Return none if it is too tall for a text ad."""
+    """Cut the enlarged picture into rows; none if it is too tall, or not text on white."""
     scale = WIDTH / picture.width
     if picture.height * scale > 2 * MAX_HEIGHT:
         return []

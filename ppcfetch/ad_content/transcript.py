@@ -37,8 +37,8 @@ IS_OUTDATED = f"""(
             AND NOT tried_models @> CAST(:models AS text[])
     )
 )"""
-"""True if OCR should be run again on a row that is not queued for it: either older code has read
-it, or no ad fields were found and some of `:models` have not been tried on it."""
+"""True if OCR should be run again on a row that is not queued for it and has no text from a script:
+either older code has read it, or no ad fields were found and some of `:models` are untried."""
 
 SET_TRIED_SQL = f"""
 tried_version = {VERSION}, tried_models = ARRAY(
@@ -147,7 +147,7 @@ def store_transcript(
 
 
 def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
-    """Return the parameters of `_STORE_TRANSCRIPT` that hold the text."""
+    """Return the parameters of `_STORE_TRANSCRIPT`, except the ad's key and `models`."""
     result = transcript.found
     if isinstance(result, Words):
         words, banner = result, None
