@@ -16,17 +16,17 @@ CHAOS = "tests.e2e.chaos --first 3 --schedules 1 --untimed"
 MATRIX = "pytest -q -p no:cacheprovider tests/e2e/test_crash_matrix.py -k no_crash_at_any_step"
 KINDS = "ppcfetch/queue/postgres/kinds.py"
 CHECKPOINT = "SET checkpoint = %(checkpoint)s,\n    pages"
-FETCHES = "ppcfetch/checks/lifecycle/postgres/checks.py"
+CHECKS = "ppcfetch/checks/lifecycle/postgres/checks.py"
 COMMITTED = "self._engine.begin() as connection:\n            row, joined"
 NOT_COMMITTED = "self._engine.connect() as connection:\n            row, joined"
 RECEIVER = "workers/receiver.py"
-RECOVER = "self._recover(free) or self._recover_at_startup(free)"
+RECOVER = "self._recover(limit) or self._recover_at_startup(limit)"
 
 SABOTAGES = (
     (MATRIX, Mutant("", KINDS, CHECKPOINT, "SET pages", "after/pages.write_page:plain:2:kill")),
     (MATRIX, Mutant("", RECEIVER, RECOVER, "()", "after/jobs.take_lease:plain:1:kill")),
     (CHAOS, Mutant("", KINDS, CHECKPOINT, "SET pages", r"^\d+ lost, [1-9]\d* doubled$")),
-    (CHAOS, Mutant("", FETCHES, COMMITTED, NOT_COMMITTED, r"^[1-9]\d* lost, 0 doubled$")),
+    (CHAOS, Mutant("", CHECKS, COMMITTED, NOT_COMMITTED, r"^[1-9]\d* lost, 0 doubled$")),
 )
 """Each with what its proof prints: for the matrix, the name of the only case that is run."""
 
