@@ -127,7 +127,7 @@ def estimate_check_cost(
     read = services().catalogue.read
     targets = [DomainName(domain) if isinstance(domain, str) else domain for domain in domains]
     max_age = site().stale_window if window is None else window
-    # `reach` is the setting for how far back in time a check reads.
+    # `depth` holds the settings for how far back in time a check reads.
     cost = read(read_cost, targets, max_age, site().depth)
     if not cost.searches:
         return None

@@ -185,7 +185,7 @@ class FakeRedis:
             return PoolCounts(len(waiting), held, max(read - held, 0))
 
     def forget(self, job_ids: Collection[int]) -> int:
-        """The port `DeadLetters`."""
+        """Fake `RedisDeadLetters.forget`."""
         with self.step() as state:
             kept = [one for one in state.dead if one[0].job_id not in job_ids]
             forgotten, state.dead = len(state.dead) - len(kept), kept
