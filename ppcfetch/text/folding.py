@@ -17,6 +17,7 @@ _CJK_PATTERN = re.compile(
 _NON_WORD_PATTERN = re.compile(r"[\W_]+")
 _DIGITS_PATTERN = re.compile(r"[0-9]+")
 _OCR_LOOKALIKES = str.maketrans({"l": "i", "o": "0"})
+_MAX_KEY_LENGTH = 400
 
 
 def fold_text(text: str) -> str:
@@ -45,22 +46,24 @@ def wording_key(headline: str | None, description: str | None) -> str | None:
     """
     words = fold_text(f"{headline or ''} {description or ''}")
     key = _DIGITS_PATTERN.sub("0", words.replace(" ", "")).translate(_OCR_LOOKALIKES)
-    return key[:400] or None
+    return key[:_MAX_KEY_LENGTH] or None
 
 
-def edit_distance(one: str, other: str) -> int:
+def edit_distance(source: str, target: str) -> int:
     """Return the edit distance, counting insertions, deletions, changes and adjacent swaps."""
-    # In the usual table, a cell is the distance between `one[:row]` and `other[:column]`.
-    second_last, last = list[int](), list(range(len(other) + 1))
-    for row, letter in enumerate(one, start=1):
+    # In the usual table, a cell is the distance between `source[:row]` and `target[:column]`.
+    before_previous: list[int] = []
+    previous = list(range(len(target) + 1))
+    for row, old in enumerate(source, start=1):
         current = [row]
-        for column, target in enumerate(other, start=1):
-            cost = min(last[column] + 1, current[-1] + 1, last[column - 1] + (letter != target))
-            if row > 1 and column > 1 and letter == other[column - 2] and one[row - 2] == target:
-                cost = min(cost, second_last[column - 2] + 1)  # a swap
+        for column, new in enumerate(target, start=1):
+            change = previous[column - 1] + (0 if old == new else 1)
+            cost = min(previous[column] + 1, current[-1] + 1, change)
+            if row > 1 and column > 1 and old == target[column - 2] and source[row - 2] == new:
+                cost = min(cost, before_previous[column - 2] + 1)  # a swap
             current.append(cost)
-        second_last, last = last, current
-    return last[-1]
+        before_previous, previous = previous, current
+    return previous[-1]
 
 
 def _normalise(text: str) -> str:

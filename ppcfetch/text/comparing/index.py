@@ -116,11 +116,12 @@ def _compounds(form: str) -> Iterator[str]:
     """Yield hyphenated words joined up ("a-b-c": ab, abc, bc), and adjacent syllable pairs."""
     for chain in _HYPHENATED_PATTERN.findall(form):
         links = _WORD_PATTERN.findall(chain)
-        for first, compound in enumerate(links):
-            for link in links[first + 1 :]:
+        for start, first_link in enumerate(links):
+            compound = first_link
+            for link in links[start + 1 :]:
                 if len(compound) >= MAX_LEXEME_LENGTH:
                     break
-                compound += link  # noqa: PLW2901 - it grows
+                compound += link
                 yield _to_lexeme(compound)
     for syllables in _SYLLABLES_PATTERN.findall(form):
         for left, right in pairwise(SYLLABLE.findall(syllables)):

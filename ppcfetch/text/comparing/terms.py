@@ -63,20 +63,20 @@ class Spelling:
         return sum(map(len, self.parts))
 
     def pattern(
-        self, alike: LetterRegex = re.escape, *, starts: bool = True, ends: bool = True
+        self, letter_regex: LetterRegex = re.escape, *, starts: bool = True, ends: bool = True
     ) -> str:
-        """Return a regex for normalised text, in lower case unless `alike` accepts capitals.
+        """Return a regex for normalised text, in lower case unless `letter_regex` adds capitals.
 
         `starts` and `ends` require a word boundary before and after the match.
         """
         start_boundary = _NOT_AFTER_LETTER if starts and is_spaced(self.parts[0]) else ""
         end_boundary = _NOT_BEFORE_LETTER if ends and is_spaced(self.parts[-1]) else ""
         if self.parts == ("and",):  # The term "and" also finds "&".
-            return f"(?:&|{_NOT_AFTER_LETTER}{_word_regex('and', alike)}{end_boundary})"
+            return f"(?:&|{_NOT_AFTER_LETTER}{_word_regex('and', letter_regex)}{end_boundary})"
         is_short = self.letters <= SHORT_TERM_LETTERS and all(map(is_spaced, self.parts))
-        regex = _word_regex(self.parts[0], alike)
+        regex = _word_regex(self.parts[0], letter_regex)
         for joint, part in zip(self.joints, self.parts[1:], strict=True):
-            regex += _joint_regex(joint, is_short=is_short) + _word_regex(part, alike)
+            regex += _joint_regex(joint, is_short=is_short) + _word_regex(part, letter_regex)
         return start_boundary + regex + end_boundary
 
 
@@ -145,11 +145,11 @@ def _compile_term(term: SearchTerm) -> re.Pattern[str]:
     return re.compile(f"(?:{regex}){_LETTER}*" if term.is_open else regex)
 
 
-def _word_regex(part: str, alike: LetterRegex) -> str:
+def _word_regex(part: str, letter_regex: LetterRegex) -> str:
     """Return a regex for a word that allows hyphens and invisible characters inside it."""
     if is_spaced(part):
-        return WORD_JOINERS.join(map(alike, part))
-    syllables = (alike(syllable[0]) + syllable[1:] for syllable in SYLLABLE.findall(part))
+        return WORD_JOINERS.join(map(letter_regex, part))
+    syllables = (letter_regex(syllable[0]) + syllable[1:] for syllable in SYLLABLE.findall(part))
     return WORD_JOINERS.join(syllables) + f"(?!{VOWEL_MARK})"
 
 

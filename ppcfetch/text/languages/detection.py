@@ -7,6 +7,7 @@ language is unknown.
 
 import re
 from collections import Counter
+from collections.abc import Mapping
 from functools import cache, lru_cache
 
 from ppcfetch.text.languages.loader import (
@@ -20,7 +21,8 @@ from ppcfetch.text.languages.loader import (
 
 _WORD_PATTERN = re.compile(r"[^\W\d_]{1,40}")
 _NON_LATIN_PATTERN = re.compile("[\u0370-\u1dff\u2c00-\U0003ffff]")
-_RULED_OUT_SCORE = -1_000
+_FOREIGN_SCRIPT_SCORE = -1_000  # Rules a language out.
+_FOREIGN_ACCENT_SCORE = -2  # Cancels two typical words.
 _SHORT_AD_WORDS = 7
 """An ad of up to this many words may consist only of names."""
 _MAX_CHANCE_WORDS = 2
@@ -32,28 +34,33 @@ def language_of(text: str, context: str = "") -> str:
 
     The text's words decide; failing that, `context` (the whole ad), then hints such as a currency.
     """
-    best, context_best = _top_languages(text), _top_languages(context)
+    candidates = _top_languages(text)
     # A single English word, such as "just" or "weekend", is used in many languages.
     if _score_text(text)[ENGLISH] <= 1 and _score_text(context)[ENGLISH] < 0:
-        best = tuple(code for code in best if code != ENGLISH)
-    if best:
-        return (
-            ""
-            if OTHER_LANGUAGES in best
-            else next((code for code in best if code in context_best), best[0])
-        )
-    # No word decides, so take the first plausible language of the ad or of the hints.
+        candidates = tuple(code for code in candidates if code != ENGLISH)
+    if not candidates:
+        return _guess_language(text, context)
+    if OTHER_LANGUAGES in candidates:
+        return ""
+    return next((code for code in candidates if code in _top_languages(context)), candidates[0])
+
+
+def _guess_language(text: str, ad: str) -> str:
+    """Return the first plausible language of the whole ad or of the text's hints, or ""."""
+    ad_languages = _top_languages(ad)
+    if OTHER_LANGUAGES in ad_languages:
+        return ""
     lowered = lower_unaccented(text)
     hinted = [code for code in vocabularies() if _weak_hints(code).search(lowered)]
-    for code in () if OTHER_LANGUAGES in context_best else (*context_best, *hinted):
-        # Ads in every language have some English, and many countries have a dollar.
-        is_sure = code != ENGLISH or (_is_english_name(text) and _score_text(context)[ENGLISH] >= 0)
-        # If only English is hinted at, a few chance words in the ad do not decide the language.
-        if hinted == [ENGLISH] and _has_too_few_words_of(code, context):
+    # Ads in every language have some English, and many countries have a dollar.
+    may_be_english = _is_english_name(text) and _score_text(ad)[ENGLISH] >= 0
+    for code in (*ad_languages, *hinted):
+        if code == ENGLISH and not may_be_english:
             continue
-        if is_sure and not any(
-            _foreign_letters(code).search(word) for word in _WORD_PATTERN.findall(text.lower())
-        ):
+        # If only English is hinted at, a few chance words in the ad do not decide the language.
+        if hinted == [ENGLISH] and _has_too_few_words_of(code, ad):
+            continue
+        if not any(map(_foreign_letters(code).search, _WORD_PATTERN.findall(text.lower()))):
             return code
     return ""
 
@@ -63,8 +70,7 @@ def _score_text(text: str) -> Counter[str]:
     """Return each language's score for a text, summed over its words."""
     scores = Counter[str]()
     for word in _WORD_PATTERN.findall(text):
-        for code, score in _score_word(word):
-            scores[code] += score
+        scores.update(_score_word(word))
     return scores
 
 
@@ -81,28 +87,25 @@ def _top_languages(text: str) -> tuple[str, ...]:
 
 def _vocabulary_coverage(text: str, code: str) -> int:
     """Return the total length of a text's matches in a language's general vocabulary."""
-    parts = (
-        vocab_pattern(code, part) for part in ("stop_words", "perks", "discount_words", "sale")
-    )
-    return sum(
-        len(match[0]) for part in (*parts, _weak_hints(code)) for match in part.finditer(text)
-    )
+    parts = ("stop_words", "perks", "discount_words", "sale")
+    patterns = [vocab_pattern(code, part) for part in parts] + [_weak_hints(code)]
+    return sum(len(match[0]) for pattern in patterns for match in pattern.finditer(text))
 
 
 @lru_cache(maxsize=20_000)
-def _score_word(word: str) -> tuple[tuple[str, int], ...]:
-    """Return (language, score) pairs: 1 for a typical word, a penalty for foreign letters.
-
-    A capitalised Latin word gets no penalty, since a name like "Málaga" fits any language.
-    """
-    # A foreign script rules a language out. A foreign accent cancels two typical words.
-    penalty = _RULED_OUT_SCORE if _NON_LATIN_PATTERN.search(word) else -2 * word.islower()
-    return tuple(
-        (code, penalty if is_foreign else 1)
-        for code in vocabularies()
-        if (is_foreign := _foreign_letters(code).search(word.lower()))
-        or _typical_words(code).fullmatch(word.lower())
-    )
+def _score_word(word: str) -> Mapping[str, int]:
+    """Return a word's scores by language: 1 if it is typical, a penalty for foreign letters."""
+    if _NON_LATIN_PATTERN.search(word):
+        penalty = _FOREIGN_SCRIPT_SCORE
+    else:  # A capitalised name such as "Málaga" fits any language.
+        penalty = _FOREIGN_ACCENT_SCORE if word.islower() else 0
+    scores = {}
+    for code in vocabularies():
+        if _foreign_letters(code).search(word.lower()):
+            scores[code] = penalty
+        elif _typical_words(code).fullmatch(word.lower()):
+            scores[code] = 1
+    return scores
 
 
 def _is_english_name(text: str) -> bool:
@@ -114,12 +117,9 @@ def _is_english_name(text: str) -> bool:
 def _has_too_few_words_of(code: str, ad: str) -> bool:
     """Return whether a long ad shares no more words with a language than chance explains."""
     words = _WORD_PATTERN.findall(lower_unaccented(ad))
-    common = {word for word in words if vocab_pattern(code, "stop_words").fullmatch(word)}
-    return (
-        len(words) > _SHORT_AD_WORDS
-        and _score_text(ad)[code] <= 1
-        and len(common) <= _MAX_CHANCE_WORDS
-    )
+    stop_words = {word for word in words if vocab_pattern(code, "stop_words").fullmatch(word)}
+    is_long = len(words) > _SHORT_AD_WORDS
+    return is_long and _score_text(ad)[code] <= 1 and len(stop_words) <= _MAX_CHANCE_WORDS
 
 
 @cache

@@ -29,8 +29,8 @@ ENGLISH = "en"
 OTHER_LANGUAGES = "further"
 _SPACED_LETTER = "[a-z\u00df-\u052f\u1e00-\u1eff]"
 _WORD_BOUNDARY = f"(?!(?<={_SPACED_LETTER}){_SPACED_LETTER})"
-_REPEAT_PATTERN = re.compile(r"(?<=\\[wWdsS])[*+]")
-_CAPTURE_PATTERN = re.compile(r"(?<!\\)\((?!\?)")
+_REPEAT_PATTERN = re.compile(r"(?<=\\[wWdsS])[*+]")  # the + of \w+
+_CAPTURE_PATTERN = re.compile(r"(?<!\\)\((?!\?)")  # the ( of a capturing group
 _ACCENTED_PATTERN = re.compile("[\u00a0-\u052f\u1e00-\u1eff\u2019\u202f\u3000\uff01-\uff5e]")
 
 
@@ -67,11 +67,11 @@ def vocab_pattern(language: str, part: str, name: str = "") -> re.Pattern[str]:
     English is always included, because shops everywhere borrow it. An unknown language ("")
     includes all languages that have an alphabet.
     """
-    expressions = (
-        _expand_part(vocabularies()[code], part, name) for code in _applicable_codes(language)
-    )
+    codes = _applicable_codes(language)
+    expressions = (_expand_part(vocabularies()[code], part, name) for code in codes)
+    regex = _unaccented("|".join(filter(None, expressions))) or "(?!)"  # (?!) never matches.
     # Apply the extra syntax: optional spaces, bounded repeats, and a `\W` that excludes amounts.
-    regex = _unaccented("|".join(filter(None, expressions))).replace(" ", r"[\s-]?") or "(?!)"
+    regex = regex.replace(" ", r"[\s-]?")
     regex = _REPEAT_PATTERN.sub(lambda match: "{0,24}" if match[0] == "*" else "{1,24}", regex)
     regex = _CAPTURE_PATTERN.sub("(?:", regex).replace(r"\W", r"[^\w#%¤]")
     return re.compile(f"{_WORD_BOUNDARY}(?:{regex}){_WORD_BOUNDARY}")
@@ -86,11 +86,10 @@ def vocab_table(language: str, part: str) -> Mapping[str, Any]:
 
 def named_matches(language: str, part: str, text: str) -> Iterator[tuple[str, re.Match[str]]]:
     """Yield (entry name, match) for all matches of a table's entries in normalised text."""
-    names = (
-        name for code in _applicable_codes(language) for name in vocabularies()[code].get(part, {})
-    )
-    for name in dict.fromkeys(names):
-        yield from ((name, match) for match in vocab_pattern(language, part, name).finditer(text))
+    tables = (vocabularies()[code].get(part, {}) for code in _applicable_codes(language))
+    for name in dict.fromkeys(name for table in tables for name in table):
+        for match in vocab_pattern(language, part, name).finditer(text):
+            yield name, match
 
 
 def _applicable_codes(language: str) -> list[str]:

@@ -23,7 +23,7 @@ from ppcfetch.text.languages.loader import (
     vocab_table,
 )
 from ppcfetch.text.prices.amounts import PERCENT, Amount, find_amounts
-from ppcfetch.text.prices.roles import AmountInContext, AmountRole, is_promise, role_of
+from ppcfetch.text.prices.roles import AmountInContext, AmountRole, has_promise, role_of
 
 _CONTEXT_CHARS = 40
 """This many characters on each side of an amount are used to classify it."""
@@ -153,7 +153,7 @@ def _find_mentions(
     nearby_texts = [_nearby_text(normalised, amount, amounts) for amount in amounts]
     promises_benefit = (
         has_perk
-        or is_promise(normalised.replace("0", "_"), language)
+        or has_promise(normalised.replace("0", "_"), language)
         or any(vocab_pattern(language, "discount").search(nearby) for nearby in nearby_texts)
     )
     return [
@@ -200,38 +200,40 @@ def _amount_terms(mentions: Sequence[AmountInContext]) -> Terms | None:
         elif role := role_of(mention):
             terms.append(OfferTerm(role, mention.amount))
             if role is AmountRole.PRICE:
-                detail = _period_or_unit(mention, so_far=detail)
+                detail = _period_or_unit(mention, previous=detail)
     if not terms:
         return None
     roles = {term.role for term in terms}
     language = mentions[0].language
-    if roles == {AmountRole.THRESHOLD} and language and not mentions[0].is_promise:
+    if roles == {AmountRole.THRESHOLD} and language and not mentions[0].promises_benefit:
         return None  # A minimum order that earns nothing.
     if roles == {AmountRole.UNKNOWN}:
-        detail = _first_non_empty(mention.named_by("payment") for mention in mentions)
+        detail = _first_non_empty(mention.matching_entry("payment") for mention in mentions)
     return Terms(
         OfferKind.AMOUNT,
         amounts=tuple(terms),
         detail=detail,
         former=former,
-        is_up_to=any(mention.says("up_to") or mention.says("ceiling") for mention in mentions),
+        is_up_to=any(mention.find("up_to") or mention.find("ceiling") for mention in mentions),
         language=language,
-        says_was=any(mention.amount is former and mention.says("was") for mention in mentions),
+        says_was=any(mention.amount is former and mention.find("was") for mention in mentions),
     )
 
 
-def _period_or_unit(price: AmountInContext, *, so_far: str) -> str:
-    """Return a price's period ("month"), else the result for earlier prices, else its unit."""
-    if per := price.says("per"):
+def _period_or_unit(price: AmountInContext, *, previous: str) -> str:
+    """Return a price's period ("month"), else the `previous` price's detail, else its unit."""
+    if per := price.find("per"):
         return _parse_period(per[0], price.language)
-    return so_far or price.named_by("units")
+    return previous or price.matching_entry("units")
 
 
 def _perk_of_zero(mention: AmountInContext) -> str:
     """Return the perk that a zero stands for, as in "0% Finance" or "$0 Visit", or ""."""
     if mention.amount.value:
         return ""
-    return mention.named_by("payment") or ("other" if role_of(mention) is AmountRole.PRICE else "")
+    return mention.matching_entry("payment") or (
+        "other" if role_of(mention) is AmountRole.PRICE else ""
+    )
 
 
 def _payment_perk(text: str, language: str) -> str:
@@ -251,7 +253,7 @@ def _is_vague(normalised: str, language: str) -> bool:
 
 def _is_former_price(mention: AmountInContext, following: AmountInContext | None) -> bool:
     """Return whether an amount is an earlier price, as in "Was $80"."""
-    match = mention.says("was") or mention.says("former")
+    match = mention.find("was") or mention.find("former")
     if match is None:
         return False
     if not match[0].endswith("¤"):
