@@ -6,10 +6,7 @@ Links wrapped by a mail filter or ad server are unwrapped. Cells, headers, headi
 can give a domain a role: client (whom the user works for) or rival.
 """
 
-from ppcfetch.list_import.free_text import COMMENT, MAX_NAME_LENGTH
 from ppcfetch.list_import.reader import (
-    EVERYTHING,
-    MAX_NAMES,
     DomainColumn,
     DomainList,
     ListEntry,
@@ -17,25 +14,5 @@ from ppcfetch.list_import.reader import (
     TooManyCells,
     UnknownColumn,
 )
-from ppcfetch.list_import.rows import MAX_BACKTRACKED_LINES, MAX_CELL_LINES, SEPARATORS
-from ppcfetch.list_import.sources import MAX_HEADER_LENGTH, SHOWN_LINES
-from ppcfetch.list_import.table import DOMAIN_HEADERS
 
-__all__ = [
-    "COMMENT",
-    "DOMAIN_HEADERS",
-    "EVERYTHING",
-    "MAX_BACKTRACKED_LINES",
-    "MAX_CELL_LINES",
-    "MAX_HEADER_LENGTH",
-    "MAX_NAMES",
-    "MAX_NAME_LENGTH",
-    "SEPARATORS",
-    "SHOWN_LINES",
-    "DomainColumn",
-    "DomainList",
-    "ListEntry",
-    "Stored",
-    "TooManyCells",
-    "UnknownColumn",
-]
+__all__ = ["DomainColumn", "DomainList", "ListEntry", "Stored", "TooManyCells", "UnknownColumn"]

@@ -67,7 +67,9 @@ def read_mail(content: bytes) -> tuple[str, Sequence[str]]:
         ]
     except (MessageError, LookupError, ValueError, AttributeError, RecursionError):
         raise NotText(_("This e-mail cannot be read. Copy its text and paste it.")) from None
-    return html_text(encoded) if body and body.get_content_subtype() == "html" else text, attached
+    if body and body.get_content_subtype() == "html":
+        text = html_text(encoded)
+    return text, attached
 
 
 def html_text(content: bytes) -> str:
@@ -85,9 +87,11 @@ def html_text(content: bytes) -> str:
     # Surround each element's text with the whitespace that its tag implies, and append its link.
     for node in page.iter(etree.Element):
         link = node.get("href", "")
-        gap = "" if node.tag in _INLINE_TAGS else " "
-        end = "\n" if node.tag in _BLOCK_TAGS else "\t" if node.tag in {"td", "th"} else gap
-        start = "\n" if node.tag in _BLOCK_TAGS else gap
+        start = end = "" if node.tag in _INLINE_TAGS else " "
+        if node.tag in _BLOCK_TAGS:
+            start = end = "\n"
+        elif node.tag in {"td", "th"}:
+            end = "\t"
         link_text = f" {_one_line(link)} " if link.startswith("http") else ""
         node.text = start + _one_line(node.text)
         node.tail = link_text + end + _one_line(node.tail)
@@ -125,22 +129,22 @@ def json_records(text: str) -> Sequence[Line]:
 
 def json_rows(lines: Iterable[Line], sample: Sequence[Line]) -> Iterator[Row]:
     """Yield the keys of the sample as a header, then the values of each line."""
-    keys = [*{key: None for _line, text in sample for key in json_object(text) or ()}][:MAX_KEYS]
+    sample_keys = (key for _line, text in sample for key in json_object(text) or ())
+    keys = list(dict.fromkeys(sample_keys))[:MAX_KEYS]
     columns = set(keys)
     yield 0, keys or [""]
     for line, text in lines:
         record = json_object(text)
         if record and keys:
-            yield (
-                line,
-                [
-                    "false" if record.get(key) is False else str(record.get(key) or "")
-                    for key in keys
-                ]
-                + [" ".join(str(value) for key, value in record.items() if key not in columns)],
-            )
+            cells = [_json_cell(record.get(key)) for key in keys]
+            other_values = (str(value) for key, value in record.items() if key not in columns)
+            yield line, [*cells, " ".join(other_values)]
         elif text.strip():
-            yield line, [*[""] * len(keys), text]
+            yield line, [""] * len(keys) + [text]
+
+
+def _json_cell(value: object) -> str:
+    return "false" if value is False else str(value or "")
 
 
 def _parse_json(text: str) -> object:

@@ -50,7 +50,7 @@ _JOINED_DOMAINS_PATTERN = re.compile(r"(\.[a-z]{2,63})(?:[&+…]|\.{3})(?=[\w-]{
 """Two domains without a space between them, as in "a.example&b.example"."""
 _SPLIT_NAME_PATTERN = re.compile(r"(?:https?://)?(?:www\.)?[a-z][a-z0-9-]* (?!www\.)[a-z0-9.-]+")
 """A domain that may contain an accidental space, as in "oak shop.example"."""
-_PROSE = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
+_PROSE_PATTERN = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
 """In a sentence, "sale.Shop" is probably a missing space, and "list.zip" a file."""
 _RANDOM_CODE = r"(?=\w*?[a-z0-9][A-Z])(?=\w*[a-z])\w{4,14}"  # mixed case, as in x7Kq2
 _SHORT_LINK_PATTERN = re.compile(rf"(?:https?://)?[\w.-]+/{_RANDOM_CODE}")
@@ -68,7 +68,7 @@ class DomainCandidate:
     word: str
     domain: DomainName | None = None
     reason: str | None = None
-    unless_stored: DomainName | None = None
+    domain_if_stored: DomainName | None = None
     """A name rejected only for its unknown top-level domain; accepted if it is already stored."""
     is_rival: bool | None = None
     """True for a rival, False for the user's client, None if the list does not say."""
@@ -86,19 +86,24 @@ def scan_domains(text: str) -> Iterator[DomainCandidate]:
         word = _trim(token)
         if not _DOMAIN_HINT.search(word):
             continue
-        result = _parse_word(word)
-        if result.domain and is_sentence and word[0].islower() and _PROSE.fullmatch(word):
+        candidate = _parse_word(word)
+        if (
+            candidate.domain
+            and is_sentence
+            and word[0].islower()
+            and _PROSE_PATTERN.fullmatch(word)
+        ):
             message = _("“{}” looks like part of a sentence. If it is a domain, write https://{}.")
-            reason = message.format(short_excerpt(word), result.domain)
-            result = DomainCandidate(word, reason=reason)
-        yield result
-        if result.domain and "/" in word and "//" not in word:
+            reason = message.format(short_excerpt(word), candidate.domain)
+            candidate = DomainCandidate(word, reason=reason)
+        yield candidate
+        if candidate.domain and "/" in word and "//" not in word:
             yield from _second_domain_warning(word)
 
 
 def domains_in(text: str) -> Sequence[DomainName]:
     """Return the domains of a text."""
-    return [result.domain for result in scan_domains(text) if result.domain]
+    return [candidate.domain for candidate in scan_domains(text) if candidate.domain]
 
 
 def is_profile_site(domain: str) -> bool:
@@ -106,23 +111,23 @@ def is_profile_site(domain: str) -> bool:
     return bool(_PROFILE_SITE_PATTERN.fullmatch(domain))
 
 
-def may_be_misread(text: str, found: DomainCandidate) -> bool:
+def may_be_misread(text: str, candidate: DomainCandidate) -> bool:
     """Return whether the domain came from a profile page, a short link or a split name."""
-    if found.domain is None:
+    if candidate.domain is None:
         return False
-    if is_profile_site(found.domain.name):
-        return f"{found.domain}/" in innermost_link(found.word).lower()
-    if _SHORT_LINK_PATTERN.fullmatch(found.word):
+    if is_profile_site(candidate.domain.name):
+        return f"{candidate.domain}/" in innermost_link(candidate.word).lower()
+    if _SHORT_LINK_PATTERN.fullmatch(candidate.word):
         return True
     return len(text) < MAX_LENGTH and bool(_SPLIT_NAME_PATTERN.fullmatch(text.strip()))
 
 
-def other_site_in(found: DomainCandidate) -> DomainName | None:
+def other_site_in(candidate: DomainCandidate) -> DomainName | None:
     """Return another domain embedded in a link, which may be an unknown redirect's destination."""
-    if found.domain is None:
+    if candidate.domain is None:
         return None
-    domains = (_parse_word(url).domain for url in embedded_urls(found.word))
-    return next((domain for domain in domains if domain and domain != found.domain), None)
+    domains = (_parse_word(url).domain for url in embedded_urls(candidate.word))
+    return next((domain for domain in domains if domain and domain != candidate.domain), None)
 
 
 def may_have_domain(text: str) -> bool:
@@ -142,12 +147,12 @@ def count_dotted(text: str) -> int:
     return sum(1 for word in words(text) if _DOT_PATTERN.search(word) or "://" in word)
 
 
-def no_domain_result(text: str) -> DomainCandidate:
+def no_domain_rejection(text: str) -> DomainCandidate:
     """Return a rejection, with its reason, for a text in which `scan_domains` found nothing."""
     if len(text.split()) == 1 and _DOT_PATTERN.search(text):
-        result = _parse_word(text.strip())
-        if result.reason:
-            return result
+        candidate = _parse_word(text.strip())
+        if candidate.reason:
+            return candidate
     reason = _("There is no domain in “{}”.").format(short_excerpt(text.strip()))
     return DomainCandidate(text, reason=reason)
 
@@ -203,7 +208,7 @@ def _parse_word(word: str) -> DomainCandidate:
     message = _("“{}” is not a domain: there is no ending .{}.")
     name = domain.title or domain.name
     reason = message.format(short_excerpt(name), short_excerpt(name.rpartition(".")[2]))
-    return DomainCandidate(word, reason=reason, unless_stored=domain)
+    return DomainCandidate(word, reason=reason, domain_if_stored=domain)
 
 
 def _second_domain_warning(word: str) -> Iterator[DomainCandidate]:

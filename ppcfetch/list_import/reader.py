@@ -25,17 +25,16 @@ from ppcfetch.list_import.rows import SEPARATORS, Row
 from ppcfetch.list_import.sources import FileContents, InputTable, open_source
 from ppcfetch.list_import.table import Layout, header_key
 
-EVERYTHING = "*"
-"""A column name that selects all columns."""
+ALL_COLUMNS = "*"
 MAX_NAMES = 8
 """The maximum number of columns or domains named in one message."""
 MAX_COLUMNS = 50
 """The maximum number of a table's columns that the user can choose from."""
-BATCH = 500
+BATCH_SIZE = 500
 
 Stored = Callable[[Sequence[DomainName]], Collection[DomainName]]
 """A function that filters domains to those already stored."""
-_Results = Iterator[tuple[int, DomainCandidate]]
+_Candidates = Iterator[tuple[int, DomainCandidate]]
 """Domain candidates with their line numbers."""
 _ASCII_WORD = re.compile(r'[^ \t,;|/"]+')
 
@@ -83,19 +82,19 @@ class DomainList:
         source: BinaryIO,
         column: str | Sequence[str] | None = None,
         *,
-        most: float = inf,
+        max_words: float = inf,
         stored: Stored = lambda _domains: (),
     ) -> None:
         """Wrap an open binary file.
 
-        `column` selects columns by name or number. More than `most` domain-like words raise
+        `column` selects columns by name or number. More than `max_words` domain-like words raise
         TooManyCells. A domain with an unknown top-level domain is accepted if `stored` returns it.
         """
         self._file = source
         self.stored = stored
         self.columns: list[DomainColumn] = []
         self._requested = [column] if isinstance(column, str) else list(column or ())
-        self._max_words = self._words_left = most
+        self._max_words = self._words_left = max_words
         self._source = FileContents()
         self._guessed_names: dict[str, None] = {}
         self._warnings: list[str] = []
@@ -107,15 +106,9 @@ class DomainList:
     def __iter__(self) -> Iterator[ListEntry]:
         """Yield the entries, without empty lines and comments."""
         self._source = open_source(read_content(self._file), self._requested)
-        results = self._scan_tables() if self._source.tables else self._scan_lines()
-        while batch := list(islice(results, BATCH)):
-            # A name with an unknown ending is accepted if already stored. Ask once per batch.
-            doubtful = [item.unless_stored for _line, item in batch if item.unless_stored]
-            stored_domains = self.stored(doubtful) if doubtful else ()
-            for line, item in batch:
-                entry = ListEntry(line, item.domain, item.reason, item.is_rival)
-                if item.unless_stored and item.unless_stored in stored_domains:
-                    entry = ListEntry(line, item.unless_stored, None, item.is_rival)
+        candidates = self._scan_tables() if self._source.tables else self._scan_lines()
+        while batch := list(islice(candidates, BATCH_SIZE)):
+            for entry in self._to_entries(batch):
                 if entry.domain and entry.is_rival:
                     self._rival_count += 1
                 yield entry
@@ -132,7 +125,8 @@ class DomainList:
         kind = source.kind or _("{} text").format(source.text.encoding)
         names = [column.name for column in self.columns if column.taken]
         if source.heading:
-            names = [short_excerpt(source.heading[1][0].strip())]
+            _line, cells = source.heading
+            names = [short_excerpt(cells[0].strip())]
         if not names:
             return _("{} without the name of a column").format(kind)
         template = _("{} with the columns {}") if len(names) > 1 else _("{} with the column {}")
@@ -190,25 +184,36 @@ class DomainList:
             )
         return notes
 
-    def _scan_lines(self) -> _Results:
+    def _to_entries(self, batch: Sequence[tuple[int, DomainCandidate]]) -> Iterator[ListEntry]:
+        """Yield entries, accepting an unknown top-level domain if the name is already stored."""
+        to_look_up = [item.domain_if_stored for _line, item in batch if item.domain_if_stored]
+        stored_domains = self.stored(to_look_up) if to_look_up else ()
+        for line, item in batch:
+            if item.domain_if_stored and item.domain_if_stored in stored_domains:
+                yield ListEntry(line, item.domain_if_stored, is_rival=item.is_rival)
+            else:
+                yield ListEntry(line, item.domain, item.reason, item.is_rival)
+
+    def _scan_lines(self) -> _Candidates:
         heading_line, names = self._source.heading or (0, ())
         for name in self._requested:
-            if name not in {EVERYTHING, "1"} and header_key(name) not in map(header_key, names):
+            if name not in {ALL_COLUMNS, "1"} and header_key(name) not in map(header_key, names):
                 raise _unknown_column_error(name, names or self._source.beginning[:1])
         for line, text in self._source.lines:
-            if text and not self._roles.take_heading(line, text) and line != heading_line:
+            if text and not self._roles.consume_heading(line, text) and line != heading_line:
                 yield from self._scan_line(line, text, needs_domain=line > heading_line)
 
-    def _scan_tables(self) -> _Results:
+    def _scan_tables(self) -> _Candidates:
         tables = self._source.tables
         for table, selected in zip(tables, _select_columns(tables, self._requested), strict=True):
             tally = _ColumnTally()
             self._roles.begin_table(table, is_read=_is_imported(selected))
             for row in table.rows:
-                if row[0] in table.hidden_lines:
+                line, _cells = row
+                if line in table.hidden_lines:
                     # The row is still scanned, because it may be a heading such as "Competitors".
                     hidden = self._scan_row(row, table, selected, _ColumnTally())
-                    self._hidden_count += sum(bool(item.domain) for _line, item in hidden)
+                    self._hidden_count += sum(1 for _line, candidate in hidden if candidate.domain)
                 else:
                     yield from self._scan_row(row, table, selected, tally)
             indexes = sorted({*(selected or ()), *tally.counts})[:MAX_COLUMNS]
@@ -224,7 +229,7 @@ class DomainList:
 
     def _scan_row(
         self, row: Row, table: InputTable, selected: Collection[int] | None, tally: "_ColumnTally"
-    ) -> _Results:
+    ) -> _Candidates:
         """Yield a row's domains and rejections.
 
         `selected` has the indexes of the columns to import, or is None for all. If it is empty, the
@@ -235,34 +240,34 @@ class DomainList:
         header_line = layout.header[0] if layout.header else -1
         is_imported = _is_imported(selected)
         is_title = line < header_line
-        # Strict means that the header or the user named the column, so it is not a guess.
-        is_strict = selected is not None and (layout.is_named or bool(self._requested))
+        # The columns are a guess unless the header or the user named them.
+        is_guess = selected is None or not (layout.has_domain_header or self._requested)
         if line == header_line or cells == layout.names:
             return
-        if is_imported and self._roles.take_heading(line, text, is_title=is_title):
+        if is_imported and self._roles.consume_heading(line, text, is_title=is_title):
             return
         is_ragged_csv_row = self._source.separator and len(cells) != layout.width
         if free_text.is_comment(cells[0]):
-            self._commented_count += len(self._domains(text))
-        elif is_imported and is_title and (is_strict or (selected and layout.is_regular)):
+            self._commented_count += len(self._domains_in(text))
+        elif is_imported and is_title and (not is_guess or (selected and layout.is_regular)):
             # A domain in a title above the table is reported, but not imported.
-            for domain in self._domains(text):
+            for domain in self._domains_in(text):
                 reason = _("{} stands above the header of the table.").format(domain.unicode)
                 yield line, DomainCandidate(domain.name, reason=reason)
-        elif is_imported and not is_strict and is_ragged_csv_row:
-            # The columns are a guess and this row does not fit them, so read it as free text.
+        elif is_imported and is_guess and is_ragged_csv_row:
+            # The row does not fit the guessed columns, so read it as free text.
             yield from self._scan_line(line, text, needs_domain=line > header_line)
         else:
-            results = list(self._scan_cells(row, layout, selected, tally))
-            if is_imported and not is_strict and not layout.header:
-                results += _rejections_in_other_cells(row, selected or range(len(cells)))
-            yield from results
-            if is_imported and not results and line > header_line:
+            candidates = list(self._scan_cells(row, layout, selected, tally))
+            if is_imported and is_guess and not layout.header:
+                candidates += _rejections_in_other_cells(row, selected or range(len(cells)))
+            yield from candidates
+            if is_imported and not candidates and line > header_line:
                 yield line, self._explain_no_domain(cells, selected or ())
 
     def _scan_cells(
         self, row: Row, layout: Layout, selected: Collection[int] | None, tally: "_ColumnTally"
-    ) -> _Results:
+    ) -> _Candidates:
         line, cells = row
         needs_role = _is_imported(selected) and any(map(free_text.may_have_domain, cells))
         row_role = self._roles.role_of_row(line, cells, layout) if needs_role else None
@@ -275,56 +280,55 @@ class DomainList:
                 is_rival = self._roles.role_in_column(index, layout, row_role=row_role)
                 for breaks, text in enumerate(cell.split("\n")):
                     text_line = line + breaks * lines_per_break
-                    for line_no, item in self._scan_text(text_line, text, needs_domain=False):
-                        tally.add(index, [item.domain] if item.domain else ())
-                        yield line_no, _with_role(item, is_rival=is_rival)
+                    for candidate in self._scan_text(text_line, text, needs_domain=False):
+                        tally.add(index, [candidate.domain] if candidate.domain else ())
+                        yield text_line, _with_role(candidate, is_rival=is_rival)
             else:
-                tally.add(index, self._domains(cell))
+                tally.add(index, self._domains_in(cell))
             line += cell.count("\n") * lines_per_break
 
     def _explain_no_domain(
         self, cells: Sequence[str], selected: Collection[int]
     ) -> DomainCandidate:
         text = " ".join(cell for index, cell in enumerate(cells) if index in selected).strip()
-        reason = free_text.no_domain_result(text).reason if text else None
+        reason = free_text.no_domain_rejection(text).reason if text else None
         if others := free_text.domains_in(" ".join(cells)):
             elsewhere = _("{} is in another column.").format(others[0].unicode)
             reason = f"{reason or _('The cell is empty.')} {elsewhere}"
         return DomainCandidate("", reason=reason or _("There is no domain on this line."))
 
-    def _scan_line(self, line: int, text: str, *, needs_domain: bool) -> _Results:
+    def _scan_line(self, line: int, text: str, *, needs_domain: bool) -> _Candidates:
         is_rival = None if free_text.is_comment(text) else self._roles.role_of_line(line, text)
-        for line_no, item in self._scan_text(line, text, needs_domain=needs_domain):
-            yield line_no, _with_role(item, is_rival=is_rival)
+        for candidate in self._scan_text(line, text, needs_domain=needs_domain):
+            yield line, _with_role(candidate, is_rival=is_rival)
 
-    def _scan_text(self, line: int, text: str, *, needs_domain: bool) -> _Results:
+    def _scan_text(self, line: int, text: str, *, needs_domain: bool) -> Iterator[DomainCandidate]:
         """Yield a text's candidates. With `needs_domain`, a text without any is rejected."""
         text, comment = free_text.split_comment(text)
         if comment:
-            self._commented_count += len(self._domains(comment))
+            self._commented_count += len(self._domains_in(comment))
         self._enforce_word_limit(text)
         if self._source.text.is_guessed and not text.isascii():
             self._record_guessed_names(text)
-        for item in free_text.scan_domains(text):
+        for candidate in free_text.scan_domains(text):
             needs_domain = False
             if len(self._warnings) <= MAX_NAMES:
-                self._warn_if_misread(line, text, item)
-            yield line, item
+                self._warn_if_misread(line, text, candidate)
+            yield candidate
         if len(self._warnings) <= MAX_NAMES and (domain := next(domains_inside_links(text), None)):
             warning = _("Check line {}: {} was read as a domain, but may be part of a link.")
             self._warnings.append(warning.format(number(line), domain.unicode))
         if needs_domain and any(char.isalnum() for char in text):
-            yield line, free_text.no_domain_result(text)
+            yield free_text.no_domain_rejection(text)
 
-    def _warn_if_misread(self, line: int, text: str, item: DomainCandidate) -> None:
-        if other := free_text.other_site_in(item):
+    def _warn_if_misread(self, line: int, text: str, candidate: DomainCandidate) -> None:
+        if other := free_text.other_site_in(candidate):
             warning = _("Check line {}: a link was read as {}, but may lead on to {}.")
-            self._warnings.append(warning.format(number(line), item.domain, other))
-        elif free_text.may_be_misread(text, item):
+            self._warnings.append(warning.format(number(line), candidate.domain, other))
+        elif free_text.may_be_misread(text, candidate):
             warning = _("Check line {}: “{}” was read as {}.")
-            self._warnings.append(
-                warning.format(number(line), short_excerpt(text.strip()), item.domain)
-            )
+            excerpt = short_excerpt(text.strip())
+            self._warnings.append(warning.format(number(line), excerpt, candidate.domain))
 
     def _record_guessed_names(self, text: str) -> None:
         """Record domain-like words with non-ASCII letters or punctuation, which may be garbled."""
@@ -333,7 +337,7 @@ class DomainList:
             if is_guessed and len(self._guessed_names) <= MAX_NAMES:
                 self._guessed_names[short_excerpt(word)] = None
 
-    def _domains(self, text: str) -> Sequence[DomainName]:
+    def _domains_in(self, text: str) -> Sequence[DomainName]:
         if not free_text.may_have_domain(text):
             return ()
         self._enforce_word_limit(text)
@@ -365,11 +369,11 @@ def _select_columns(
     tables: Sequence[InputTable], requested: Sequence[str]
 ) -> Sequence[Collection[int] | None]:
     """Return the column indexes to read in each table, None for all. Raises: UnknownColumn."""
-    if EVERYTHING in requested:
+    if ALL_COLUMNS in requested:
         return [None] * len(tables)
     if not requested:
         # By default, import only the first table, from its detected columns or else from all.
-        return [tables[0].layout.chosen or None, *(() for _table in tables[1:])]
+        return [tables[0].layout.domain_columns or None, *(() for _table in tables[1:])]
     selected: list[set[int]] = [set() for _table in tables]
     for name in requested:
         for table, indexes in zip(tables, selected, strict=True):
@@ -387,11 +391,11 @@ def _is_imported(selected: Collection[int] | None) -> bool:
     return selected is None or len(selected) > 0
 
 
-def _with_role(item: DomainCandidate, *, is_rival: bool | None) -> DomainCandidate:
-    return item if is_rival is None else replace(item, is_rival=is_rival)
+def _with_role(candidate: DomainCandidate, *, is_rival: bool | None) -> DomainCandidate:
+    return candidate if is_rival is None else replace(candidate, is_rival=is_rival)
 
 
-def _rejections_in_other_cells(row: Row, selected: Collection[int]) -> _Results:
+def _rejections_in_other_cells(row: Row, selected: Collection[int]) -> _Candidates:
     """Yield invalid domains in unselected cells: without a header, they may be mistyped entries."""
     line, cells = row
     others = " ".join(cell for index, cell in enumerate(cells) if index not in selected)

@@ -12,18 +12,19 @@ section of rivals has ended.
 import re
 from collections.abc import Mapping, Sequence
 from itertools import dropwhile
+from typing import NamedTuple
 
 from ppcfetch.formatting import _, number
 from ppcfetch.list_import.free_text import may_have_domain, short_excerpt, words
 from ppcfetch.list_import.roles import (
+    is_plural_label,
     is_unqualified,
     mentions_client,
     mentions_rival,
-    names_several,
+    parse_yes_no,
+    role_in_text,
     role_of_cell,
     role_of_label,
-    says_rival,
-    says_yes,
 )
 from ppcfetch.list_import.rows import cell_at
 from ppcfetch.list_import.sections import RoleSection
@@ -46,17 +47,22 @@ _EMPTY_FIELD_VALUES = frozenset("-–—/?")
 _UNCLEAR_ROLE = _("Check {}: “{}” may name a role, but was not understood.")
 
 
+class _InlineRole(NamedTuple):
+    role: bool | None = None
+    label_is_first: bool = False
+
+
 class RoleReader:
     """Tracks the current title and section while a list is read from top to bottom."""
 
     def __init__(self) -> None:
         self._warnings: dict[str, str] = {}
         self._section: RoleSection | None = None
-        self._ended_section: int | None = None
+        self._ended_section_line: int | None = None
         """The first line of a section of rivals that has just ended."""
         self._last_line = 0
         self._spacing = 1
-        """The distance from the latest line that inherited its role to the domain line above it."""
+        """The latest gap between lines with domains: 2 in a double-spaced e-mail."""
         self._title_role: bool | None = None
 
     @property
@@ -71,16 +77,15 @@ class RoleReader:
         """
         layout = table.layout
         self._section, self._title_role = None, role_of_label(table.title)
-        self._ended_section, self._last_line = None, 0
+        self._ended_section_line, self._last_line = None, 0
         if not is_read:
             if layout.has_domains and (mentions_rival(table.title) or self._title_role is False):
                 message = _("The sheet “{}” was not read. Choose its column to add it.")
                 self._warn(table.title, message.format(table.title))
             return
-        # With a role column or yes/no columns, each row states its own role.
-        if layout.roles is not None or layout.marks:
+        if layout.states_roles_per_row:
             return
-        for name in map(layout.name_of, layout.unclear_roles):
+        for name in map(layout.name_of, layout.unclear_role_columns):
             message = _(
                 "Check the column “{}”: it may say which domains are rivals, but was not"
                 " understood. Write “client” or “rival” in it."
@@ -89,12 +94,13 @@ class RoleReader:
         if self._title_role is None:
             self._warn_if_role_ignored(_("the name of the sheet"), table.title)
         for column, name in enumerate(layout.names):
-            if column == 0 and column not in layout.with_domains and layout.names_rivals:
+            has_domains = column in layout.columns_with_domains
+            if column == 0 and not has_domains and layout.first_column_is_rivals:
                 self._title_role = True
-            elif column not in layout.with_domains or says_rival(name) is None:
+            elif not has_domains or role_in_text(name) is None:
                 self._warn_if_role_ignored(_("the header"), name)
 
-    def take_heading(self, line: int, text: str, *, is_title: bool = False) -> bool:
+    def consume_heading(self, line: int, text: str, *, is_title: bool = False) -> bool:
         """Return whether a line is a heading such as "Our competitors", and remember its role."""
         if may_have_domain(text):
             if is_title:
@@ -105,8 +111,8 @@ class RoleReader:
             self._warn_if_role_ignored(_line_name(line), text)
             # Other text ends a section of rivals, except a header like "Website" at its very start.
             is_header = section and not section.last_text and header_key(text) in DOMAIN_HEADERS
-            is_form = text.rstrip().endswith(":") or text.strip() in _EMPTY_FIELD_VALUES
-            if is_form or (any(map(str.isalpha, text)) and not is_header):
+            is_form_field = text.rstrip().endswith(":") or text.strip() in _EMPTY_FIELD_VALUES
+            if is_form_field or (any(map(str.isalpha, text)) and not is_header):
                 self._end_rival_section()
         elif is_title:
             self._title_role = role
@@ -118,56 +124,53 @@ class RoleReader:
         """Return the role of the domains in free text, such as "Rivals: a.example, b.example"."""
         if not may_have_domain(text):
             return None
-        role, is_leading = self._inline_role(line, text)
+        role, label_is_first = self._inline_role(line, text)
         text = text[:MAX_CELL_CHARS]
-        # A label before the domains opens a section. One after them applies to this line alone.
-        if role is not None and is_leading:
-            self._begin_section(RoleSection(role, "", line, line, is_sentence=True, last_text=text))
-            return role
-        if self._section and role is None and not self._section.reaches(line, text):
-            self._end_rival_section()
         if role is None:
+            if self._section and not self._section.includes(line, text):
+                self._end_rival_section()
             suggests_client = self._is_under_rivals and (
                 mentions_client(text) or _compares_domains(text)
             )
             return self._inherit_role(line, text, suggests_client=suggests_client)
-        if self._section:
+        # A label before the domains opens a section. A label after them applies to this line alone.
+        if label_is_first:
+            self._begin_section(RoleSection(role, "", line, line, is_sentence=True, last_text=text))
+        elif self._section:
             self._section.add(line, text)
         return role
 
     def role_of_row(self, line: int, cells: Sequence[str], layout: Layout) -> bool | None:
         """Return the role given by a row's own cells, or else by the heading of its section."""
         role_text, row = layout.role_in(cells), " ".join(cells)
-        # `layout.marks` maps each yes/no column, such as "Competitor?", to the role that yes means.
-        flags = {column: cell_at(cells, column).strip() for column in layout.marks}
+        flags = {column: cell_at(cells, column).strip() for column in layout.yes_no_columns}
         roles = {role_of_cell(role_text), *_roles_from_yes(flags, layout)} - {None}
         if not roles:  # A "no" counts only if neither the role column nor a "yes" gives a role.
             roles = _roles_from_no(flags, layout)
         if len(roles) == 1:
             return roles.pop()
         # The cells give no role, or contradict each other. Warn where that is suspicious.
-        unclear_text = role_text or " ".join(flags.values()).strip()
-        if unclear_text:
+        if unclear_text := role_text or " ".join(flags.values()).strip():
             message = _("Check line {}: “{}” is neither client nor rival.")
             self._warn(unclear_text, message.format(number(line), short_excerpt(unclear_text)))
-        # If the table only flags rivals, a row without a flag is a client.
-        elif {*layout.marks.values()} == {True}:
-            return False
-        elif self._section is None and (layout.roles is not None or layout.marks):
+        elif layout.yes_no_columns and all(layout.yes_no_columns.values()):
+            return False  # The table flags only rivals, so a row without a flag is a client.
+        elif self._section is None and layout.states_roles_per_row:
             message = _("Check line {}: it is the first row without a role.")
             self._warn("", message.format(number(line)))
-        elif self._is_under_rivals or any(layout.rivals_by_header.values()):
-            if False not in layout.rivals_by_header.values() and _names_own_site(cells):
+        elif self._is_under_rivals or any(layout.header_roles.values()):
+            has_client_column = False in layout.header_roles.values()
+            if not has_client_column and _names_own_site(cells):
                 self._warn_may_be_client(line)
-        elif mentions_rival(row) and self._inline_role(line, row)[0]:
+        elif mentions_rival(row) and self._inline_role(line, row).role:
             return True
         self._inherit_role(line, row)
         return self._section.is_rival if self._section else None
 
     def role_in_column(self, column: int, layout: Layout, *, row_role: bool | None) -> bool | None:
         """Return the role of the domains in a column, given the role of their row."""
-        by_header = layout.rivals_by_header.get(column)
-        header_roles = {*map(layout.rivals_by_header.get, layout.with_domains)}
+        by_header = layout.header_roles.get(column)
+        header_roles = {layout.header_roles.get(index) for index in layout.columns_with_domains}
         if by_header is not None and len(header_roles) > 1:
             return by_header
         by_title = None if True in header_roles else self._title_role
@@ -183,11 +186,11 @@ class RoleReader:
         is_repeated = prior and section.heading and prior.heading == section.heading
         if prior and is_repeated and prior.is_rival and prior.last_text:
             self._warn_may_be_client(prior.last_line)
-        self._section, self._ended_section = section, None
+        self._section, self._ended_section_line = section, None
 
     def _end_rival_section(self) -> None:
         if self._section and self._section.is_rival:
-            self._ended_section, self._section = self._section.first_line, None
+            self._ended_section_line, self._section = self._section.first_line, None
 
     def _inherit_role(self, line: int, text: str, *, suggests_client: bool = False) -> bool | None:
         """Return the role of the current section or title, and warn if it may not apply."""
@@ -202,36 +205,37 @@ class RoleReader:
         self._spacing = line - previous_line if previous_line else 1
         if self._is_under_rivals and (suggests_client or self._spacing > last_spacing):
             self._warn_may_be_client(line)
-        elif self._ended_section and not self._title_role:
+        elif self._ended_section_line and not self._title_role:
             message = _("Check line {}: the rivals of line {} seem to end above it.")
-            self._warn(_line_name(line), message.format(number(line), number(self._ended_section)))
-        self._ended_section, self._last_line = None, line + text.count("\n")
+            first_line = number(self._ended_section_line)
+            self._warn(_line_name(line), message.format(number(line), first_line))
+        self._ended_section_line, self._last_line = None, line + text.count("\n")
         if section:
             section.add(self._last_line, text)
         return section.is_rival if section else self._title_role
 
-    def _inline_role(self, line: int, text: str) -> tuple[bool | None, bool]:
-        """Return the role given by a line's other words, and whether they precede its domains."""
+    def _inline_role(self, line: int, text: str) -> _InlineRole:
+        """Parse a label that shares its line with domains, as in "Rivals: a.example"."""
         tokens = words(_COLON.sub(" ", text[:MAX_CELL_CHARS]))
         indexes = [index for index, token in enumerate(tokens) if may_have_domain(token)]
         if not 0 < len(indexes) < len(tokens):
-            return None, False
+            return _InlineRole()
         label = " ".join(token for token in tokens if not may_have_domain(token))
         role = role_of_label(label)
-        is_leading = role is not None and role is role_of_label(" ".join(tokens[: indexes[0]]))
-        if role and not _calls_all_rivals(text, label, is_leading=is_leading):
+        label_is_first = role is not None and role is role_of_label(" ".join(tokens[: indexes[0]]))
+        if role and not _calls_all_rivals(text, label, label_is_first=label_is_first):
             self._end_rival_section()
-        elif is_leading or (role is not None and len(indexes) == 1):
-            return role, is_leading
+        elif label_is_first or (role is not None and len(indexes) == 1):
+            return _InlineRole(role, label_is_first)
         self._warn_if_role_ignored(_line_name(line), label)
-        return None, False
+        return _InlineRole()
 
     def _warn_may_be_client(self, line: int) -> None:
         message = _("Check line {}: it was read as a rival, but may be a client.")
         self._warn(_line_name(line), message.format(number(line)))
 
     def _warn_if_role_ignored(self, where: str, text: str) -> None:
-        if mentions_rival(text) or (self._is_under_rivals and says_rival(text) is False):
+        if mentions_rival(text) or (self._is_under_rivals and role_in_text(text) is False):
             self._warn(text, _UNCLEAR_ROLE.format(where, short_excerpt(text.strip(" ,;"))))
 
     def _warn(self, key: str, message: str) -> None:
@@ -248,17 +252,17 @@ def _line_name(line: int) -> str:
 
 def _roles_from_yes(flags: Mapping[int, str], layout: Layout) -> set[bool | None]:
     """Return the roles marked "yes", except under "Competitors", where it may mean "has some"."""
-    columns = (i for i, cell in flags.items() if says_yes(cell))
-    return {layout.marks[i] for i in columns if not names_several(layout.names[i])}
+    ticked = (col for col, cell in flags.items() if parse_yes_no(cell))
+    return {layout.yes_no_columns[col] for col in ticked if not is_plural_label(layout.names[col])}
 
 
 def _roles_from_no(flags: Mapping[int, str], layout: Layout) -> set[bool | None]:
     """Return the roles implied by a "no": under "Client" a rival, under "New client" nothing."""
     roles: set[bool | None] = set()
     for column, cell in flags.items():
-        if says_yes(cell) is not False or not is_unqualified(layout.names[column]):
+        if parse_yes_no(cell) is not False or not is_unqualified(layout.names[column]):
             continue
-        is_rival = not layout.marks[column]
+        is_rival = not layout.yes_no_columns[column]
         is_dash = not cell.strip("-\u2013")
         if not (is_rival and is_dash):  # A dash may also mean "unknown", so it implies no rival.
             roles.add(is_rival)
@@ -278,7 +282,7 @@ def _compares_domains(text: str) -> bool:
     return not all(may_have_domain(word) or _JOINER.fullmatch(word) for word in between)
 
 
-def _calls_all_rivals(text: str, label: str, *, is_leading: bool) -> bool:
+def _calls_all_rivals(text: str, label: str, *, label_is_first: bool) -> bool:
     """Return whether a rival label applies to every domain on its line.
 
     It does not in "a.example competitors" or "Rivals: a.example. Website: b.example".
@@ -287,7 +291,7 @@ def _calls_all_rivals(text: str, label: str, *, is_leading: bool) -> bool:
     has_domains_around_colon = len(sides) > 1 and all(map(may_have_domain, sides))
     if text.rstrip().endswith(":") or has_domains_around_colon:
         return False
-    if not is_leading:
-        return not names_several(label) and not _POSSESSIVE.search(text)
+    if not label_is_first:
+        return not is_plural_label(label) and not _POSSESSIVE.search(text)
     after_label = dropwhile(lambda word: not may_have_domain(word), words(_COLON.sub(" ", text)))
     return all(may_have_domain(word) or _JOINER.fullmatch(word) for word in after_label)

@@ -59,7 +59,7 @@ _ANSWERS = {
 }
 
 
-def says_rival(text: str) -> bool | None:
+def role_in_text(text: str) -> bool | None:
     """Return True if the text says rival, False if client; None if neither, both or negated."""
     if not text:
         return None
@@ -70,7 +70,7 @@ def says_rival(text: str) -> bool | None:
 
 def role_of_label(text: str) -> bool | None:
     """Return the role if the text is only a label: "Our competitors", but not "Rival Sports"."""
-    role = says_rival(text)
+    role = role_in_text(text)
     if role is None:
         return None
     matchers = (_RIVAL_WORD.search, _CLIENT_WORD.search, _FILLER_WORD.fullmatch)
@@ -94,7 +94,7 @@ def may_state_roles(header: str, cells: Sequence[str]) -> bool:
 
     Such words are too vague to assign a role. For example, "us" may be a country.
     """
-    if any(says_yes(cell) is not None for cell in cells) and _hints_at_role(header):
+    if any(parse_yes_no(cell) is not None for cell in cells) and _hints_at_role(header):
         return True
     has_country_codes = len({cell for cell in cells if re.fullmatch("[a-z]{2}", cell)}) > 1
     return not has_country_codes and any(map(_hints_at_role, cells))
@@ -109,14 +109,14 @@ def role_of_cell(text: str) -> bool | None:
 
     "Big competitor" is a rival; "Competitor analysis" and "Lost to a competitor" have no role.
     """
-    role = says_rival(text)
+    role = role_in_text(text)
     if not role or role_of_label(text):
         return role
     # Drop a qualifier such as "of Oak", then allow one adjective before a singular role word. "Has
     # competitors" and "High competition" describe a company's market, not its role.
     head = _QUALIFIER_PATTERN.split(text[:_MAX_LENGTH])[0]
     adjective, _space, noun = _normalise(head).partition(" ")
-    is_about_market = adjective in {"has", "with", "high", "medium", "low"} or names_several(noun)
+    is_about_market = adjective in {"has", "with", "high", "medium", "low"} or is_plural_label(noun)
     is_rival = role_of_label(head) or (not is_about_market and role_of_label(noun))
     return True if is_rival else None
 
@@ -126,7 +126,7 @@ def is_unqualified(label: str) -> bool:
     return len({*_normalise(label).split()} - {"is", "a", "this", "our", "ist"}) == 1
 
 
-def names_several(label: str) -> bool:
+def is_plural_label(label: str) -> bool:
     """Return whether a label is plural: beside one domain, "rivals" means that it has rivals."""
     return bool(_PLURAL.search(_normalise(label)))
 
@@ -136,7 +136,7 @@ def is_filler(text: str) -> bool:
     return all(map(_FILLER_WORD.fullmatch, _normalise(text).split()))
 
 
-def says_yes(text: str) -> bool | None:
+def parse_yes_no(text: str) -> bool | None:
     """Return True for a yes or a tick, False for a no, and None for anything else."""
     return _ANSWERS.get(text.strip().casefold().removesuffix("\ufe0f"))
 

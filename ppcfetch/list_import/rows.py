@@ -20,7 +20,7 @@ Row = tuple[int, Sequence[str]]
 
 def csv_rows(lines: Iterable[Line], separator: str) -> Iterator[Row]:
     """Yield the rows that are not empty."""
-    reader = _Lines(lines)
+    reader = _CsvLines(lines)
     for line, text in reader:
         cells = reader.cells(text, separator)
         if any(char.isalnum() for cell in cells for char in cell):
@@ -32,7 +32,7 @@ def cell_at(cells: Sequence[str], column: int) -> str:
     return cells[column] if column < len(cells) else ""
 
 
-class _Lines:
+class _CsvLines:
     """An iterator of numbered lines that can backtrack after an unclosed quote."""
 
     def __init__(self, lines: Iterable[Line]) -> None:
@@ -40,7 +40,7 @@ class _Lines:
         self._pushed_back: deque[Line] = deque()
         self._backtracked = 0
 
-    def __iter__(self) -> "_Lines":
+    def __iter__(self) -> "_CsvLines":
         return self
 
     def __next__(self) -> Line:
@@ -55,7 +55,7 @@ class _Lines:
             return text.split(separator)
         lookahead: list[Line] = []
 
-        def record() -> Iterator[str]:
+        def continued_lines() -> Iterator[str]:
             yield text + "\n"
             limit = MAX_CELL_LINES if self._backtracked < MAX_BACKTRACKED_LINES else 0
             while len(lookahead) < limit and (line := next(self, None)):
@@ -63,10 +63,9 @@ class _Lines:
                 yield line[1] + "\n"
 
         try:
-            return next(
-                csv.reader(record(), delimiter=separator, skipinitialspace=True, strict=True)
-            )
-        except csv.Error:
+            lines = continued_lines()
+            return next(csv.reader(lines, delimiter=separator, skipinitialspace=True, strict=True))
+        except csv.Error:  # Put the further lines back, and split this line alone.
             self._pushed_back.extendleft(reversed(lookahead))
             self._backtracked += len(lookahead)
         if text.count('"') % 2:

@@ -36,7 +36,7 @@ class RoleSection:
     spacing: int = 1
     """The distance between the latest two lines: 2 in a double-spaced e-mail."""
 
-    def reaches(self, line: int, text: str) -> bool:
+    def includes(self, line: int, text: str) -> bool:
         """Return whether a line with domains, and without a role of its own, belongs here."""
         if not self.is_rival:
             return True

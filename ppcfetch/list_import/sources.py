@@ -1,8 +1,7 @@
 """Detect the format of an imported list of domains, and present it as tables or as free text.
 
 The file may be a workbook, a saved e-mail, HTML, JSON, CSV or plain text. `reader` calls
-`open_source`, and then extracts the domains. Throughout, `wanted` holds the column names that the
-user has requested, if any.
+`open_source`, and then extracts the domains. `requested` holds the user's column names, if any.
 """
 
 import re
@@ -16,14 +15,14 @@ from ppcfetch.list_import.free_text import short_excerpt
 from ppcfetch.list_import.list_text import ListText, decode_list
 from ppcfetch.list_import.rows import SEPARATORS, Line, Row, csv_rows
 from ppcfetch.list_import.table import Layout, find_layout, header_key
-from ppcfetch.list_import.workbook import is_workbook, read_sheets
+from ppcfetch.list_import.workbook import Sheet, is_workbook, read_sheets
 
 _SIGNATURE_BYTES = 8192
 """How many bytes at the start of a file are inspected to recognise its format."""
 MAX_HEADER_LENGTH = 10_000
 """How many characters of each line are inspected to find the columns."""
-SAMPLE_LINES, SAMPLE_SIZE = 500, 200_000
-"""How many lines and characters are sampled to detect the format."""
+SAMPLE_LINES = 500
+SAMPLE_CHARS = 200_000
 SHOWN_LINES = 3
 """How many opening lines are quoted to the user when a list is not understood."""
 
@@ -65,106 +64,120 @@ class FileContents:
     """The decoded file; empty for a workbook, an e-mail or a web page."""
 
 
-def open_source(content: bytes, wanted: Collection[str]) -> FileContents:
+def open_source(content: bytes, requested: Collection[str]) -> FileContents:
     """Detect a file's format, and return its tables or lines. Raises: NotText."""
     beginning = content[:_SIGNATURE_BYTES]
     if is_workbook(beginning):
-        return _open_workbook(content, wanted)
+        return _open_workbook(content, requested)
     if documents.is_mail(beginning):
         body, attached = documents.read_mail(content)
-        source = _open_text(enumerate(body.splitlines(), 1), wanted, _("the text of an e-mail"))
+        source = _open_text(enumerate(body.splitlines(), 1), requested, _("the text of an e-mail"))
         return replace(source, attachments=[*map(short_excerpt, attached)])
     if documents.is_html(beginning):
         lines = documents.html_text(content).splitlines()
-        return _open_text(enumerate(lines, 1), wanted, _("a web page"))
+        return _open_text(enumerate(lines, 1), requested, _("a web page"))
     text = decode_list(content)
-    return replace(_open_text(enumerate(text.lines(), 1), wanted), text=text)
+    return replace(_open_text(enumerate(text.lines(), 1), requested), text=text)
 
 
-def _open_workbook(content: bytes, wanted: Collection[str]) -> FileContents:
-    sheets, ranked = read_sheets(content), []
+def _open_workbook(content: bytes, requested: Collection[str]) -> FileContents:
+    sheets = read_sheets(content)
+    ranked = []
     for sheet in sheets:
-        sample, size = [], 0
-        for row in sheet.rows[:SAMPLE_LINES]:
-            sample.append(row)
-            size += sum(map(len, row[1])) + len(row[1])
-            if size > SAMPLE_SIZE // len(sheets):
-                break
-        layout = find_layout(sample, wanted)
-        # Prefer sheets that have domains, are visible, are more than a cover page, and have a
-        # header such as "Website". Among sheets without such a header, prefer the longest.
-        is_cover = layout.listed <= 1  # `listed` counts the rows with a domain in its own cell.
-        length = 0 if layout.is_named else -layout.listed
-        rank = (not layout.has_domains, sheet.is_hidden, is_cover, not layout.is_named, length)
-        name = short_excerpt(sheet.name)
-        label = name if len(sheets) > 1 else ""
-        ranked.append((rank, InputTable(sheet.rows, layout, label, name, sheet.hidden_lines)))
-    beginning = [
-        " ".join(cells) for first in sheets[:1] for _line, cells in first.rows[:SHOWN_LINES]
-    ]
+        layout = find_layout(_sample_rows(sheet.rows, SAMPLE_CHARS // len(sheets)), requested)
+        title = short_excerpt(sheet.name)
+        label = title if len(sheets) > 1 else ""
+        table = InputTable(sheet.rows, layout, label, title, sheet.hidden_lines)
+        ranked.append((_sheet_rank(sheet, layout), table))
     tables = [table for _rank, table in sorted(ranked, key=lambda pair: pair[0])]
-    return FileContents(_("a workbook"), beginning, tables)
+    first_rows = sheets[0].rows[:SHOWN_LINES] if sheets else ()
+    return FileContents(_("a workbook"), [" ".join(cells) for _line, cells in first_rows], tables)
+
+
+def _sample_rows(rows: Sequence[Row], chars_left: int) -> list[Row]:
+    sample = []
+    for line, cells in rows[:SAMPLE_LINES]:
+        sample.append((line, cells))
+        chars_left -= sum(map(len, cells)) + len(cells)
+        if chars_left < 0:
+            break
+    return sample
+
+
+def _sheet_rank(sheet: Sheet, layout: Layout) -> tuple[int, ...]:
+    """Return a sort key that puts the sheet most likely to be the domain list first."""
+    is_cover_page = layout.domain_row_count <= 1
+    lacks_header = not layout.has_domain_header
+    longest_first = -layout.domain_row_count if lacks_header else 0
+    return not layout.has_domains, sheet.is_hidden, is_cover_page, lacks_header, longest_first
 
 
 def _open_text(
-    stream: Iterator[Line], wanted: Collection[str], kind: str | None = None
+    stream: Iterator[Line], requested: Collection[str], kind: str | None = None
 ) -> FileContents:
     """Interpret lines as JSON, else as CSV if they form several columns, else as free text."""
-    head = _take_lines(stream, SAMPLE_LINES, SAMPLE_SIZE)
+    head = _sample_lines(stream)
     if not head:
         return FileContents(kind)
     beginning = [text for _line, text in head if text.strip()][:SHOWN_LINES]
-    if _JSON_START_PATTERN.match(head[0][1].strip()[:100]):
-        is_jsonl = documents.json_object(head[0][1]) is not None
+    _line, first_text = head[0]
+    if _JSON_START_PATTERN.match(first_text.strip()[:100]):
+        is_jsonl = documents.json_object(first_text) is not None
         document = head if is_jsonl else [*head, *stream]
         records = documents.json_records("\n".join(text for _line, text in document))
         if not records and not is_jsonl:
             return FileContents(kind, beginning, lines=document)
-        sample = (records or head)[:SAMPLE_LINES]
-        layout = find_layout([*documents.json_rows(sample, sample)], wanted)
-        rows = documents.json_rows(chain(records or head, stream), sample)
-        return FileContents("JSON", beginning, [InputTable(rows, layout)])
-    declared = _EXCEL_SEP_PATTERN.fullmatch(head[0][1])
-    head = head[1:] if declared else head
-    separator, layout = _detect_separator(head, [declared[1]] if declared else SEPARATORS, wanted)
+        return FileContents("JSON", beginning, [_json_table(records or head, stream, requested)])
+    if declaration := _EXCEL_SEP_PATTERN.fullmatch(first_text):
+        head = head[1:]
+    separators = [declaration[1]] if declaration else SEPARATORS
+    separator, layout = _detect_separator(head, separators, requested)
     lines = chain(head, stream)
-    # `is_named`: there is a header such as "Website". `is_regular`: most rows are equally wide.
-    if layout.width > 1 and (layout.is_named or layout.is_regular or wanted):
+    if layout.width > 1 and (layout.has_domain_header or layout.is_regular or requested):
         table = InputTable(csv_rows(lines, separator), layout)
         return FileContents(kind, beginning, [table], separator)
-    has_heading = len(layout.names) == 1 and (layout.is_named or _has_column(layout, wanted))
-    heading = layout.header if has_heading else None
+    is_header = layout.has_domain_header or _has_column(layout, requested)
+    heading = layout.header if is_header and len(layout.names) == 1 else None
     return FileContents(kind, beginning, lines=lines, heading=heading)
 
 
-def _take_lines(lines: Iterator[Line], count: int, size: int) -> list[Line]:
-    """Skip leading blank lines, then take lines until `count` lines or `size` characters."""
-    taken: list[Line] = []
-    for line in lines:
-        if taken or line[1].strip():
-            taken.append(line)
-            size -= len(line[1]) + 1
-        if len(taken) >= count or size < 0:
+def _json_table(
+    head: Sequence[Line], tail: Iterable[Line], requested: Collection[str]
+) -> InputTable:
+    sample = head[:SAMPLE_LINES]
+    layout = find_layout(list(documents.json_rows(sample, sample)), requested)
+    return InputTable(documents.json_rows(chain(head, tail), sample), layout)
+
+
+def _sample_lines(lines: Iterator[Line]) -> list[Line]:
+    """Skip leading blank lines, then consume as many lines as a sample may have."""
+    sample: list[Line] = []
+    chars_left = SAMPLE_CHARS
+    for line, text in lines:
+        if sample or text.strip():
+            sample.append((line, text))
+            chars_left -= len(text) + 1
+        if len(sample) >= SAMPLE_LINES or chars_left < 0:
             break
-    return taken
+    return sample
 
 
 def _detect_separator(
-    head: Sequence[Line], separators: Iterable[str], wanted: Collection[str]
+    head: Sequence[Line], separators: Iterable[str], requested: Collection[str]
 ) -> tuple[str, Layout]:
     """Return the separator that makes the lines look most like a table, and that layout."""
     sample = [(line, text[:MAX_HEADER_LENGTH]) for line, text in head]
     present = [sep for sep in separators if any(sep in text for _line, text in sample)] or [","]
-    layouts = {sep: find_layout([*csv_rows(sample, sep)], wanted) for sep in present}
+    layouts = {sep: find_layout([*csv_rows(sample, sep)], requested) for sep in present}
 
     def fit(sep: str) -> tuple[int, ...]:
         layout = layouts[sep]
-        has_header = layout.is_named and layout.width > 1
+        has_header = layout.has_domain_header and layout.width > 1
         return (
-            _has_column(layout, wanted),
+            _has_column(layout, requested),
             has_header,
             layout.is_regular,
-            layout.is_named,
+            layout.has_domain_header,
             layout.width,
         )
 
@@ -172,6 +185,6 @@ def _detect_separator(
     return best, layouts[best]
 
 
-def _has_column(layout: Layout, wanted: Collection[str]) -> bool:
-    wanted_keys = {header_key(name) for name in wanted} - {""}
-    return any(header_key(name) in wanted_keys for name in layout.names)
+def _has_column(layout: Layout, requested: Collection[str]) -> bool:
+    requested_keys = {header_key(name) for name in requested} - {""}
+    return any(header_key(name) in requested_keys for name in layout.names)

@@ -18,7 +18,7 @@ from ppcfetch.list_import.free_text import (
     short_excerpt,
     words,
 )
-from ppcfetch.list_import.roles import may_state_roles, role_of_label, says_rival, says_yes
+from ppcfetch.list_import.roles import may_state_roles, parse_yes_no, role_in_text, role_of_label
 from ppcfetch.list_import.rows import Row, cell_at
 
 DOMAIN_HEADERS = (
@@ -58,24 +58,24 @@ class Layout:
     """Where a table begins, and which of its columns have the domains."""
 
     header: Row | None
-    chosen: Collection[int]
-    """The indexes of the columns to read domains from."""
-    is_named: bool
-    """Whether the header says that the chosen column has domains."""
+    domain_columns: Collection[int]
+    """The columns to read domains from."""
+    has_domain_header: bool
+    """Whether a header such as "Website" identified `domain_columns`."""
     is_regular: bool
-    """Whether the rows look like a table even without such a header."""
+    """Whether most rows have the same number of cells, and more than one."""
     width: int
     has_domains: bool
-    listed: int = 0
+    domain_row_count: int = 0
     """How many rows have a domain in a cell of its own."""
-    roles: int | None = None
-    """The index of the column whose cells say client or rival."""
-    marks: Mapping[int, bool] = field(default_factory=dict, hash=False)
-    """For each yes/no column such as "Competitor?", by index: whether yes means a rival."""
-    with_domains: Collection[int] = ()
-    """The indexes of all columns with domains, chosen or not."""
-    unclear_roles: Collection[int] = ()
-    """The indexes of columns that may tell clients from rivals, but use no word for either."""
+    role_column: int | None = None
+    """The column whose cells say client or rival."""
+    yes_no_columns: Mapping[int, bool] = field(default_factory=dict, hash=False)
+    """For each yes/no column such as "Competitor?": whether yes means a rival."""
+    columns_with_domains: Collection[int] = ()
+    """All columns that contain domains, even those that are not read."""
+    unclear_role_columns: Collection[int] = ()
+    """The columns that may distinguish clients from rivals, but use no word for either."""
 
     @property
     def names(self) -> Sequence[str]:
@@ -90,20 +90,25 @@ class Layout:
         has_letters = any(char.isalpha() for char in name)
         return name if is_unique and has_letters else str(column + 1)
 
+    @property
+    def states_roles_per_row(self) -> bool:
+        """Whether there is a role column or a yes/no column."""
+        return self.role_column is not None or bool(self.yes_no_columns)
+
     def role_in(self, cells: Sequence[str]) -> str:
         """Return a row's cell in the column of roles, or an empty string."""
-        return "" if self.roles is None else cell_at(cells, self.roles).strip()
+        return "" if self.role_column is None else cell_at(cells, self.role_column).strip()
 
     @cached_property
-    def rivals_by_header(self) -> Mapping[int, bool]:
+    def header_roles(self) -> Mapping[int, bool]:
         """The role in each header that has one: True for "Competitor URL", False for "Client"."""
-        roles = enumerate(map(says_rival, self.names))
+        roles = enumerate(map(role_in_text, self.names))
         return {index: role for index, role in roles if role is not None}
 
     @property
-    def names_rivals(self) -> bool:
+    def first_column_is_rivals(self) -> bool:
         """Whether the first column has the names of rivals, as in "Competitor, Website"."""
-        return self.rivals_by_header == {0: True} and bool(role_of_label(self.names[0]))
+        return self.header_roles == {0: True} and bool(role_of_label(self.names[0]))
 
     def column_index(self, name: str) -> int | None:
         """Return a column's index, given its header or 1-based number; None if not found."""
@@ -118,8 +123,6 @@ class Layout:
 
 @dataclass(frozen=True, slots=True)
 class _DomainCell:
-    """A cell with a domain."""
-
     domain: str
     page: str | None
     """The link, if it leads to a page within the site."""
@@ -127,19 +130,25 @@ class _DomainCell:
     """Whether there are no other words."""
 
 
+_DomainCells = Mapping[int, _DomainCell]
+"""The cells of one row that have a domain, by column."""
+_Body = Sequence[tuple[Sequence[str], _DomainCells]]
+"""The rows below the header that have a domain, each as (all cells, cells with a domain)."""
+
+
 def header_key(name: str) -> str:
     """Normalise a column name for comparison: "Website_URL:" becomes "website url"."""
     return " ".join(re.findall(r"[^\W_]+", name[:MAX_CELL_CHARS].casefold()))
 
 
-def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
-    """Return the layout that the first rows suggest. A row with a `wanted` name is the header."""
+def find_layout(rows: Sequence[Row], requested: Collection[str] = ()) -> Layout:
+    """Infer a layout from the first rows. A row with a `requested` column name is the header."""
     parse_cell = cache(_parse_cell)
     domain_cells = [
         {col: cell for col, text in enumerate(cells) if (cell := parse_cell(text))}
         for _line, cells in rows
     ]
-    header_index = _find_header(rows, domain_cells, {*map(header_key, wanted)} - {""})
+    header_index = _find_header(rows, domain_cells, set(map(header_key, requested)) - {""})
     header = None if header_index is None else rows[header_index]
     body = [
         (cells, domains)
@@ -152,54 +161,57 @@ def find_layout(rows: Sequence[Row], wanted: Collection[str] = ()) -> Layout:
     )
     width, row_count = widths.most_common(1)[0] if widths else (0, 0)
     names = header[1] if header else ()
-    chosen, is_named = _choose_domain_columns(names, body)
-    # The cells without a domain, by column, show which columns state roles.
-    other_texts: dict[int, list[str]] = {}
-    for cells, domains in body:
-        for col, text in enumerate(cells):
-            if text.strip() and col not in domains:
-                other_texts.setdefault(col, []).append(text)
+    domain_columns, has_domain_header = _choose_domain_columns(names, body)
+    has_several_rows = row_count > 1 or (row_count == 1 and header is not None)
+    other_texts = _texts_without_domains(body)
     return Layout(
-        header,
-        chosen,
-        is_named,
-        is_regular=width > 1
-        and row_count + bool(header) > 1
-        and row_count >= MIN_REGULAR_FRACTION * len(body),
-        width=len(header[1]) if header and (is_named or not width) else width,
+        header=header,
+        domain_columns=domain_columns,
+        has_domain_header=has_domain_header,
+        is_regular=width > 1 and has_several_rows and row_count >= MIN_REGULAR_FRACTION * len(body),
+        width=len(names) if header and (has_domain_header or not width) else width,
         has_domains=bool(body),
-        listed=widths.total(),
-        roles=_find_role_column(names, other_texts),
-        marks=_find_yes_no_columns(names, other_texts),
-        with_domains=frozenset(col for _cells, domains in body for col in domains),
-        unclear_roles=[
+        domain_row_count=widths.total(),
+        role_column=_find_role_column(names, other_texts),
+        yes_no_columns=_find_yes_no_columns(names, other_texts),
+        columns_with_domains=frozenset(col for _cells, domains in body for col in domains),
+        unclear_role_columns=[
             col for col, texts in other_texts.items() if may_state_roles(cell_at(names, col), texts)
         ],
     )
 
 
-def _find_role_column(names: Sequence[str], columns: Mapping[int, Sequence[str]]) -> int | None:
-    """Return the index of the column that says client or rival, if any.
+def _texts_without_domains(body: _Body) -> Mapping[int, Sequence[str]]:
+    """Return the filled cells that have no domain, by column. These may state roles."""
+    texts: dict[int, list[str]] = {}
+    for cells, domains in body:
+        for col, text in enumerate(cells):
+            if text.strip() and col not in domains:
+                texts.setdefault(col, []).append(text)
+    return texts
 
-    Prefer a "Role" column with role words, then any column in which at least half the filled cells
-    have them, then a "Type" column with some, then any "Role" column. In the second case one cell
-    must be just a role label, because a company may be called Rival Sports.
-    """
-    hits = {col: sum(says_rival(text) is not None for text in columns[col]) for col in columns}
-    role_cols = [col for col, name in enumerate(names) if header_key(name) in _ROLE_HEADERS]
-    type_cols = [
-        col for col, name in enumerate(names) if _CATEGORY_HEADERS & {*header_key(name).split()}
-    ]
-    candidates = [col for col in role_cols if hits.get(col)]
-    candidates += [
-        col
-        for col in sorted(hits, key=hits.__getitem__, reverse=True)
-        if 2 * hits[col] >= len(columns[col])
-        and any(role_of_label(text) is not None for text in columns[col])
-    ]
-    candidates += [col for col in type_cols if hits.get(col)]
-    candidates += role_cols
-    return candidates[0] if candidates else None
+
+def _find_role_column(names: Sequence[str], columns: Mapping[int, Sequence[str]]) -> int | None:
+    """Return the index of the column that says client or rival, if any. The first rule wins."""
+    keys = [header_key(name) for name in names]
+    counts = {col: sum(role_in_text(text) is not None for text in columns[col]) for col in columns}
+    role_cols = [col for col, key in enumerate(keys) if key in _ROLE_HEADERS]
+    # 1. A "Role" column with any role words.
+    for col in role_cols:
+        if counts.get(col):
+            return col
+    # 2. A column with role words in at least half of its filled cells. One cell must be only a
+    #    label, because a company may be called Rival Sports.
+    for col in sorted(counts, key=lambda col: counts[col], reverse=True):
+        is_mostly_roles = counts[col] >= len(columns[col]) / 2
+        if is_mostly_roles and any(role_of_label(text) is not None for text in columns[col]):
+            return col
+    # 3. A "Type" or "Category" column with any role words.
+    for col, key in enumerate(keys):
+        if counts.get(col) and _CATEGORY_HEADERS.intersection(key.split()):
+            return col
+    # 4. A "Role" column without role words.
+    return role_cols[0] if role_cols else None
 
 
 def _find_yes_no_columns(
@@ -210,7 +222,7 @@ def _find_yes_no_columns(
     for col, name in enumerate(names):
         role = role_of_label(name)
         if role is not None and col in columns:
-            answer_count = sum(says_yes(text) is not None for text in columns[col])
+            answer_count = sum(parse_yes_no(text) is not None for text in columns[col])
             if answer_count >= len(columns[col]) / 2:
                 roles[col] = role
     return roles
@@ -244,39 +256,36 @@ def _header_rank(name: str) -> float | None:
 
 
 def _find_header(
-    rows: Sequence[Row], domain_cells: Sequence[Mapping[int, _DomainCell]], wanted: Collection[str]
+    rows: Sequence[Row], domain_cells: Sequence[_DomainCells], requested: Collection[str]
 ) -> int | None:
     """Return the index of the header row, or None if there is no header.
 
     Prefer a row with a requested name, then a multi-cell row with a name like "Website" above
     domains, then the row with the most filled cells, then an exact name, then the earliest row.
     """
-    # For each column, the last row with a domain in it. A header must be above that row.
-    last_row = {col: row for row, domains in enumerate(domain_cells) for col in domains}
+    last_domain_row = {col: row for row, domains in enumerate(domain_cells) for col in domains}
     scores: dict[int, tuple[int, ...]] = {}
-    after_data = False
+    is_below_data = False
     for row, (_line, cells) in enumerate(rows[:MAX_TITLE_ROWS]):
         if any(cell.is_alone for cell in domain_cells[row].values()):
-            after_data = after_data or not is_comment(cells[0])
+            is_below_data = is_below_data or not is_comment(cells[0])
             continue
         if _GREETING_PATTERN.match(cells[0]):
             continue
         url_cols = [col for col, cell in enumerate(cells) if _header_rank(cell) is not None]
-        if after_data:  # a client called Web Works must not turn the rows above into titles
+        if is_below_data:  # Here "Web Works" is probably a client, so require an exact name.
             url_cols = [col for col in url_cols if header_key(cells[col]) in DOMAIN_HEADERS]
-        heads_domains = any(last_row.get(col, -1) > row for col in url_cols)
-        is_wanted = any(header_key(cell) in wanted and not cell.isdecimal() for cell in cells)
-        filled = sum(bool(cell.strip()) for cell in cells)
-        precedes_domains = not after_data and not domain_cells[row]
-        if is_wanted or heads_domains or (precedes_domains and (url_cols or filled > 1)):
+        heads_domains = any(last_domain_row.get(col, -1) > row for col in url_cols)
+        is_requested = any(header_key(cell) in requested and not cell.isdecimal() for cell in cells)
+        filled_count = sum(bool(cell.strip()) for cell in cells)
+        precedes_domains = not is_below_data and not domain_cells[row]
+        if is_requested or heads_domains or (precedes_domains and (url_cols or filled_count > 1)):
             is_exact = any(header_key(cells[col]) in DOMAIN_HEADERS for col in url_cols)
-            scores[row] = (is_wanted, heads_domains and filled > 1, filled, is_exact)
+            scores[row] = (is_requested, heads_domains and filled_count > 1, filled_count, is_exact)
     return max(scores, key=lambda row: scores[row], default=None)
 
 
-def _choose_domain_columns(
-    names: Sequence[str], body: Sequence[tuple[Sequence[str], Mapping[int, _DomainCell]]]
-) -> tuple[Collection[int], bool]:
+def _choose_domain_columns(names: Sequence[str], body: _Body) -> tuple[Collection[int], bool]:
     """Return the indexes of the domain columns, and whether a header identified them.
 
     Use the single column with the best header, or else all columns that are mostly domains.
@@ -285,17 +294,17 @@ def _choose_domain_columns(
     if _AD_EXPORT_HEADERS.issubset(keys):
         return {keys.index("domain")}, True
     columns: dict[int, list[_DomainCell]] = {}
-    filled: Counter[int] = Counter()
+    filled_count: Counter[int] = Counter()
     for cells, domains in body:
-        filled.update(col for col, text in enumerate(cells) if text.strip())
+        filled_count.update(col for col, text in enumerate(cells) if text.strip())
         for col, cell in domains.items():
             columns.setdefault(col, []).append(cell)
     # Ignore columns of links to LinkedIn and the like, unless there are no others.
-    site_cols = {col for col, cells in columns.items() if not _are_profiles(cells)} or {*columns}
+    site_cols = {col for col, cells in columns.items() if not _are_profiles(cells)} or set(columns)
     ranks = {
         col: rank for col, name in enumerate(names) if (rank := _header_rank(name)) is not None
     }
-    mostly_domains = {col for col in site_cols if 2 * len(columns[col]) > filled[col]}
+    mostly_domains = {col for col in site_cols if len(columns[col]) > filled_count[col] / 2}
     if named_cols := site_cols & ranks.keys():
         # A good header loses if its column has under half as many domains as another candidate.
         top_count = max(len(columns[col]) for col in named_cols)
@@ -312,7 +321,9 @@ def _choose_domain_columns(
 
 def _are_profiles(cells: Sequence[_DomainCell]) -> bool:
     """Return whether a column links to company profiles on a third-party site like LinkedIn."""
-    if 2 * sum(bool(cell.page) and is_profile_site(cell.domain) for cell in cells) > len(cells):
+    profiles = [cell for cell in cells if cell.page and is_profile_site(cell.domain)]
+    if len(profiles) > len(cells) / 2:
         return True
+    # Links to different pages of a single site suggest a directory that we do not know.
     pages = {cell.page for cell in cells}
     return len({cell.domain for cell in cells}) == 1 and None not in pages and len(pages) > 1

@@ -17,6 +17,7 @@ import zlib
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from enum import Enum, auto
 from io import BytesIO, StringIO
 from typing import Any, NamedTuple
 from xml.etree import ElementTree as ET
@@ -25,6 +26,7 @@ from zipfile import BadZipFile, ZipFile
 TOO_MANY_ROWS, TOO_MUCH_TEXT, LOCKED, DAMAGED = 10, 11, 12, 13
 """Exit codes. An error in this program ends it with 1 and a traceback."""
 MAX_COLUMNS = 16_384
+_CELL_OVERHEAD = 8  # The characters that each cell adds towards the limit on text.
 
 _HYPERLINK_PATTERN = re.compile(r"""HYPERLINK\(\s*"([^"]+)"\s*[,;)]""", re.IGNORECASE)
 _CELL_REFERENCE_PATTERN = re.compile(r"\$?([A-Z]{1,3})\$?(\d+)")
@@ -33,20 +35,23 @@ _WEB_URL_PATTERN = re.compile(r"https?://|www\.", re.IGNORECASE)
 _DOMAIN_HINT_PATTERN = re.compile(r"\.[^\W\d]")
 
 _Rows = Iterable[tuple[int, list[str]]]
+"""Each row's number and cell texts. Rows ("lines") count from 1, and columns from 0."""
 
 
-class _Link(NamedTuple):
-    """A hyperlink on a range of cells. `lines` count from 1, and `columns` from 0."""
+class _Kind(Enum):
+    LINK = auto()
+    FORMULA_LINK = auto()  # Exporters often omit a formula's result, so the cell may look empty.
+    MERGED = auto()  # Only the top cell has the text.
+    HIDDEN = auto()  # By a filter or by the user.
 
+
+class _Area(NamedTuple):
+    """A range of cells that is linked, merged or hidden."""
+
+    kind: _Kind
     lines: range
-    columns: range
-    address: str
-    is_formula: bool = False
-    """From a `HYPERLINK` formula. Exporters often omit the result, so the cell may look empty."""
-    is_merged: bool = False
-    """Marks a merged range instead of a link. Only its top cell has the text."""
-    is_hidden: bool = False
-    """Marks rows that a filter or the user has hidden, instead of a link."""
+    columns: range = range(0)
+    url: str = ""
 
 
 def main(rows_left: int, text_left: int, memory: int) -> int:
@@ -58,24 +63,24 @@ def main(rows_left: int, text_left: int, memory: int) -> int:
     with suppress(ValueError, OSError):  # not every system allows it
         resource.setrlimit(resource.RLIMIT_AS, (memory, memory))
     try:
-        for name, is_hidden, filled_rows, links in _read_sheets(sys.stdin.buffer.read()):
+        for name, is_hidden, filled_rows, areas in _read_sheets(sys.stdin.buffer.read()):
             rows: dict[int, list[str]] = {}
             for line, cells in filled_rows:
                 rows[line] = cells
                 rows_left -= 1
-                text_left -= sum(map(len, cells)) + 8 * len(cells)  # 8 is the overhead per cell
+                text_left -= sum(map(len, cells)) + _CELL_OVERHEAD * len(cells)
                 if min(rows_left, text_left) < 0:
                     return TOO_MANY_ROWS if rows_left < 0 else TOO_MUCH_TEXT
             # Merged cells and links can multiply a text, so they count towards the limit too.
-            for line, column, text in _fill_down(rows, links):
+            for line, column, text in _fill_down(rows, areas):
                 rows[line][column : column + 1] = [text]
                 text_left -= len(text)
             if text_left < 0:
                 return TOO_MUCH_TEXT
             url_by_cell = {}
-            for line, column, url in _cell_links(rows, links):
+            for line, column, url in _cell_links(rows, areas):
                 url_by_cell[line, column] = url
-                text_left -= len(url) + 8 * column
+                text_left -= len(url) + _CELL_OVERHEAD * column
                 if text_left < 0:
                     return TOO_MUCH_TEXT
             sheet = {
@@ -83,7 +88,7 @@ def main(rows_left: int, text_left: int, memory: int) -> int:
                 "is_hidden": is_hidden,
                 "rows": sorted(rows.items()),
                 "links": [(*cell, url) for cell, url in url_by_cell.items()],
-                "hidden_lines": _hidden_lines(rows, links),
+                "hidden_lines": _hidden_lines(rows, areas),
             }
             sys.stdout.write(json.dumps(sheet) + "\n")
     except BaseException as error:  # noqa: BLE001 - a panic of calamine is no Exception
@@ -107,7 +112,7 @@ def _exit_code(error: BaseException) -> int:
     return DAMAGED
 
 
-def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
+def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Area]]]:
     import python_calamine as calamine  # noqa: PLC0415 - as above
 
     # "PK" begins a zip file (xlsx, ods), and D0 CF an old xls file. Anything else is plain XML.
@@ -115,9 +120,10 @@ def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]
         yield from _xml_sheets(content)
         return
     book = calamine.CalamineWorkbook.from_filelike(BytesIO(content))
-    links = _zipped_links(content) if content.startswith(b"PK") else _xls_links(content)
+    areas = _zipped_areas(content) if content.startswith(b"PK") else _xls_areas(content)
     # Since 0.12, calamine loads merged cells only on request, and rejects the request for ods.
-    has_ranges, options = not _is_ods(content), dict[str, Any]()
+    has_ranges = not _is_ods(content)
+    options: dict[str, Any] = {}
     if hasattr(calamine, "MergedCellsNotLoaded"):
         options["load_merged_cells"] = has_ranges
     for sheet in book.sheets_metadata:
@@ -127,23 +133,23 @@ def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]
             grid = cells.to_python(skip_empty_area=False)
             # calamine's ranges are inclusive and count rows from 0; ours count rows from 1.
             merged = [
-                _Link(range(top + 1, bottom + 2), range(left, left + 1), "", is_merged=True)
+                _Area(_Kind.MERGED, range(top + 1, bottom + 2), range(left, left + 1))
                 for (top, left), (bottom, _right) in ranges or ()
             ]
             rows = ((line, [*map(str, row)]) for line, row in enumerate(grid, 1) if any(row))
             is_hidden = sheet.visible != calamine.SheetVisibleEnum.Visible
-            yield sheet.name, is_hidden, rows, links.get(sheet.name, []) + merged
+            yield sheet.name, is_hidden, rows, areas.get(sheet.name, []) + merged
 
 
 def _is_ods(content: bytes) -> bool:
     return content.startswith(b"PK") and "content.xml" in ZipFile(BytesIO(content)).namelist()
 
 
-def _fill_down(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
+def _fill_down(rows: dict[int, list[str]], areas: list[_Area]) -> Iterator[tuple[int, int, str]]:
     """Yield (row, column, text) to repeat a merged cell downwards, unless it may be a domain."""
     lines = list(rows)
-    for area in links:
-        if not area.is_merged:
+    for area in areas:
+        if area.kind is not _Kind.MERGED:
             continue
         column = area.columns.start
         text = "".join(rows.get(area.lines.start, [])[column : column + 1])
@@ -152,31 +158,31 @@ def _fill_down(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple
                 yield line, column, text
 
 
-def _cell_links(rows: dict[int, list[str]], links: list[_Link]) -> Iterator[tuple[int, int, str]]:
+def _cell_links(rows: dict[int, list[str]], areas: list[_Area]) -> Iterator[tuple[int, int, str]]:
     """Yield (row, column, URL) for each web link, ignoring links left on cleared cells."""
     lines = list(rows)
-    for link in links:
-        if link.is_formula:
-            cells = rows.setdefault(link.lines[0], [])
-            cells += [""] * (link.columns.stop - len(cells))
-            yield link.lines[0], link.columns[0], link.address
-        elif _WEB_URL_PATTERN.match(link.address):
-            for line in _lines_within(lines, link.lines):
-                filled = (i for i in link.columns[: len(rows[line])] if any(rows[line][i : i + 1]))
-                yield from ((line, column, link.address) for column in filled)
+    for area in areas:
+        if area.kind is _Kind.FORMULA_LINK:
+            cells = rows.setdefault(area.lines[0], [])
+            cells += [""] * (area.columns.stop - len(cells))
+            yield area.lines[0], area.columns[0], area.url
+        elif _WEB_URL_PATTERN.match(area.url):
+            for line in _lines_within(lines, area.lines):
+                cells = rows[line]
+                for column in area.columns[: len(cells)]:
+                    if column < len(cells) and cells[column]:
+                        yield line, column, area.url
 
 
-def _hidden_rows(first: int, count: int = 1) -> _Link:
-    return _Link(range(first, first + count), range(0), "", is_hidden=True)
+def _hidden_rows(first: int, count: int = 1) -> _Area:
+    return _Area(_Kind.HIDDEN, range(first, first + count))
 
 
-def _hidden_lines(rows: dict[int, list[str]], links: list[_Link]) -> list[int]:
+def _hidden_lines(rows: dict[int, list[str]], areas: list[_Area]) -> list[int]:
     """Return the numbers of the rows that are hidden and not empty."""
-    lines, hidden = sorted(rows), set[int]()
-    for area in links:
-        if area.is_hidden:
-            hidden.update(_lines_within(lines, area.lines))
-    return sorted(hidden)
+    lines = sorted(rows)
+    hidden = (area for area in areas if area.kind is _Kind.HIDDEN)
+    return sorted({line for area in hidden for line in _lines_within(lines, area.lines)})
 
 
 def _lines_within(sorted_lines: list[int], area: range) -> list[int]:
@@ -184,25 +190,25 @@ def _lines_within(sorted_lines: list[int], area: range) -> list[int]:
     return sorted_lines[start:stop]
 
 
-def _zipped_links(content: bytes) -> dict[str, list[_Link]]:
-    """Return an xlsx or ods file's links by sheet name. Other zip formats give no links."""
-    links_by_sheet = {}
+def _zipped_areas(content: bytes) -> dict[str, list[_Area]]:
+    """Return an xlsx or ods file's areas by sheet name. Other zip formats give no areas."""
+    areas_by_sheet = {}
     with ZipFile(BytesIO(content)) as zip_file, suppress(KeyError, ET.ParseError):
         if "content.xml" in zip_file.namelist():
             # Parse an ods file again only for links, vertically merged cells or hidden rows.
             xml = zip_file.read("content.xml")
             if re.search(rb'<text:a |HYPERLINK|rows-spanned="(?!1")|:visibility=', xml):
-                links_by_sheet = {name: links for name, _, _, links in _xml_sheets(xml)}
-            return links_by_sheet
+                areas_by_sheet = {name: areas for name, _, _, areas in _xml_sheets(xml)}
+            return areas_by_sheet
         parts = _relationships(zip_file, "xl/workbook.xml")
         for sheet in _elements(zip_file.read("xl/workbook.xml"), "sheet"):
             part = posixpath.join("/xl", parts[_attribute(sheet, "id")])
-            links = _xlsx_links(zip_file, posixpath.normpath(part).lstrip("/"))
-            links_by_sheet[_attribute(sheet, "name")] = list(links)
-    return links_by_sheet
+            areas = _xlsx_areas(zip_file, posixpath.normpath(part).lstrip("/"))
+            areas_by_sheet[_attribute(sheet, "name")] = list(areas)
+    return areas_by_sheet
 
 
-def _xlsx_links(zip_file: ZipFile, part: str) -> Iterator[_Link]:
+def _xlsx_areas(zip_file: ZipFile, part: str) -> Iterator[_Area]:
     xml = zip_file.read(part)
     if not re.search(rb"""hyperlink|HYPERLINK|hidden=["'][1t]""", xml):
         return
@@ -210,7 +216,7 @@ def _xlsx_links(zip_file: ZipFile, part: str) -> Iterator[_Link]:
     for element in _elements(xml, "row", "hyperlink"):
         if _tag_name(element) == "hyperlink":
             if cells := _parse_range(_attribute(element, "ref")):
-                yield _Link(*cells, urls_by_id.get(_attribute(element, "id"), ""))
+                yield _Area(_Kind.LINK, *cells, urls_by_id.get(_attribute(element, "id"), ""))
             continue
         line = _int_attribute(element, "r", line + 1)
         if _attribute(element, "hidden") in {"1", "true"}:
@@ -218,7 +224,7 @@ def _xlsx_links(zip_file: ZipFile, part: str) -> Iterator[_Link]:
         for cell in element:
             url = _formula_url(cell.findtext("{*}f"))
             if url and (cells := _parse_range(_attribute(cell, "r"))):
-                yield _Link(*cells, url, is_formula=True)
+                yield _Area(_Kind.FORMULA_LINK, *cells, url)
 
 
 def _relationships(zip_file: ZipFile, part: str) -> dict[str, str]:
@@ -232,46 +238,47 @@ def _relationships(zip_file: ZipFile, part: str) -> dict[str, str]:
 
 def _parse_range(cells: str) -> tuple[range, range] | None:
     """Return the rows and columns of a reference such as B2 or B2:C9."""
-    # Column letters are a number in base 26: A is 1, and AA is 27.
-    corners = [
-        (int(line), sum((ord(char) - 64) * 26**i for i, char in enumerate(reversed(letters))))
-        for letters, line in _CELL_REFERENCE_PATTERN.findall(cells)
-    ]
+    references = _CELL_REFERENCE_PATTERN.findall(cells)
+    corners = [(int(line), _column_number(letters)) for letters, line in references]
     if not corners:
         return None
     (top, left), (bottom, right) = min(corners), max(corners)
     return range(top, bottom + 1), range(left - 1, max(left, right))
 
 
-def _xls_links(content: bytes) -> dict[str, list[_Link]]:
+def _column_number(letters: str) -> int:
+    """Convert column letters, which are a number in base 26: A is 1, and AA is 27."""
+    return sum((ord(char) - ord("A") + 1) * 26**i for i, char in enumerate(reversed(letters)))
+
+
+def _xls_areas(content: bytes) -> dict[str, list[_Area]]:
     import xlrd  # noqa: PLC0415 - only old workbooks need it
 
     with suppress(Exception):  # xlrd raises many types, and calamine can still read the text.
-        return {
-            sheet.name: [
-                _Link(
-                    range(link.frowx + 1, link.lrowx + 2),
-                    range(link.fcolx, link.lcolx + 1),
-                    link.url_or_path,
-                )
-                for link in sheet.hyperlink_list
-                if link.type == "url"
-            ]
-            + [_hidden_rows(index + 1) for index, row in sheet.rowinfo_map.items() if row.hidden]
-            for sheet in xlrd.open_workbook(
-                file_contents=content, logfile=StringIO(), ragged_rows=True, formatting_info=True
-            ).sheets()
-        }
+        book = xlrd.open_workbook(
+            file_contents=content, logfile=StringIO(), ragged_rows=True, formatting_info=True
+        )
+        return {sheet.name: list(_xls_sheet_areas(sheet)) for sheet in book.sheets()}
     return {}
 
 
-def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
+def _xls_sheet_areas(sheet: Any) -> Iterator[_Area]:
+    for link in sheet.hyperlink_list:
+        if link.type == "url":
+            lines = range(link.frowx + 1, link.lrowx + 2)
+            yield _Area(_Kind.LINK, lines, range(link.fcolx, link.lcolx + 1), link.url_or_path)
+    for index, row in sheet.rowinfo_map.items():
+        if row.hidden:
+            yield _hidden_rows(index + 1)
+
+
+def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Area]]]:
     """Yield the sheets of OpenDocument XML or Excel 2003 XML, which have a similar structure."""
     # Lower-case names are OpenDocument's, and capitalised names Excel's. Elements arrive as they
     # end, so a sheet's element comes after all its rows.
     hidden_styles, line = set(), 1
     rows: list[tuple[range, list[str]]] = []
-    links: list[_Link] = []
+    areas: list[_Area] = []
     for element in _elements(xml, "style", "table-row", "table", "Row", "Worksheet"):
         if _tag_name(element) == "style":
             if any(_attribute(part, "display") == "false" for part in element):
@@ -279,11 +286,11 @@ def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
         elif _tag_name(element) in {"table-row", "Row"}:
             line = _int_attribute(element, "Index", line)
             lines = range(line, line + _int_attribute(element, "number-rows-repeated", 1))
-            if cells := _xml_cells(element, lines, links):
+            if cells := _xml_cells(element, lines, areas):
                 rows.append((lines, cells))
             is_filtered = _attribute(element, "visibility") in {"filter", "collapse"}
             if is_filtered or _attribute(element, "Hidden") == "1":
-                links.append(_hidden_rows(line, len(lines)))
+                areas.append(_hidden_rows(line, len(lines)))
             line = lines.stop
         else:
             is_hidden = _attribute(element, "style-name") in hidden_styles
@@ -291,12 +298,12 @@ def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Link]]]:
             name = _attribute(element, "name") or _attribute(element, "Name")
             width = max((len(cells) for _, cells in rows), default=0)
             padded = ((n, row + [""] * (width - len(row))) for span, row in rows for n in span)
-            yield name, is_hidden, padded, links
-            rows, links, line = [], [], 1
+            yield name, is_hidden, padded, areas
+            rows, areas, line = [], [], 1
 
 
-def _xml_cells(row: ET.Element, lines: range, links: list[_Link]) -> list[str]:
-    """Return a row's cell texts without trailing blanks, and append its links to `links`."""
+def _xml_cells(row: ET.Element, lines: range, areas: list[_Area]) -> list[str]:
+    """Return a row's cell texts without trailing blanks, and append its areas to `areas`."""
     cells: list[str] = []
     column = 0
     for cell in row:
@@ -308,13 +315,13 @@ def _xml_cells(row: ET.Element, lines: range, links: list[_Link]) -> list[str]:
             cells += [""] * (columns.start - len(cells)) + [text] * len(columns)
         hrefs = (_attribute(link, "href") for part in parts for link in part.iterfind(".//{*}a"))
         if url := _attribute(cell, "HRef") or next(hrefs, ""):
-            links.append(_Link(lines, columns, url))
+            areas.append(_Area(_Kind.LINK, lines, columns, url))
         elif url := _formula_url(_attribute(cell, "formula") or _attribute(cell, "Formula")):
-            links.append(_Link(lines, columns, url, is_formula=True))
+            areas.append(_Area(_Kind.FORMULA_LINK, lines, columns, url))
         below = _int_attribute(cell, "MergeDown", 0)
         height = _int_attribute(cell, "number-rows-spanned", below + 1)
         if height > 1:
-            links.append(_Link(range(lines[0], lines[0] + height), columns, "", is_merged=True))
+            areas.append(_Area(_Kind.MERGED, range(lines[0], lines[0] + height), columns))
         column += count + _int_attribute(cell, "MergeAcross", 0)
     return cells
 

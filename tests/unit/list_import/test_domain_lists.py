@@ -123,9 +123,9 @@ def test_no_text_takes_longer_than_its_length(text: str) -> None:
 def test_what_is_looked_at_can_be_limited() -> None:
     cells = b"1.2," * 8 + b"\n"
 
-    assert [one.line for one in DomainList(BytesIO(cells), most=8)] == [1]
+    assert [one.line for one in DomainList(BytesIO(cells), max_words=8)] == [1]
     with pytest.raises(TooManyCells):
-        list(DomainList(BytesIO(cells * 2), most=8))
+        list(DomainList(BytesIO(cells * 2), max_words=8))
 
 
 ANY_LINE = st.text(alphabet=st.characters(exclude_characters="\r\n", codec="utf-8"), max_size=40)
