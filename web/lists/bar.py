@@ -13,18 +13,16 @@ from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import Backlog, describe_ad_backlog
 from ppcfetch.formatting import _, ago, number, plural, rough_duration
 from ppcfetch.lists.choice import Tab
-from ppcfetch.lists.rows import ListRows
-from ppcfetch.lists.table import Totals, totals_of
+from ppcfetch.lists.table import Totals
 from web.rendering.costs import describe_hourly_limit, describe_shortfall
 
 MIN_ENDED_CHECKS = 5
 """The time left is estimated only once this many checks have ended recently."""
-FASTER, SLOWER = 0.8, 1.4
+LOW_ESTIMATE_FACTOR, HIGH_ESTIMATE_FACTOR = 0.8, 1.4
 """These factors turn the estimated time left into a range."""
 MINUTES_PER_HOUR = 60
 ROUNDING_MINUTES = 5
 """Longer estimates are rounded to a multiple of this many minutes."""
-_EMPTY_BACKLOG = Backlog()
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,7 +34,7 @@ class ListBar:
     total: int
     done: int
     """Domains with no check in progress."""
-    read: int
+    checked: int
     """Domains with at least one complete check."""
     failed: int
     outdated: int
@@ -52,14 +50,14 @@ class ListBar:
     @property
     def version(self) -> str:
         """A fingerprint of the bar's content, which a polling page sends back to detect changes."""
-        return f"{self.total}.{self.done}.{self.read}.{self.failed}.{crc32(self.detail.encode())}"
+        detail_hash = crc32(self.detail.encode())
+        return f"{self.total}.{self.done}.{self.checked}.{self.failed}.{detail_hash}"
 
 
-def build_list_bar(  # noqa: PLR0913 - keywords with defaults
-    listing: ListRows | Totals,
-    window: timedelta,
-    backlog: Backlog = _EMPTY_BACKLOG,
-    pace: Pace | None = None,
+def build_list_bar(
+    totals: Totals,
+    backlog: Backlog,
+    pace: Pace | None,
     *,
     forecast: timedelta | None = None,
     requests: int = 0,
@@ -69,8 +67,7 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
     """Build a list's progress bar.
 
     Args:
-        listing: the list's totals, or all its rows.
-        window: the age at which a domain's check is outdated.
+        totals: the counts of the list's domains and checks.
         backlog: the list's ads that are still to be read.
         pace: the state of the rate limit, which may slow down or suspend checks.
         forecast: the time until the last check ends, if the rate limit determines it.
@@ -78,7 +75,6 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
         waiting: a sentence about checks that wait for a user's agreement or search budget.
         is_paused: whether the pool that runs the checks of lists is paused.
     """
-    totals = totals_of(listing, window) if isinstance(listing, ListRows) else listing
     total, running, unchecked = totals.tabs[Tab.ALL], totals.running, totals.unread
     details = []
     if running and is_paused:
@@ -104,7 +100,7 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
         " ".join(filter(None, [waiting, *details])),
         total=total,
         done=total - running,
-        read=total - unchecked,
+        checked=total - unchecked,
         failed=totals.tabs[Tab.FAILED],
         outdated=totals.outdated,
         unread_ads=backlog.ads,
@@ -112,15 +108,14 @@ def build_list_bar(  # noqa: PLR0913 - keywords with defaults
     )
 
 
-def describe_list_eta(listing: ListRows | Totals) -> str:
+def _estimate_from_recent_rate(totals: Totals) -> str:
     """Describe the time left at the recent rate, as in "About 5–15 min left."; "" if unknown."""
-    totals = totals_of(listing) if isinstance(listing, ListRows) else listing
     if totals.ended < MIN_ENDED_CHECKS or not (totals.now and totals.ended_since):
         return ""
     time_per_check = (totals.now - totals.ended_since) / totals.ended
     minutes = totals.running * time_per_check / timedelta(minutes=1)
-    low, high = minutes * FASTER, minutes * SLOWER
-    if high <= 2:  # noqa: PLR2004 - a sentence, not a rule
+    low, high = minutes * LOW_ESTIMATE_FACTOR, minutes * HIGH_ESTIMATE_FACTOR
+    if high <= 2:  # noqa: PLR2004 - the number in the message
         return _("Less than 2 min left.")
     if low >= 2 * MINUTES_PER_HOUR:
         return _("About {}–{} h left.").format(
@@ -147,7 +142,7 @@ def _describe_time_left(
         return shortfall
     if not forecast:
         # The recent rate predicts nothing while checks wait for agreement or budget.
-        return "" if is_waiting else describe_list_eta(totals)
+        return "" if is_waiting else _estimate_from_recent_rate(totals)
     template = _("Done in about {}.")
     if totals.unread:  # The size of an unchecked domain is unknown.
         template = _("Done in about {}, or later if the remaining domains are large.")

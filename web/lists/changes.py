@@ -1,19 +1,18 @@
 """Handle the forms on a domain list's page: check, cancel, watch, share, rename and delete."""
 
 from datetime import timedelta
-from http import HTTPStatus
 
-from flask import redirect, request, url_for
+from flask import request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.formatting import _, plural
 from web.http.confirmation import accepts_losses, ask_to_accept
-from web.http.flash import FlashMessage, set_flash
 from web.http.requests import user_actions
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 from web.lists.draft import submitted_draft
+from web.lists.responses import redirect_to
 from web.rendering.agreements import record_form_agreement
 
 CHECK_INTERVALS = {"": None, "daily": timedelta(days=1), "weekly": timedelta(days=7)}
@@ -79,7 +78,7 @@ def change(list_id: int) -> Response:
         back = url_for("lists.edit", list_id=list_id)
         return ask_to_accept(error, question=question, button=button, back=back)
     is_shared = form.get("shared") == "yes"
-    return _redirect_to_list(list_id, SHARED_MESSAGE if is_shared else None)
+    return _redirect_to_list(list_id, SHARED_MESSAGE if is_shared else "")
 
 
 @blueprint.post("/lists/<int:list_id>/remove")
@@ -99,20 +98,15 @@ def remove(list_id: int) -> Response:
         return ask_to_accept(error, question=question, button=_("Remove"), back=back)
     message = plural(removed, "{} domain was removed.", "{} domains were removed.")
     endpoint = "lists.edit" if "edit" in request.form else "lists.show"
-    return _redirect_to_list(list_id, message, endpoint)
+    return redirect_to(url_for(endpoint, list_id=list_id), message)
 
 
 @blueprint.post("/lists/<int:list_id>/delete")
 def delete(list_id: int) -> Response:
     """Delete a list."""
     services().lists.delete(list_id, require_user().id)
-    return redirect(url_for("lists.index"), HTTPStatus.SEE_OTHER)
+    return redirect_to(url_for("lists.index"))
 
 
-def _redirect_to_list(
-    list_id: int, message: str | None = None, endpoint: str = "lists.show"
-) -> Response:
-    response = redirect(url_for(endpoint, list_id=list_id), HTTPStatus.SEE_OTHER)
-    if message:
-        set_flash(response, FlashMessage(message))
-    return response
+def _redirect_to_list(list_id: int, message: str = "") -> Response:
+    return redirect_to(url_for("lists.show", list_id=list_id), message)

@@ -10,15 +10,14 @@ from flask import Response
 
 from ppcfetch.catalogue.export import FileFormat, escape_csv_cell, format_cell
 from ppcfetch.catalogue.extent import EXTENT_FIELDS
-from ppcfetch.days import archive_day, archive_today
+from ppcfetch.days import archive_day
 from ppcfetch.lists.rows import ListedDomain, with_countries, with_takedowns
 from ppcfetch.reports.facts import read_averages
 from ppcfetch.reports.period import ReportPeriod
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import services
 
-BATCH = 500
-"""The countries of this many domains are read per query."""
+_DOMAINS_PER_QUERY = 500
 
 COLUMNS = (
     *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
@@ -33,22 +32,21 @@ def export_list_rows(
     rows: Sequence[ListedDomain],
     name: str,
     file_format: FileFormat,
-    period: ReportPeriod | None = None,
+    period: ReportPeriod,
     *,
-    is_over: bool = False,
+    is_over: bool,
 ) -> Response:
     """Return a download of the rows, with a file name derived from `name`.
 
-    The average numbers of running ads cover `period` (by default the last 30 days) and the period
-    before it. `is_over` says whether the period has ended in the user's time zone.
+    The average numbers of running ads cover `period` and the period before it.
+    `is_over` says whether the period has ended in the user's time zone.
     """
     read = services().catalogue.read
-    period = period or ReportPeriod.until(archive_today())
     averages = read(read_averages, [row.domain for row in rows], period, is_over=is_over)
     rows = read(with_takedowns, rows)
     records: list[Mapping[str, object]] = []
-    for start in range(0, len(rows), BATCH):
-        for row in read(with_countries, rows[start : start + BATCH]):
+    for start in range(0, len(rows), _DOMAINS_PER_QUERY):
+        for row in read(with_countries, rows[start : start + _DOMAINS_PER_QUERY]):
             running_averages = averages.get(row.domain.name, (None, None))
             records.append(_export_record(row, running_averages))
     if file_format is FileFormat.CSV:

@@ -63,8 +63,7 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> ListDraft:
     # Each domain's `is_rival` values: True for a rival, False for a client, None for no label.
     roles: dict[DomainName, set[bool | None]] = {}
     refused: list[ListEntry] = []
-    # `most` limits the cells examined. `stored` lets known domains pass despite an unknown ending.
-    entries = DomainList(BytesIO(content), columns, most=MAX_CELLS, stored=_stored_domains)
+    entries = DomainList(BytesIO(content), columns, max_words=MAX_CELLS, stored=_stored_domains)
     entry_count = 0
     try:
         for entry in islice(entries, MAX_ENTRIES + 1):
@@ -100,15 +99,18 @@ def merge_drafts(parts: Sequence[ListDraft]) -> ListDraft:
         return ListDraft((), problem=_("Paste domains or choose a file."))
     domains = tuple(dict.fromkeys(domain for part in parts for domain in part.domains))
     has_domains = bool(domains) or any(column.domains for part in parts for column in part.columns)
-    # A readable input without domains is no error if another input or column has some.
-    problems = (
-        part.problem for part in parts if part.domains or not (has_domains and part.description)
-    )
+    problem = _size_problem(len(domains))
+    for part in parts:
+        # A readable input without domains is no error if another input or column has some.
+        is_harmless = has_domains and part.description and not part.domains
+        if part.problem and not is_harmless:
+            problem = part.problem
+            break
     return ListDraft(
         domains,
         repeated=sum(part.repeated + len(part.domains) for part in parts) - len(domains),
         refused=[entry for part in parts for entry in part.refused],
-        problem=next(filter(None, problems), _size_problem(len(domains))),
+        problem=problem,
     )
 
 
@@ -185,7 +187,7 @@ def _explain_no_domains(entries: DomainList, refused: Sequence[ListEntry]) -> st
     if not entries.beginning:
         return _("Paste domains or choose a file.")
     message = _("No domain was found. This was read as {} and begins with {}.")
-    reasons = [entry.reason for entry in refused[:1] if entry.reason]
-    return " ".join(
-        [message.format(entries.description, entries.beginning), *reasons, *entries.notes]
-    )
+    sentences = [message.format(entries.description, entries.beginning)]
+    if refused and refused[0].reason:
+        sentences.append(refused[0].reason)
+    return " ".join([*sentences, *entries.notes])

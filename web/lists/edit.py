@@ -5,9 +5,7 @@ the team, attach brand alerts, and revoke "secret addresses": URLs that give acc
 data without signing in. The stores that these views call enforce the permissions.
 """
 
-from http import HTTPStatus
-
-from flask import redirect, render_template, request, url_for
+from flask import render_template, request, url_for
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
@@ -21,11 +19,11 @@ from ppcfetch.lists.roles import Role, read_rivals, read_roles
 from ppcfetch.reports.secret_urls import SecretUrlKind
 from web.domain_page.selection import parse_enum
 from web.http.confirmation import accepts_losses, ask_to_accept
-from web.http.flash import FlashMessage, set_flash
 from web.http.targets import submitted_role
 from web.http.visitor import require_user, services
 from web.lists import blueprint
 from web.lists.draft import submitted_draft
+from web.lists.responses import redirect_to
 from web.rendering.formatting import safe_path
 from web.review.rows import requested_page_number
 
@@ -62,7 +60,7 @@ def set_role(list_id: int) -> Response:
         message = plural(updated, "{} domain is a client now.", "{} domains are clients now.")
     if missing := len(domains) - updated:
         message += " " + plural(missing, "{} is not in this list.", "{} are not in this list.")
-    return _redirect_with_flash(url_for("lists.edit", list_id=list_id), message)
+    return redirect_to(url_for("lists.edit", list_id=list_id), message)
 
 
 @blueprint.post("/roles")
@@ -81,7 +79,7 @@ def set_role_everywhere() -> Response:
             " Only “Edit list” changes a list."
         )
     next_url = safe_path(request.form.get("next"), url_for("pages.home"))
-    return _redirect_with_flash(next_url, message.format(domain.unicode))
+    return redirect_to(next_url, message.format(domain.unicode))
 
 
 @blueprint.post("/lists/<int:list_id>/team")
@@ -97,7 +95,7 @@ def set_for_team(list_id: int) -> Response:
         question = _("Close this list to the team?")
         return ask_to_accept(error, question=question, button=_("Close it to the team"), back=back)
     message = _("Your team can edit this list now.") if for_team else _("The list is closed again.")
-    return _redirect_with_flash(back, message)
+    return redirect_to(back, message)
 
 
 @blueprint.post("/lists/<int:list_id>/alerts")
@@ -106,7 +104,7 @@ def attach_alert(list_id: int) -> Response:
     domain = DomainName.parse(request.form.get("domain", ""))
     is_attached = "attach" in request.form
     services().lists.set_attached(list_id, require_user().id, domain, is_attached=is_attached)
-    return redirect(url_for("lists.edit", list_id=list_id), HTTPStatus.SEE_OTHER)
+    return redirect_to(url_for("lists.edit", list_id=list_id))
 
 
 @blueprint.post("/lists/<int:list_id>/mentions")
@@ -114,7 +112,7 @@ def show_mentions(list_id: int) -> Response:
     """Set whether a list's editors are notified of rivals' ads that name a client."""
     shows = request.form.get("mentions") == "yes"
     services().lists.show_mentions(list_id, require_user().id, shows=shows)
-    return _redirect_with_flash(url_for("lists.edit", list_id=list_id), _("Saved."))
+    return redirect_to(url_for("lists.edit", list_id=list_id), _("Saved."))
 
 
 @blueprint.post("/lists/<int:list_id>/addresses/revoke")
@@ -128,10 +126,4 @@ def revoke_address(list_id: int) -> Response:
         message = _("The address is revoked. It no longer works.")
     else:
         message = _("There is no such address. It may have been revoked already.")
-    return _redirect_with_flash(url_for("lists.edit", list_id=list_id), message)
-
-
-def _redirect_with_flash(url: str, message: str) -> Response:
-    response = redirect(url, HTTPStatus.SEE_OTHER)
-    set_flash(response, FlashMessage(message))
-    return response
+    return redirect_to(url_for("lists.edit", list_id=list_id), message)

@@ -9,7 +9,7 @@ from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from pathlib import PurePath
 
-from flask import make_response, redirect, render_template, request, url_for
+from flask import make_response, render_template, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.domains.domain_name import DomainName
@@ -17,7 +17,6 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import plural
 from ppcfetch.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
 from ppcfetch.lists.roles import read_roles
-from web.http.flash import FlashMessage, set_flash
 from web.http.requests import user_actions
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
@@ -31,6 +30,7 @@ from web.lists.draft import (
     submitted_draft,
     submitted_inputs,
 )
+from web.lists.responses import redirect_to
 
 
 @blueprint.get("/lists/new")
@@ -73,10 +73,8 @@ def create() -> Response:
         services().lists.watch(list_id, user.id)
     if "team" in request.form:
         services().lists.set_for_team(list_id, user.id, for_team=True)
-    response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
-    if message := f"{_describe_invalid(draft)}{refusal}".strip():
-        set_flash(response, FlashMessage(message))
-    return response
+    message = f"{_describe_invalid(draft)}{refusal}".strip()
+    return redirect_to(url_for("lists.show", list_id=list_id), message)
 
 
 @blueprint.post("/lists/<int:list_id>/add")
@@ -84,10 +82,9 @@ def add(list_id: int) -> Response:
     """Add domains to a list, and request checks of those that are outdated."""
     user, draft = require_user(), submitted_draft()
     added, refusal = user_actions().add_to_list(list_id, draft.domains, user.id, draft.rivals)
-    response = redirect(url_for("lists.show", list_id=list_id), HTTPStatus.SEE_OTHER)
-    message = plural(added, "{} domain was added.", "{} domains were added.")
-    set_flash(response, FlashMessage(f"{message} {_describe_invalid(draft)}{refusal}".strip()))
-    return response
+    summary = plural(added, "{} domain was added.", "{} domains were added.")
+    message = f"{summary} {_describe_invalid(draft)}{refusal}".strip()
+    return redirect_to(url_for("lists.show", list_id=list_id), message)
 
 
 def _describe_invalid(draft: ListDraft) -> str:
@@ -140,8 +137,7 @@ def _render_preview(
     rivals = set(draft.rivals)
     parts = parts or {"domains": draft}
     offers_columns = bool(contents) and any(len(part.columns) > 1 for part in parts.values())
-    # Count, without requesting anything, the domains that were checked recently (`fresh`) or have
-    # an unfinished check (`active`). The latter include the stopped checks in `asking`.
+    # Count the recently checked domains (`fresh`) and unfinished checks (`active`); request none.
     check_counts = services().imports.look(
         draft.domains, user_actions().bulk_request(require_user().id)
     )
@@ -157,7 +153,7 @@ def _render_preview(
         name=name[:MAX_NAME_LENGTH],
         fresh=check_counts.fresh,
         active=check_counts.active - check_counts.asking,
-        asking=check_counts.asking,  # These checks need a user's agreement to continue.
+        asking=check_counts.asking,  # Active checks that need a user's agreement to continue.
         outdated=len(draft.domains) - check_counts.fresh - check_counts.active,
         window=site().stale_window,
         most_refused=MAX_REFUSED,

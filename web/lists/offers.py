@@ -7,9 +7,8 @@ parameters `from` and `to` select the period. The API builds its rows with `offe
 from collections.abc import Mapping, Sequence
 from datetime import date
 from decimal import Decimal
-from http import HTTPStatus
 
-from flask import Response, redirect, request, url_for
+from flask import Response, request, url_for
 from werkzeug.wrappers import Response as BaseResponse
 
 from ppcfetch.catalogue.export import format_cell
@@ -17,12 +16,12 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.errors import NotFound
 from ppcfetch.formatting import _, number, plural
 from ppcfetch.lists.roles import Role
-from ppcfetch.reports.current_offers import CurrentOffer
 from ppcfetch.reports.overview import ListOffers, read_list_offers
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.download import csv_file
 from web.lists.periods import parse_list_period
+from web.lists.responses import redirect_to
 
 _COLUMNS = (
     *("domain", "role", "state", "headline", "value", "unit", "old_headline", "old_value"),
@@ -57,32 +56,50 @@ def replace_address(list_id: int) -> BaseResponse:
     services().offer_links.replace(
         list_id, require_user().id, is_wanted="revoke" not in request.form
     )
-    list_url = url_for("lists.show", list_id=list_id, address="open", _anchor="address")
-    return redirect(list_url, HTTPStatus.SEE_OTHER)
+    return redirect_to(url_for("lists.show", list_id=list_id, address="open", _anchor="address"))
 
 
 def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
     """Return one row per offer, as a mapping from column name to value."""
-    rivals, rows = set(listed.roles.rivals), []
+    rivals = set(listed.roles.rivals)
     # The offers that each domain makes now. A topic identifies an offer across its wordings.
     current = {
         (shop.domain, entry.offer.topic): entry for shop in listed.shops for entry in shop.offers
     }
+    rows = []
     for offer in listed.offers:
-        # The amounts before and after a change, such as $80 and $60. `offer.was` is the old text.
-        old, new = offer.values
-        cells = (
-            *(offer.domain.name, Role.RIVAL if offer.domain in rivals else Role.CLIENT),
-            *(offer.state, offer.headline, new.value if new else None, new.unit if new else None),
-            *(offer.was or None, old.value if old else None, offer.is_doubted, offer.ads),
-            *(offer.first_day, offer.last_day, offer.has_ended, offer.is_by_other),
-            *(offer.advertiser_id, offer.creative_id),
-            f"{site().address}/ads/{offer.advertiser_id}/{offer.creative_id}",
-            *(offer.amount_role, offer.move.kind if offer.move else None, offer.place),
-            *_current_cells(current.get((offer.domain, offer.topic))),
-            offer.phrase,
-        )
-        rows.append(dict(zip(_COLUMNS, cells, strict=True)))
+        old_amount, new_amount = offer.values
+        row: dict[str, _Cell] = {
+            "domain": offer.domain.name,
+            "role": Role.RIVAL if offer.domain in rivals else Role.CLIENT,
+            "state": offer.state,
+            "headline": offer.headline,
+            "value": new_amount.value if new_amount else None,
+            "unit": new_amount.unit if new_amount else None,
+            "old_headline": offer.was or None,
+            "old_value": old_amount.value if old_amount else None,
+            "is_doubted": offer.is_doubted,
+            "ads": offer.ads,
+            "first_shown": offer.first_day,
+            "last_shown": offer.last_day,
+            "has_ended": offer.has_ended,
+            "by_somebody_else": offer.is_by_other,
+            "advertiser_id": offer.advertiser_id,
+            "creative_id": offer.creative_id,
+            "url": f"{site().address}/ads/{offer.advertiser_id}/{offer.creative_id}",
+            "amount_role": offer.amount_role,
+            "move": offer.move.kind if offer.move else None,
+            "found_in": offer.place,
+            "phrase": offer.phrase,
+        }
+        if entry := current.get((offer.domain, offer.topic)):
+            row["current_kind"] = entry.benefit
+            row["current_rank"] = entry.rank
+            row["current_value"] = entry.value
+            row["current_unit"] = entry.unit or None
+            row["current_since"] = entry.since
+            row["is_since_inferred"] = entry.is_inferred
+        rows.append({column: row.get(column) for column in _COLUMNS})
     return rows
 
 
@@ -115,17 +132,3 @@ def _offers_csv(list_id: int, user_id: int, name: str) -> Response:
     if warning := describe_left_out(offers):
         rows.append([warning if column == "headline" else None for column in _COLUMNS])
     return csv_file(_COLUMNS, rows, name)
-
-
-def _current_cells(offer: CurrentOffer | None) -> Sequence[_Cell]:
-    """Return the six cells from `current_kind` to `is_since_inferred`."""
-    if offer is None:
-        return [None] * 6
-    return (
-        offer.benefit,
-        offer.rank,
-        offer.value,
-        offer.unit or None,
-        offer.since,
-        offer.is_inferred,
-    )

@@ -3,9 +3,7 @@
 The user gives each advertiser a verdict: the domain's own account, a partner or somebody else.
 """
 
-from http import HTTPStatus
-
-from flask import redirect, render_template, request, url_for
+from flask import render_template, request, url_for
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
@@ -15,10 +13,10 @@ from ppcfetch.inbox.reviews import read_list_review
 from ppcfetch.lists.table import LIST_PAGE_SIZE
 from ppcfetch.verdicts import Verdict
 from web.domain_page.selection import parse_enum
-from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.inbox.menu import count_pending_reviews
 from web.lists import blueprint
+from web.lists.responses import redirect_to
 from web.lists.table import parse_row_choice
 
 
@@ -53,10 +51,8 @@ def judge(list_id: int) -> Response:
     keys = [(DomainName.parse(domain), advertiser) for domain, _slash, advertiser in selected]
     services().verdicts.set_all(keys, verdict, user.id)
     url = url_for("lists.review", list_id=list_id, **parse_row_choice(list_id, request.args).query)
-    response = redirect(url, HTTPStatus.SEE_OTHER)
     if keys:
         message = plural(len(keys), "{} verdict was saved.", "{} verdicts were saved.")
     else:
         message = _("Select at least one advertiser first.")
-    set_flash(response, FlashMessage(message))
-    return response
+    return redirect_to(url, message)

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from http import HTTPStatus
 
-from flask import redirect, render_template, request, url_for
+from flask import render_template, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.pages.ad import AdPage
@@ -13,9 +13,9 @@ from ppcfetch.formatting import _, number
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.news.queries.selection import read_ads_by_key
 from ppcfetch.reports.saved_ads import MAX_NOTE
-from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services
 from web.lists import blueprint
+from web.lists.responses import redirect_to
 
 _INITIAL_ADS = 6
 """A list's page shows this many saved ads until the user expands the section."""
@@ -50,11 +50,7 @@ def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
     if services().catalogue.read(is_over_limit, advertiser_id, creative_id, user.id):
         warning = _("Its picture may be deleted, since your account already keeps {} pictures.")
         message += " " + warning.format(number(MAX_KEPT_PICTURES))
-    response = redirect(
-        url_for("lists.show", list_id=list_id, _anchor="saved"), HTTPStatus.SEE_OTHER
-    )
-    set_flash(response, FlashMessage(message))
-    return response
+    return redirect_to(url_for("lists.show", list_id=list_id, _anchor="saved"), message)
 
 
 def saved_ads_context(domain_list: UserDomainList) -> Mapping[str, object]:

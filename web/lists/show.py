@@ -75,10 +75,10 @@ def show(list_id: int) -> str:
 def progress(list_id: int) -> Response:
     """Answer a poll with the new progress bar, or with 204 if it has not changed.
 
-    The whole page is replaced (by the htmx headers `FULL_UPDATE_HEADERS`) after the first domain
-    and after the last check. In between, its rows stay in place for the reader. A pause changes the
-    line under the title too, so its start and end also replace the page. An unfinished overview
-    polls with `part=overview`, and gets the whole page once its ads are read.
+    The whole page is replaced only after the first result, after the last check, and when a pause
+    begins or ends (which also changes the line under the title). In between, the rows stay in place
+    for the reader. An unfinished overview polls with `part=overview`, and gets the whole page once
+    its ads are read.
     """
     domain_list = services().lists.get(list_id, require_user().id)
     if request.args.get("part") == "overview":
@@ -86,10 +86,10 @@ def progress(list_id: int) -> Response:
             return make_response("", HTTPStatus.NO_CONTENT)
         return _full_update(domain_list)
     bar = _progress_bar(domain_list, _read_table_page(RowChoice(list_id), count=0).totals)
-    # `shown` is how many checked domains the open page shows, and `bar.read` how many exist now.
-    shown_count = request.args.get("shown", 0, type=int)
-    has_first_result = not shown_count and bar.read
-    has_ended = not bar.is_live and (request.args.get("live") == "1" or bar.read > shown_count)
+    shown_count = request.args.get("shown", 0, type=int)  # The checked domains on the open page.
+    has_first_result = not shown_count and bar.checked
+    was_live = request.args.get("live") == "1"
+    has_ended = not bar.is_live and (was_live or bar.checked > shown_count)
     has_pause_changed = bar.is_paused != (request.args.get("paused") == "1")
     if has_first_result or has_ended or has_pause_changed:
         return _full_update(domain_list)
@@ -132,7 +132,6 @@ def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
         waiting = read(describe_waiting_checks, list_id, with_stopped=not is_scheduled)
     return build_list_bar(
         totals,
-        site().stale_window,
         backlog,
         pace,
         forecast=forecast,
@@ -151,12 +150,11 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
     choice = parse_row_choice(domain_list.id, request.args)
     user_id, read = require_user().id, services().catalogue.read
     table = _read_table_page(choice)
-    counts = table.totals.tabs
     bar = _progress_bar(domain_list, table.totals)
     has_partial = table.totals.partly_read or table.totals.lower_bounds
     tabs = {**TABS, Tab.UNREAD: _("No complete check")} if has_partial else TABS
     is_scheduled = domain_list.watched or domain_list.refresh_every
-    has_overview = domain_list.rivals and bar.read
+    has_overview = domain_list.rivals and bar.checked
     domains = [row.domain for row in table.rows]
     return render_template(
         "lists/show.html",
@@ -169,16 +167,16 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         count=table.count,
         totals=table.totals,
         pages=ceil(table.count / LIST_PAGE_SIZE),
-        tabs=[(tab, label, counts[tab]) for tab, label in tabs.items()],
+        tabs=[(tab, label, table.totals.tabs[tab]) for tab, label in tabs.items()],
         columns=COLUMNS,
         verdicts=VERDICT_LABELS,
         has_flagged=not table.totals.unreviewed
         and read(has_disputed_account, domain_list.id, user_id),
         headlines=read(read_headlines, table.rows, user_id),
         taken_down=read(read_taken_down, domain_list.id),
-        sentence=describe_list_totals(table.totals, counts),
+        sentence=describe_list_totals(table.totals),
         overview_update=_poll_url(domain_list, part="overview"),
-        **_bar_context(domain_list, bar, shown_count=bar.read),
+        **_bar_context(domain_list, bar, shown_count=bar.checked),
         **saved_ads_context(domain_list),
         **(overview_context(domain_list) if has_overview else {"overview": None}),
     )
@@ -202,5 +200,5 @@ def _bar_context(
         "bar": bar,
         "update": poll_url if bar.is_live or bar.unread_ads else None,
         "every": LIST_POLL_SECONDS if polls_fast else SLOW_POLL_SECONDS,
-        "more": max(0, bar.read - shown_count),
+        "more": max(0, bar.checked - shown_count),
     }

@@ -12,15 +12,14 @@ from flask import url_for
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.formatting import _, plural
 from ppcfetch.lists.choice import RowChoice, Sort, Tab, filter_and_sort
-from ppcfetch.lists.rows import ListedDomain, ListRows
-from ppcfetch.lists.table import Totals, totals_of
+from ppcfetch.lists.rows import ListedDomain
+from ppcfetch.lists.table import Totals
 from ppcfetch.reports.period import ReportPeriod
 from web.domain_page.selection import parse_enum
 from web.http.visitor import services
 
 MAX_FILTER_LENGTH = 100
 MAX_PAGE_DIGITS = 4
-
 
 TABS = {
     Tab.ALL: _("All"),
@@ -97,24 +96,21 @@ def select_list_rows(
     return services().catalogue.read(filter_and_sort, rows, choice)
 
 
-def describe_list_totals(found: ListRows | Totals, counts: Mapping[Tab, int]) -> str:
-    """Summarise a list, as in "3 of 5 domains have running ads."; "" if none is checked yet.
-
-    `found` is the list's totals or all its rows, and `counts` is the number of rows in each tab.
-    """
+def describe_list_totals(totals: Totals) -> str:
+    """Summarise a list, as in "3 of 5 domains have running ads."; "" if none is checked yet."""
+    counts = totals.tabs
     checked_count = counts[Tab.ACTIVE] + counts[Tab.QUIET] + counts[Tab.NONE]
-    if not checked_count or found.now is None:
+    if not checked_count or totals.now is None:
         return ""
-    totals = totals_of(found) if isinstance(found, ListRows) else found
     # A domain without a count may or may not have running ads, so it is in neither number.
     known_count = checked_count - totals.uncounted
     if not known_count:
         return plural(
             totals.uncounted, "{} domain is not counted yet.", "{} domains are not counted yet."
         )
-    oldest, running = totals.oldest, totals.tabs[Tab.RUNNING]
+    oldest, running = totals.oldest, counts[Tab.RUNNING]
     # `plural` fills in `{}`, and leaves `{{}}` for the number of domains at the end.
-    if oldest is None or found.now - oldest <= RECENT_PERIOD:
+    if oldest is None or totals.now - oldest <= RECENT_PERIOD:
         text = plural(running, "{} of {{}} has running ads.", "{} of {{}} have running ads.")
     else:
         text = plural(
