@@ -1,7 +1,6 @@
 """The routes of the JSON API, which serves the same data under the same rules as the web pages.
 
-Each `Operation` names a view, its path, its response model and, as `question`, its request model.
-Both the Flask routes and the OpenAPI document are generated from this table.
+Both the Flask routes and the OpenAPI document are generated from `OPERATIONS`.
 
 Only API keys authorise requests. Cookies are ignored, so no CSRF token is needed.
 """
@@ -11,102 +10,53 @@ from http import HTTPStatus
 from flask import Blueprint, Response
 
 from web.api import advertisers, brands, domains, following, news, offers, others, suggestions
-from web.api.answers import (
-    Ad,
-    Ads,
-    Advertiser,
-    Check,
-    Checks,
-    Domain,
-    Found,
-    LookedUpDomains,
-)
-from web.api.following import ListRows, Lists, NewList
-from web.api.news import Since, WatchedNews
 from web.api.openapi import build_openapi_document
 from web.api.operations import Operation
-from web.api.questions import AdFilter, ManyDomains, Search
-from web.api.suggestions import Name, Suggestions
 from web.http.visitor import API_PREFIX, site
 
+_OK_OR_ACCEPTED = (HTTPStatus.OK, HTTPStatus.ACCEPTED)
+
 OPERATIONS = (
-    Operation(domains.get_domain, "/domains/{domain}", Domain),
-    Operation(domains.list_ads, "/domains/{domain}/ads", Ads, question=AdFilter),
-    Operation(domains.list_checks, "/domains/{domain}/checks", Checks),
+    Operation(domains.get_domain, "/domains/{domain}"),
+    Operation(domains.list_ads, "/domains/{domain}/ads"),
+    Operation(domains.list_checks, "/domains/{domain}/checks"),
     Operation(
-        domains.request_check,
-        "/domains/{domain}/checks",
-        Check,
-        "POST",
-        statuses=(HTTPStatus.OK, HTTPStatus.ACCEPTED),
-        needs_key=True,
+        domains.request_check, "/domains/{domain}/checks", "POST", _OK_OR_ACCEPTED, needs_key=True
     ),
-    Operation(domains.get_check, "/domains/{domain}/checks/{check}", Check),
+    Operation(domains.get_check, "/domains/{domain}/checks/{check}"),
     Operation(
-        domains.read_all, "/domains/{domain}/checks/{check}/read-all", Check, "POST", needs_key=True
+        domains.read_all, "/domains/{domain}/checks/{check}/read-all", "POST", needs_key=True
     ),
-    Operation(domains.look_up, "/lookup", LookedUpDomains, "POST", question=ManyDomains),
-    Operation(others.search, "/search", Found, question=Search),
+    Operation(domains.look_up, "/lookup", "POST"),
+    Operation(others.search, "/search"),
+    Operation(suggestions.get_suggestions, "/suggestions", needs_key=True),
     Operation(
-        suggestions.get_suggestions, "/suggestions", Suggestions, question=Name, needs_key=True
+        suggestions.request_suggestions, "/suggestions", "POST", _OK_OR_ACCEPTED, needs_key=True
     ),
-    Operation(
-        suggestions.request_suggestions,
-        "/suggestions",
-        Suggestions,
-        "POST",
-        question=Name,
-        statuses=(HTTPStatus.OK, HTTPStatus.ACCEPTED),
-        needs_key=True,
-    ),
-    Operation(others.get_advertiser, "/advertisers/{advertiser}", Advertiser),
-    Operation(
-        advertisers.list_advertiser_ads, "/advertisers/{advertiser}/ads", Ads, question=AdFilter
-    ),
-    Operation(advertisers.list_advertiser_checks, "/advertisers/{advertiser}/checks", Checks),
+    Operation(others.get_advertiser, "/advertisers/{advertiser}"),
+    Operation(advertisers.list_advertiser_ads, "/advertisers/{advertiser}/ads"),
+    Operation(advertisers.list_advertiser_checks, "/advertisers/{advertiser}/checks"),
     Operation(
         advertisers.request_advertiser_check,
         "/advertisers/{advertiser}/checks",
-        Check,
         "POST",
-        statuses=(HTTPStatus.OK, HTTPStatus.ACCEPTED),
+        _OK_OR_ACCEPTED,
         needs_key=True,
     ),
-    Operation(advertisers.get_advertiser_check, "/advertisers/{advertiser}/checks/{check}", Check),
+    Operation(advertisers.get_advertiser_check, "/advertisers/{advertiser}/checks/{check}"),
     Operation(
         advertisers.read_all_of_advertiser,
         "/advertisers/{advertiser}/checks/{check}/read-all",
-        Check,
         "POST",
         needs_key=True,
     ),
-    Operation(others.get_ad, "/ads/{advertiser}/{ad}", Ad),
-    Operation(news.get_news, "/news", WatchedNews, question=Since, needs_key=True),
-    Operation(
-        brands.list_findings,
-        "/brands/{domain}/findings",
-        brands.BrandFindings,
-        question=brands.FindingFilter,
-        needs_key=True,
-    ),
-    Operation(following.list_lists, "/lists", Lists, needs_key=True),
-    Operation(
-        following.create_list,
-        "/lists",
-        ListRows,
-        "POST",
-        question=NewList,
-        statuses=(HTTPStatus.CREATED,),
-        needs_key=True,
-    ),
-    Operation(following.get_list, "/lists/{list_id}", ListRows, needs_key=True),
-    Operation(
-        offers.list_offers,
-        "/lists/{list_id}/offers",
-        offers.Offers,
-        question=offers.OfferPeriod,
-        needs_key=True,
-    ),
+    Operation(others.get_ad, "/ads/{advertiser}/{ad}"),
+    Operation(news.get_news, "/news", needs_key=True),
+    Operation(brands.list_findings, "/brands/{domain}/findings", needs_key=True),
+    Operation(following.list_lists, "/lists", needs_key=True),
+    Operation(following.create_list, "/lists", "POST", (HTTPStatus.CREATED,), needs_key=True),
+    Operation(following.get_list, "/lists/{list_id}", needs_key=True),
+    Operation(offers.list_offers, "/lists/{list_id}/offers", needs_key=True),
 )
 
 blueprint = Blueprint("api", __name__, url_prefix=API_PREFIX.rstrip("/"))

@@ -13,12 +13,12 @@ from web.api.operations import ApiResponse
 from web.api.questions import AdFilter
 
 
-def list_advertiser_ads(advertiser: str, question: AdFilter) -> Ads:
+def list_advertiser_ads(advertiser: str, params: AdFilter) -> Ads:
     """List all ads that checks of an advertiser have found, wherever they lead.
 
     Pass `next` of a response as `after` to get the following page.
     """
-    return read_target_ads(parse_advertiser(advertiser), question)
+    return read_target_ads(parse_advertiser(advertiser), params)
 
 
 def list_advertiser_checks(advertiser: str) -> Checks:
@@ -31,7 +31,7 @@ def get_advertiser_check(advertiser: str, check: str) -> Check:
     return read_target_check(parse_advertiser(advertiser), check)
 
 
-def request_advertiser_check(advertiser: str) -> ApiResponse:
+def request_advertiser_check(advertiser: str) -> ApiResponse[Check]:
     """Request a check of all ads of an advertiser, or join the one that is running.
 
     It works like a check of a domain, and uses the same budget. If the archive does not know the

@@ -2,6 +2,7 @@
 
 Docstrings and field descriptions of the models are published in the OpenAPI document. Field names
 match the export's columns. Times are in UTC; days are in Pacific time, as in Google's ad archive.
+A check is one update of the stored ads of a domain or advertiser from that archive.
 """
 
 from collections.abc import Sequence
@@ -31,6 +32,33 @@ from ppcfetch.verdicts import Verdict
 from web.domain_page.payers import explain_verdict
 from web.http.visitor import current_user, may_browse, services
 
+RunningAds = Annotated[
+    int | None,
+    Field(description="ads shown within 3 days of the last check; null: not counted yet"),
+]
+ActiveCount = Annotated[int, Field(description="ads shown within 30 days before the last check")]
+NewCount = Annotated[int, Field(description="ads first shown within 7 days before it")]
+GoneQuietCount = Annotated[
+    int, Field(description="ads active a week earlier but no longer; 0 if they may be running")
+]
+_OnlyCountry = Annotated[
+    str | None,
+    Field(
+        description="ISO code: only ads that were shown there at some time are read, and their"
+        " dates are worldwide; null: all countries"
+    ),
+]
+LegalName = Annotated[str | None, Field(description="the advertiser's; null: unknown")]
+IsVerified = Annotated[
+    bool | None, Field(description="whether Google marks the advertiser as verified; null: unknown")
+]
+_CheckedAt = Annotated[
+    datetime | None, Field(description="the time that the last complete check describes")
+]
+_ArchiveTotalMin = Annotated[
+    int | None, Field(description="the archive's own count of all ads is a range; null: unknown")
+]
+
 
 class Answer(BaseModel):
     """The base class of response bodies and their nested objects."""
@@ -57,32 +85,8 @@ class WithExtent(Answer):
     early_count_on: date | None = Field(
         default=None, description="the day of `running_ads` while no check is complete; else null"
     )
-    archive_total_min: int | None = Field(
-        default=None, description="the archive's own count of all ads is a range; null: unknown"
-    )
+    archive_total_min: _ArchiveTotalMin = None
     archive_total_max: int | None = None
-
-
-RunningAds = Annotated[
-    int | None,
-    Field(description="ads shown within 3 days of the last check; null: not counted yet"),
-]
-Active = Annotated[int, Field(description="ads shown within 30 days before the last check")]
-New = Annotated[int, Field(description="ads first shown within 7 days before it")]
-GoneQuiet = Annotated[
-    int, Field(description="ads active a week earlier but no longer; 0 if they may be running")
-]
-_OnlyCountry = Annotated[
-    str | None,
-    Field(
-        description="ISO code: only ads that were shown there at some time are read, and their"
-        " dates are worldwide; null: all countries"
-    ),
-]
-LegalName = Annotated[str | None, Field(description="the advertiser's; null: unknown")]
-IsVerified = Annotated[
-    bool | None, Field(description="whether Google marks the advertiser as verified; null: unknown")
-]
 
 
 class DomainAdvertiser(Answer):
@@ -94,9 +98,9 @@ class DomainAdvertiser(Answer):
     verdict: str = Field(
         default="unknown", description="the same as files and webhooks write it: `unknown` for null"
     )
-    active: Active
-    new: New
-    gone_quiet: GoneQuiet
+    active: ActiveCount
+    new: NewCount
+    gone_quiet: GoneQuietCount
     ads: int
     first_shown: date | None
     last_shown: date | None
@@ -123,15 +127,13 @@ class Domain(WithExtent):
     """A domain's ad counts, advertisers and most frequent ad texts."""
 
     domain: str
-    checked_at: datetime | None = Field(
-        description="the time that the last complete check describes"
-    )
+    checked_at: _CheckedAt
     is_outdated: bool = Field(description="whether a check can be requested")
     active_check: int | None = Field(description="ID of the check that is running")
     running_ads: RunningAds = None
-    active: Active
-    new: New
-    gone_quiet: GoneQuiet
+    active: ActiveCount
+    new: NewCount
+    gone_quiet: GoneQuietCount
     ads: int = Field(description="all that are stored")
     advertisers: list[DomainAdvertiser] = Field(description="those with the most or newest ads")
     wordings: list[Wording] = Field(description="the 100 most frequent among active ads")
@@ -250,9 +252,7 @@ class Check(Answer):
     is_partial: bool = Field(
         default=False, description="false only if it is `done`, and has missed no ad that it needed"
     )
-    archive_total_min: int | None = Field(
-        default=None, description="the archive's own count of all ads is a range; null: unknown"
-    )
+    archive_total_min: _ArchiveTotalMin = None
     archive_total_max: int | None = None
 
 
@@ -266,9 +266,9 @@ class AdvertiserDomain(WithExtent):
     """A domain that an advertiser's ads lead to."""
 
     domain: str
-    active: Active
-    new: New
-    gone_quiet: GoneQuiet
+    active: ActiveCount
+    new: NewCount
+    gone_quiet: GoneQuietCount
     ads: int
     first_shown: date | None
     last_shown: date | None
@@ -278,7 +278,7 @@ class NamedDomain(Answer):
     """A domain that appears in the content of an advertiser's ads."""
 
     domain: str
-    active: Active
+    active: ActiveCount
     ads: int
     is_exact: bool = Field(description="false if it was only read from pictures")
 
@@ -286,13 +286,11 @@ class NamedDomain(Answer):
 class AllAds(WithExtent):
     """The totals from checks of the advertiser itself, whichever domains its ads lead to."""
 
-    checked_at: datetime | None = Field(
-        description="the time that the last complete check describes"
-    )
+    checked_at: _CheckedAt
     running_ads: RunningAds = None
-    active: Active
-    new: New
-    gone_quiet: GoneQuiet
+    active: ActiveCount
+    new: NewCount
+    gone_quiet: GoneQuietCount
     ads: int
     named_domains: list[NamedDomain] = Field(description="the 50 with the most active ads")
     domains_known: int = Field(description="ads that `named_domains` are counted over")
@@ -372,26 +370,23 @@ class LookedUpDomains(Answer):
     domains: list[LookedUp]
 
 
-def serialise_ads(found: Sequence[StoredAd]) -> list[Ad]:
-    """Return ads as the API shows them, with their details and their advertisers' profiles."""
-    ads, read = [stored.ad for stored in found], services().catalogue.read
-    details = read(read_ad_details, ads)
-    profiles = read(read_profiles, {ad.advertiser_id for ad in ads})
+def serialise_ads(stored_ads: Sequence[StoredAd]) -> list[Ad]:
+    """Read the details and advertisers' profiles of some ads, and build their response models."""
+    ads = [stored.ad for stored in stored_ads]
+    details = services().catalogue.read(read_ad_details, ads)
+    profiles = services().catalogue.read(read_profiles, {ad.advertiser_id for ad in ads})
     return [
-        ad_of(stored, details.get(stored.ad.creative_id), profiles.get(stored.ad.advertiser_id))
-        for stored in found
+        _serialise_ad(stored, details.get(ad.creative_id), profiles.get(ad.advertiser_id))
+        for stored, ad in zip(stored_ads, ads, strict=True)
     ]
 
 
-def ad_of(stored: StoredAd, details: AdDetails | None = None, profile: Profile | None = None) -> Ad:
-    """Return an ad as the API shows it."""
-    ad, content, summary = stored.ad, stored.content, (details or AdDetails()).summary
-    words, countries = content.words, content.countries
-    # The domain that the archive lists the ad under, or else the domain that the ad itself names.
-    domain = stored.leads_to
+def _serialise_ad(stored: StoredAd, details: AdDetails | None, profile: Profile | None) -> Ad:
+    ad, content, words = stored.ad, stored.content, stored.content.words
+    summary = (details or AdDetails()).summary
     return Ad(
-        domain=domain.name if domain else "",
-        domain_source="archive" if domain == stored.domain else "ad" if domain else None,
+        domain=stored.leads_to.name if stored.leads_to else "",
+        domain_source=_domain_source(stored),
         advertiser_id=ad.advertiser_id,
         advertiser=ad.advertiser_name,
         ad_id=ad.creative_id,
@@ -404,7 +399,7 @@ def ad_of(stored: StoredAd, details: AdDetails | None = None, profile: Profile |
         business=words.business,
         landing_page=words.landing_url,
         language=words.language,
-        countries=None if countries is None else list(countries),
+        countries=None if content.countries is None else list(content.countries),
         video=words.video_id,
         platforms=None if content.platforms is None else list(content.platforms),
         impressions=summary.impressions,
@@ -416,8 +411,15 @@ def ad_of(stored: StoredAd, details: AdDetails | None = None, profile: Profile |
     )
 
 
-def advertiser_of(payer: PayingAdvertiser, extent: Extent) -> DomainAdvertiser:
-    """Return an advertiser of a domain as the API shows it."""
+def _domain_source(stored: StoredAd) -> Literal["archive", "ad"] | None:
+    """Return whether the archive lists the ad under its domain, or only the ad itself names it."""
+    if stored.leads_to == stored.domain:
+        return "archive"
+    return "ad" if stored.leads_to else None
+
+
+def serialise_payer(payer: PayingAdvertiser, extent: Extent) -> DomainAdvertiser:
+    """Describe an advertiser of a domain, with the caller's verdict on whose account it is."""
     user = current_user()
     return DomainAdvertiser(
         **ad_count_fields(payer.figures, extent),
@@ -433,17 +435,18 @@ def advertiser_of(payer: PayingAdvertiser, extent: Extent) -> DomainAdvertiser:
     )
 
 
-def wording_of(same: SameAds) -> Wording:
-    """Return a wording as the API shows it."""
+def serialise_wording(group: SameAds) -> Wording:
+    """Describe a group of ads that have the same text."""
+    landing_pages = filter(None, map(landing_page, group.ads))
     return Wording(
-        headline=same.content.words.headline,
-        description=same.content.words.description or same.content.picture_text,
-        landing_page=next(filter(None, map(landing_page, same.ads)), None),
-        ads=same.count,
-        advertiser_ids=sorted(same.advertisers),
-        first_shown=day_of(same.first_shown),
-        last_shown=day_of(same.last_shown),
-        days_shown=same.days_shown,
+        headline=group.content.words.headline,
+        description=group.content.words.description or group.content.picture_text,
+        landing_page=next(landing_pages, None),
+        ads=group.count,
+        advertiser_ids=sorted(group.advertisers),
+        first_shown=day_of(group.first_shown),
+        last_shown=day_of(group.last_shown),
+        days_shown=group.days_shown,
     )
 
 
@@ -453,14 +456,15 @@ def serialise_check(
     is_asking: bool = False,
     is_unknown: bool = False,
     is_political: bool = False,
-    rest: CheckCost | None = None,
+    remaining_cost: CheckCost | None = None,
 ) -> Check:
-    """Return a check as the API shows it. `rest` is the cost to finish one that `is_asking`."""
-    rest = (
-        (rest or price_check(DomainSize(check.asked_at), CheckDepth(), check))
-        if is_asking
-        else None
-    )
+    """Describe a check. One that `is_asking` for consent also reports the cost of finishing it."""
+    searches_needed = searches_at_most = None
+    if is_asking:
+        cost = remaining_cost or price_check(DomainSize(check.asked_at), CheckDepth(), check)
+        searches_at_most = cost.ceiling
+        if cost.is_known and check.total:
+            searches_needed = cost.estimate
     return Check(
         id=check.id,
         domain=check.domain.name,
@@ -474,8 +478,8 @@ def serialise_check(
         error=None if is_asking else public_error(check.error) or None,
         is_unknown=is_unknown,
         is_political=is_political,
-        searches_needed=rest.estimate if rest and rest.is_known and check.total else None,
-        searches_at_most=rest.ceiling if rest else None,
+        searches_needed=searches_needed,
+        searches_at_most=searches_at_most,
         is_partial=has_missed_ads(check),
         archive_total_min=check.total.lower if check.total else None,
         archive_total_max=check.total.upper if check.total else None,
@@ -489,7 +493,7 @@ def ad_count_fields(figures: Figures, extent: Extent) -> dict[str, Any]:
 
 
 def page_count_fields(page: DomainPage) -> dict[str, Any]:
-    """Return the counts of a domain or advertiser, and its extent, under their API field names."""
+    """Return a domain's or advertiser's ad counts and `WithExtent` fields, by API field name."""
     running = page.running_count
     return {
         **ad_count_fields(sum(page.figures.values(), Figures()), page.extent),
@@ -500,6 +504,6 @@ def page_count_fields(page: DomainPage) -> dict[str, Any]:
     }
 
 
-def day_of(when: datetime | None) -> date | None:
+def day_of(moment: datetime | None) -> date | None:
     """Convert a time to its date in Pacific time, which the archive uses."""
-    return when and archive_day(when)
+    return archive_day(moment) if moment else None

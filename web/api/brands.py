@@ -55,7 +55,7 @@ class BrandFindings(Answer):
     findings: list[BrandFinding]
 
 
-def list_findings(domain: str, question: FindingFilter) -> BrandFindings:
+def list_findings(domain: str, params: FindingFilter) -> BrandFindings:
     """List the findings of your brand alert for a domain.
 
     The archive has no search by text, so these are never all ads that use the brand.
@@ -66,10 +66,10 @@ def list_findings(domain: str, question: FindingFilter) -> BrandFindings:
     if not alerts:
         raise NotFound("You have no brand alert for this domain. Create one on the domain’s page.")
     [alert] = alerts
-    findings = read(read_findings, alert.id, question.review, question.page)
+    findings = read(read_findings, alert.id, params.review, params.page)
     return BrandFindings(
         words=list(alert.words),
-        total=alert.counts[question.review],
+        total=alert.counts[params.review],
         is_full=alert.is_full,
         findings=[_serialise_finding(finding) for finding in findings],
     )

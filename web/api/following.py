@@ -1,8 +1,7 @@
 """API views and models for reading and creating a user's lists of domains.
 
-A list holds *clients*, for whom the user works, and their *rivals*. `Question` models are requests
-and `Answer` models are responses; the docstrings of models and views are published in the OpenAPI
-document.
+A list holds clients, for whom the user works, and their rivals. The docstrings of models and views
+are published in the OpenAPI document.
 """
 
 from collections.abc import Sequence
@@ -16,7 +15,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
 from ppcfetch.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
 from ppcfetch.lists.roles import Role
-from ppcfetch.lists.rows import Standing, read_list_rows, with_takedowns
+from ppcfetch.lists.rows import ListedDomain, Standing, read_list_rows, with_takedowns
 from ppcfetch.verdicts import Verdict
 from web.api.answers import Answer, RunningAds, WithExtent, day_of
 from web.api.operations import ApiResponse
@@ -24,8 +23,7 @@ from web.api.questions import Question
 from web.http.problems import InvalidApiRequest, WrongValue
 from web.http.requests import user_actions
 from web.http.visitor import require_user, require_write_key, services
-
-MAX_DIGITS = 18
+from web.inbox.selection import parse_whole_number
 
 
 class KeptDomains(Answer):
@@ -64,8 +62,7 @@ class ListRow(WithExtent):
     verdict: str | None = Field(default=None, description="`account` as files write it")
     new: int | None = Field(default=None, description="first shown in the 7 days before the check")
     unreviewed: int | None = Field(
-        default=None,
-        description="active advertisers that are not reviewed",
+        default=None, description="active advertisers that are not reviewed"
     )
     unreviewed_advertisers: list[str] = Field(default=[], description="the 20 newest, by name")
     unreviewed_ids: list[str] = Field(default=[], description="their IDs")
@@ -103,9 +100,8 @@ class NewList(Question):
 def list_lists() -> Lists:
     """List your lists, and those that others share."""
     user_id = require_user().id
-    return Lists(
-        lists=[_summarise_list(entry, user_id) for entry in services().lists.visible_to(user_id)]
-    )
+    visible_lists = services().lists.visible_to(user_id)
+    return Lists(lists=[_summarise_list(domain_list, user_id) for domain_list in visible_lists])
 
 
 def get_list(list_id: str) -> ListRows:
@@ -113,35 +109,36 @@ def get_list(list_id: str) -> ListRows:
     return _read_list_with_rows(parse_list_id(list_id))
 
 
-def parse_list_id(list_id: str) -> int:
+def parse_list_id(text: str) -> int:
     """Parse the list ID in a URL path. Raises: NotFound."""
-    if not (list_id.isascii() and list_id.isdigit() and len(list_id) <= MAX_DIGITS):
-        raise NotFound(f"there is no list {list_id}")
-    return int(list_id)
+    list_id = parse_whole_number(text)
+    if list_id is None:
+        raise NotFound(f"there is no list {text}")
+    return list_id
 
 
-def create_list(question: NewList) -> ApiResponse:
+def create_list(params: NewList) -> ApiResponse[ListRows]:
     """Create a list, and request checks of its outdated domains.
 
     If any domain name is invalid, nothing is created. Needs an API key that may request checks.
     """
-    user, domains = require_write_key(), _parse_domains(question.domains)
-    if question.read_all and not question.watch:
+    user = require_write_key()
+    domains = _parse_domains(params.domains, "domains")
+    if params.read_all and not params.watch:
         raise InvalidApiRequest(WrongValue(name="read_all", problem="needs `watch`"))
     clients = set(domains)
-    rivals = [rival for rival in _parse_domains(question.rivals, "rivals") if rival not in clients]
-    list_id, warning = user_actions().create_list(question.name, domains, user.id, rivals)
-    if question.watch:
+    rivals = [rival for rival in _parse_domains(params.rivals, "rivals") if rival not in clients]
+    list_id, warning = user_actions().create_list(params.name, domains, user.id, rivals)
+    if params.watch:
         services().lists.watch(list_id, user.id)
-    if question.read_all:
+    if params.read_all:
         services().watches.agree(user.id, dict.fromkeys([*domains, *rivals]))
     url = url_for("api.get_list", list_id=list_id)
-    return ApiResponse(
-        _read_list_with_rows(list_id, warning), HTTPStatus.CREATED, {"Location": url}
-    )
+    body = _read_list_with_rows(list_id, warning)
+    return ApiResponse(body, HTTPStatus.CREATED, {"Location": url})
 
 
-def _parse_domains(texts: Sequence[str], field: str = "domains") -> Sequence[DomainName]:
+def _parse_domains(texts: Sequence[str], field: str) -> Sequence[DomainName]:
     """Parse and deduplicate domains. Raises: InvalidApiRequest, which lists the invalid entries."""
     domains: dict[DomainName, None] = {}
     problems: list[WrongValue] = []
@@ -156,35 +153,37 @@ def _parse_domains(texts: Sequence[str], field: str = "domains") -> Sequence[Dom
 
 
 def _read_list_with_rows(list_id: int, warning: str = "") -> ListRows:
-    user_id, read = require_user().id, services().catalogue.read
+    user_id = require_user().id
     domain_list = services().lists.get(list_id, user_id)
+    rows = services().catalogue.read(read_list_rows, list_id, user_id).rows
     return ListRows(
         **_summarise_list(domain_list, user_id).model_dump(),
         warning=warning or None,
-        rows=[
-            ListRow(
-                domain=row.domain.name,
-                state=row.standing,
-                advertiser_id=row.advertiser_id,
-                advertiser=row.advertiser,
-                account=row.verdict,
-                running_ads=row.extent.running_ads(row.running_ads),
-                **row.extent.fields,
-                active=row.active,
-                ads=row.ads,
-                first_shown=day_of(row.first_shown),
-                last_shown=day_of(row.last_shown),
-                checked_at=row.checked_at,
-                unreviewed_ids=list(row.unreviewed_ids),
-                verdict=row.advertiser_id and (row.verdict or "unknown"),
-                new=row.new,
-                role=row.role,
-                taken_down_on=row.taken_down_on,
-                unreviewed=row.unreviewed,
-                unreviewed_advertisers=list(row.unreviewed_names),
-            )
-            for row in read(with_takedowns, read(read_list_rows, list_id, user_id).rows)
-        ],
+        rows=[_serialise_row(row) for row in services().catalogue.read(with_takedowns, rows)],
+    )
+
+
+def _serialise_row(row: ListedDomain) -> ListRow:
+    return ListRow(
+        **row.extent.fields,
+        domain=row.domain.name,
+        state=row.standing,
+        advertiser_id=row.advertiser_id,
+        advertiser=row.advertiser,
+        account=row.verdict,
+        verdict=(row.verdict or "unknown") if row.advertiser_id else None,
+        running_ads=row.extent.running_ads(row.running_ads),
+        active=row.active,
+        new=row.new,
+        ads=row.ads,
+        first_shown=day_of(row.first_shown),
+        last_shown=day_of(row.last_shown),
+        checked_at=row.checked_at,
+        unreviewed=row.unreviewed,
+        unreviewed_advertisers=list(row.unreviewed_names),
+        unreviewed_ids=list(row.unreviewed_ids),
+        role=row.role,
+        taken_down_on=row.taken_down_on,
     )
 
 

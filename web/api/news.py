@@ -1,8 +1,8 @@
 """The API view and models for news: changes in the ads of the domains that a user follows.
 
 Each event, such as a launch of ads or a price cut, has a serial number, its *position*. A caller
-polls by passing the last response's `position` as `after`. `Question` models are requests and
-`Answer` models are responses; their docstrings are published in the OpenAPI document.
+polls by passing the last response's `position` as `after`. The docstrings of the view and the
+models are published in the OpenAPI document.
 """
 
 import re
@@ -13,7 +13,7 @@ from flask import request, url_for
 from pydantic import Field, field_validator
 
 from ppcfetch.inbox.news import NewsSelection
-from ppcfetch.inbox.watched import NewsPage, read_news_page
+from ppcfetch.inbox.watched import NewsPage, WatchedDomainNews, read_news_page
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.selection import EventFilter
@@ -27,7 +27,8 @@ from web.api.questions import Question
 from web.http.visitor import require_user, services
 from web.inbox.summary import event_sentences
 
-_INTEGER_LIMIT = 10**18
+_BIGINT_LIMIT = 10**18
+_DATE_OR_TIMESTAMP_PATTERN = re.compile(r"\d{4}-\d\d-\d\d|\d{10}")
 
 
 class Since(Question):
@@ -40,25 +41,20 @@ class Since(Question):
     after: int | None = Field(
         default=None,
         ge=0,
-        lt=_INTEGER_LIMIT,
+        lt=_BIGINT_LIMIT,
         description="`position` of an earlier response: only what is new since then",
     )
-    until: int | None = Field(
-        default=None, ge=0, lt=_INTEGER_LIMIT, description="the last position"
-    )
+    until: int | None = Field(default=None, ge=0, lt=_BIGINT_LIMIT, description="the last position")
     list: int | None = Field(
-        default=None,
-        ge=1,
-        lt=_INTEGER_LIMIT,
-        description="ID of a list, in place of all you follow",
+        default=None, ge=1, lt=_BIGINT_LIMIT, description="ID of a list, in place of all you follow"
     )
-    page: int = Field(default=1, ge=1, lt=_INTEGER_LIMIT, description="of `events`")
+    page: int = Field(default=1, ge=1, lt=_BIGINT_LIMIT, description="of `events`")
 
     @field_validator("since", mode="before")
     @classmethod
     def _reject_bare_number(cls, value: object) -> object:
         """Refuse a number such as 0, which would be read as a day in 1970."""
-        if isinstance(value, str) and not re.match(r"\d{4}-\d\d-\d\d|\d{10}", value):
+        if isinstance(value, str) and not _DATE_OR_TIMESTAMP_PATTERN.match(value):
             raise ValueError("must be a day such as 2026-01-31")
         return value
 
@@ -126,57 +122,62 @@ class WatchedNews(Answer):
     next: str | None = Field(default=None, description="the address of the next page of `events`")
 
 
-def get_news(question: Since) -> WatchedNews:
+def get_news(params: Since) -> WatchedNews:
     """Return what is new on the domains that you follow, the most important first."""
-    user_id, read = require_user().id, services().catalogue.read
-    if question.list:
-        services().lists.get(question.list, user_id)  # Raises if the user may not see the list.
-    since = read(read_news_start, question.since)
-    selection = NewsSelection(_event_span(question, since), question.list, question.page)
-    news_page = read(read_news_page, user_id, selection, since, also_since=question.since)
+    user_id = require_user().id
+    catalogue = services().catalogue
+    if params.list:
+        services().lists.get(params.list, user_id)  # Raises if the user may not see the list.
+    since = catalogue.read(read_news_start, params.since)
+    selection = NewsSelection(_event_span(params, since), params.list, params.page)
+    news_page = catalogue.read(read_news_page, user_id, selection, since, also_since=params.since)
     return WatchedNews(
         since=news_page.since,
         watched=news_page.watched,
         domains=[
-            News(
-                domain=entry.status.domain.name,
-                advertiser_id=entry.status.domain.advertiser_id,
-                new=entry.status.new,
-                gone_quiet=entry.status.quiet,
-                running_ads=entry.status.running_ads,
-                active=entry.status.active,
-                checked_at=entry.status.checked_at,
-                sentences=list(event_sentences(entry, news_page.now)),
-                tracked_since=entry.began,
-                **entry.status.extent.fields,
-            )
+            _summarise_domain(entry, news_page.now)
             for entry in news_page.domains
             if entry.events or entry.status.failing_since
         ],
         position=news_page.position,
         events=list(map(_serialise_event, news_page.events)),
         event_count=news_page.count,
-        next=_next_page_url(question, news_page),
+        next=_next_page_url(params, news_page),
     )
 
 
-def _event_span(question: Since, since: datetime) -> EventFilter:
+def _event_span(params: Since, since: datetime) -> EventFilter:
     """Return the range of events to read. `after` overrides the default start of a week ago."""
-    if question.after is not None and question.since is None:
-        return EventFilter(after=question.after, until=question.until)
-    return EventFilter(after=question.after, until=question.until, known_after=since)
+    if params.after is not None and params.since is None:
+        return EventFilter(after=params.after, until=params.until)
+    return EventFilter(after=params.after, until=params.until, known_after=since)
 
 
-def _next_page_url(question: Since, news_page: NewsPage) -> str | None:
+def _next_page_url(params: Since, news_page: NewsPage) -> str | None:
     """Return the next page's URL, if any. `until` is pinned so that new events shift no pages."""
     if not news_page.has_more:
         return None
     arguments: dict[str, Any] = {
         **request.args,
         "until": news_page.position,
-        "page": question.page + 1,
+        "page": params.page + 1,
     }
     return url_for("api.get_news", **arguments)
+
+
+def _summarise_domain(entry: WatchedDomainNews, now: datetime) -> News:
+    return News(
+        **entry.status.extent.fields,
+        domain=entry.status.domain.name,
+        advertiser_id=entry.status.domain.advertiser_id,
+        new=entry.status.new,
+        gone_quiet=entry.status.quiet,
+        running_ads=entry.status.running_ads,
+        active=entry.status.active,
+        checked_at=entry.status.checked_at,
+        sentences=list(event_sentences(entry, now)),
+        tracked_since=entry.began,
+    )
 
 
 def _serialise_event(event: Event) -> NewsEvent:

@@ -75,9 +75,10 @@ class Offers(Answer):
     )
 
 
-def list_offers(list_id: str, question: OfferPeriod) -> Offers:
+def list_offers(list_id: str, params: OfferPeriod) -> Offers:
     """Return the offers that the domains of a list ran in a period."""
-    user, period = require_user(), parse_list_period(question.first_day, question.last_day)
+    user = require_user()
+    period = parse_list_period(params.first_day, params.last_day)
     domain_list = services().lists.get(parse_list_id(list_id), user.id)
     offers = services().catalogue.read(read_list_offers, domain_list.id, period, user.id)
     return Offers(

@@ -1,7 +1,4 @@
-"""Generate the API's OpenAPI 3.1 document from the route table, `web.api.OPERATIONS`.
-
-An operation's `question` is its Pydantic request model, and its `answer` is its response model.
-"""
+"""Generate the API's OpenAPI 3.1 document from the route table, `web.api.OPERATIONS`."""
 
 import json
 import re
@@ -18,13 +15,14 @@ from web.api.operations import Operation
 from web.http.problems import PROBLEM_MIME_TYPE, Problem
 from web.http.visitor import API_PREFIX
 
-REFERENCE = "#/components/schemas/{model}"
+_REF_TEMPLATE = "#/components/schemas/{model}"
+_PROBLEM_SCHEMA = {"$ref": _REF_TEMPLATE.format(model=Problem.__name__)}
 DESCRIPTION = """\
 Everything that the pages show. Where pages are public, reading needs no key. Send a key as
 `Authorization: Bearer KEY`; you create keys on your account page. All times are in UTC.
 The days on which ads were shown are in Pacific time, as in the archive.
 """
-PROBLEMS = {
+_ERROR_DESCRIPTIONS = {
     HTTPStatus.BAD_REQUEST: "That is not a domain.",
     HTTPStatus.UNAUTHORIZED: "A key is needed, or this one is not valid.",
     HTTPStatus.FORBIDDEN: "This key may only read.",
@@ -59,27 +57,25 @@ def build_openapi_document(operations: Sequence[Operation], prefix: str = "") ->
                     "description": text,
                     "content": {PROBLEM_MIME_TYPE: {"schema": _PROBLEM_SCHEMA}},
                 }
-                for status, text in PROBLEMS.items()
+                for status, text in _ERROR_DESCRIPTIONS.items()
             },
         },
     }
     return json.dumps(document)
 
 
-_PROBLEM_SCHEMA = {"$ref": REFERENCE.format(model=Problem.__name__)}
-
-
 def _build_schemas(
     operations: Iterable[Operation],
 ) -> tuple[Mapping[Any, Any], Mapping[str, Any]]:
     """Return a `$ref` for each model class, and the referenced schema definitions by name."""
-    responses: list[type[BaseModel]] = [Problem, *dict.fromkeys(op.answer for op in operations)]
-    requests = dict.fromkeys(op.question for op in operations if op.question)
+    response_models = dict.fromkeys(op.response_model for op in operations)
+    request_models = dict.fromkeys(op.request_model for op in operations if op.request_model)
     models: list[tuple[type[BaseModel], JsonSchemaMode]] = [
-        *((model, "serialization") for model in responses),
-        *((model, "validation") for model in requests),
+        (Problem, "serialization"),
+        *((model, "serialization") for model in response_models),
+        *((model, "validation") for model in request_models),
     ]
-    schemas, definitions = models_json_schema(models, ref_template=REFERENCE)
+    schemas, definitions = models_json_schema(models, ref_template=_REF_TEMPLATE)
     return {model: schema for (model, _mode), schema in schemas.items()}, definitions["$defs"]
 
 
@@ -88,9 +84,9 @@ def _build_operation(operation: Operation, schemas: Mapping[Any, Any]) -> Mappin
     for status in operation.statuses:
         responses[str(int(status))] = {
             "description": HTTPStatus(status).phrase,
-            "content": {"application/json": {"schema": schemas[operation.answer]}},
+            "content": {"application/json": {"schema": schemas[operation.response_model]}},
         }
-    for status in PROBLEMS:
+    for status in _ERROR_DESCRIPTIONS:
         responses[str(int(status))] = {"$ref": f"#/components/responses/{int(status)}"}
     spec: dict[str, Any] = {
         "operationId": operation.name,
@@ -105,16 +101,16 @@ def _build_operation(operation: Operation, schemas: Mapping[Any, Any]) -> Mappin
         spec["security"] = [{"key": []}]
     if operation.description:
         spec["description"] = operation.description
-    if operation.question is not None and operation.method == "POST":
-        content = {"application/json": {"schema": schemas[operation.question]}}
+    if operation.request_model is not None and operation.method == "POST":
+        content = {"application/json": {"schema": schemas[operation.request_model]}}
         spec["requestBody"] = {"required": True, "content": content}
-    elif operation.question is not None:
-        spec["parameters"] += _query_parameters(operation.question)
+    elif operation.request_model is not None:
+        spec["parameters"] += _query_parameters(operation.request_model)
     return spec
 
 
 def _query_parameters(model: type[BaseModel]) -> Iterable[Mapping[str, Any]]:
-    schema = model.model_json_schema(ref_template=REFERENCE)
+    schema = model.model_json_schema(ref_template=_REF_TEMPLATE)
     for name, field_schema in schema["properties"].items():
         yield {
             "name": name,

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from functools import wraps
 from http import HTTPStatus
+from typing import Any, Generic, TypeVar, get_args, get_origin, get_type_hints
 
 from flask import Response, request
 from pydantic import ValidationError
@@ -18,32 +19,27 @@ from web.http.problems import InvalidApiRequest, WrongValue
 
 MAX_BODY_BYTES = 2**20
 """The size limit of a request body, enough for a thousand URLs."""
+Body = TypeVar("Body", bound=Answer)
 
 
 @dataclass(frozen=True, slots=True)
-class ApiResponse:
+class ApiResponse(Generic[Body]):
     """A response body with a custom status or headers."""
 
-    answer: Answer
+    body: Body
     status: int = HTTPStatus.OK
     headers: Mapping[str, str] = field(default_factory=dict)
 
 
-View = Callable[..., Answer | ApiResponse]
-
-
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """An API endpoint: its view, path, response model (`answer`) and request model (`question`)."""
+    """An API endpoint: a view and its route. The view's type hints name the Pydantic models."""
 
-    view: View
-    """Called with the path parameters by name, and the validated request as `question`."""
+    view: Callable[..., Answer | ApiResponse[Any]]
+    """Called with the path parameters by name, and the validated request as `params`."""
     path: str
     """The path in OpenAPI syntax, such as `/domains/{domain}`."""
-    answer: type[Answer]
     method: str = "GET"
-    question: type[Question] | None = None
-    """The model of the query string, or of the body of a POST."""
     statuses: tuple[int, ...] = (HTTPStatus.OK,)
     needs_key: bool = False
     """Documents that an API key is required even on a public site. The view enforces this."""
@@ -52,6 +48,18 @@ class Operation:
     def name(self) -> str:
         """The Flask endpoint name and OpenAPI `operationId`, which generated clients use."""
         return self.view.__name__
+
+    @property
+    def request_model(self) -> type[Question] | None:
+        """The model of the query string, or of the body of a POST."""
+        return get_type_hints(self.view).get("params")
+
+    @property
+    def response_model(self) -> type[Answer]:
+        """The model that the view returns, either directly or in an `ApiResponse`."""
+        hint = get_type_hints(self.view)["return"]
+        model: type[Answer] = get_args(hint)[0] if get_origin(hint) is ApiResponse else hint
+        return model
 
     @property
     def summary(self) -> str:
@@ -71,14 +79,18 @@ class Operation:
 
     def as_view(self) -> Callable[..., Response]:
         """Return the function for Flask. It raises InvalidApiRequest, and what `view` does."""
+        request_model = self.request_model
 
         @wraps(self.view)
-        def respond(**path: str) -> Response:
-            arguments = {} if self.question is None else {"question": _parse_request(self.question)}
-            result = self.view(**path, **arguments)
-            reply = result if isinstance(result, ApiResponse) else ApiResponse(result)
-            body = reply.answer.model_dump_json()
-            return Response(body, reply.status, reply.headers, mimetype="application/json")
+        def respond(**path_arguments: str) -> Response:
+            if request_model is None:
+                result = self.view(**path_arguments)
+            else:
+                result = self.view(**path_arguments, params=_parse_request(request_model))
+            if not isinstance(result, ApiResponse):
+                result = ApiResponse(result)
+            body = result.body.model_dump_json()
+            return Response(body, result.status, result.headers, mimetype="application/json")
 
         return respond
 

@@ -34,20 +34,20 @@ def get_advertiser(advertiser: str) -> Advertiser:
     overview = read_domain(DomainQuery(parse_advertiser(advertiser)))
     if overview.is_unknown_advertiser:
         raise NotFound(describe_no_ads(is_unknown=True))
-    page = services().catalogue.advertiser(overview.domain.name)
-    profile = overview.advertiser or Profile(page.advertiser_id, page.name)
+    summary = services().catalogue.advertiser(overview.domain.name)
+    profile = overview.advertiser or Profile(summary.advertiser_id, summary.name)
     return Advertiser(
         legal_name=profile.legal_name,
         is_verified=profile.is_verified,
         country=profile.country,
         is_political=profile.is_political,
         only_country=site().only_country,
-        is_partial=page.is_partial or overview.extent.is_partial,
+        is_partial=summary.is_partial or overview.extent.is_partial,
         all_ads=_advertiser_totals(overview) if overview.known else None,
-        advertiser_id=page.advertiser_id,
-        advertiser=page.name,
-        ads=page.ads,
-        domain_count=page.domain_count,
+        advertiser_id=summary.advertiser_id,
+        advertiser=summary.name,
+        ads=summary.ads,
+        domain_count=summary.domain_count,
         domains=[
             AdvertiserDomain(
                 **ad_count_fields(row.figures, row.extent),
@@ -57,7 +57,7 @@ def get_advertiser(advertiser: str) -> Advertiser:
                 first_shown=day_of(row.first_shown),
                 last_shown=day_of(row.last_shown),
             )
-            for row in page.domains
+            for row in summary.domains
         ],
     )
 
@@ -83,12 +83,11 @@ def get_ad(advertiser: str, ad: str) -> Ad:
     return serialise_ads([replace(page.newest, domain=last_seen.domain)])[0]
 
 
-def search(question: Search) -> Found:
+def search(params: Search) -> Found:
     """Search for domains, advertisers and words in ads."""
-    user, query = current_user(), sanitise_text(question.q, MAX_API_QUERY_LENGTH)
-    results = services().catalogue.read(
-        search_for, user.id if user else None, query, question.limit
-    )
+    user = current_user()
+    query = sanitise_text(params.q, MAX_API_QUERY_LENGTH)
+    results = services().catalogue.read(search_for, user.id if user else None, query, params.limit)
     return Found(
         domains=[
             FoundDomain(

@@ -15,8 +15,7 @@ MAX_LOOK_UP_DOMAINS = 1_000
 MAX_ADS_PER_RESPONSE = 100
 MAX_API_QUERY_LENGTH = 200
 
-
-Day = Annotated[date | None, BeforeValidator(lambda given: parse_day(given and str(given)))]
+Day = Annotated[date | None, BeforeValidator(lambda value: parse_day(str(value or "")))]
 
 
 class Question(BaseModel):

@@ -46,9 +46,9 @@ class Suggestions(Answer):
     truncated: bool = Field(description="a list reached its limit, so longer names may be missing")
 
 
-def get_suggestions(question: Name) -> Suggestions:
+def get_suggestions(params: Name) -> Suggestions:
     """Return the archive's suggestions for a name that you have requested. This starts no work."""
-    search = services().catalogue.read(read_search, question.q, require_user().id)
+    search = services().catalogue.read(read_search, params.q, require_user().id)
     cached = search.answer
     return Suggestions(
         q=search.text,
@@ -70,13 +70,13 @@ def get_suggestions(question: Name) -> Suggestions:
     )
 
 
-def request_suggestions(question: Name) -> ApiResponse:
+def request_suggestions(params: Name) -> ApiResponse[Suggestions]:
     """Ask the archive for advertisers and domains with a name.
 
     Poll `Location` while the state is `waiting`. An answer of the last 24 hours is returned at
     once, with status 200. Needs an API key that may request checks.
     """
-    queue_name_search(question.q, require_write_key().id)
-    result = get_suggestions(question)
+    queue_name_search(params.q, require_write_key().id)
+    result = get_suggestions(params)
     status = HTTPStatus.ACCEPTED if result.state is SearchState.WAITING else HTTPStatus.OK
     return ApiResponse(result, status, {"Location": url_for("api.get_suggestions", q=result.q)})
