@@ -2,11 +2,12 @@
 
 Two things are downloaded separately from Google's ad archive: an ad's preview (its text and
 picture) and its details (countries, impressions and targeting). An ad can be stored under several
-domains; `page.sightings` lists those copies and `page.newest` is the one displayed.
+domains; `page.sightings` lists those copies and `page.newest` is the copy that is displayed.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import datetime
 from http import HTTPStatus
 
 from flask import abort, g, make_response, redirect, render_template, request, url_for
@@ -47,14 +48,14 @@ from web.pages import blueprint
 from web.rendering.formatting import ad_text, archive_ad
 from web.rendering.template_globals import archive_name
 
-PLATFORMS: Mapping[Platform, str] = {
+PLATFORM_LABELS: Mapping[Platform, str] = {
     Platform.SEARCH: _("Google Search"),
     Platform.SHOPPING: _("Google Shopping"),
     Platform.MAPS: _("Google Maps"),
     Platform.PLAY: _("Google Play"),
     Platform.YOUTUBE: _("YouTube"),
 }
-CRITERIA: Mapping[Targeting, str] = {
+TARGETING_LABELS: Mapping[Targeting, str] = {
     Targeting.DEMOGRAPHY: _("demographics"),
     Targeting.PLACES: _("location"),
     Targeting.CONTEXT: _("context, such as search keywords or page content"),
@@ -63,6 +64,8 @@ CRITERIA: Mapping[Targeting, str] = {
     Targeting.CUSTOMER_LISTS_OR_INTERESTS: _("customer lists or interests"),
 }
 MAX_OTHER_ADS = 4
+MAX_TITLE_LENGTH = 100
+MAX_QUOTE_LENGTH = 200
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,24 +73,25 @@ class CountryRow:
     """A country in which an ad was shown."""
 
     name: str
-    shown: Exposure
+    exposure: Exposure
     impressions: str
-    first_day: str = ""
+    first_day: str
 
 
 @blueprint.get("/ads/<advertiser_id>/<creative_id>")
 def ad(advertiser_id: str, creative_id: str) -> str:
     """Show an ad, what is known about it, and other ads of its advertiser."""
-    page = services().catalogue.ad(advertiser_id, creative_id)
+    catalogue = services().catalogue
+    page = catalogue.ad(advertiser_id, creative_id)
     stored = page.newest
-    read, domain = services().catalogue.read, stored.domain.name
-    backlog = read(read_backlog, [domain]) if page.awaits_content else Backlog()
+    domain, ad_key = stored.domain.name, (advertiser_id, creative_id)
+    backlog = catalogue.read(read_backlog, [domain]) if page.awaits_content else Backlog()
     stage = _awaited_stage(page, backlog)
     is_htmx = "HX-Request" in request.headers
-    # An open page polls until the ad's content arrives.
+    # An open page polls until the ad's content arrives, and sends the stage that it shows.
     if page.awaits_content and is_htmx and request.args.get("stage") == stage:
-        abort(make_response("", HTTPStatus.NO_CONTENT))  # nothing has changed since the last poll
-    is_unlisted = read(is_any_unlisted, [sighting.domain.name for sighting in page.sightings])
+        abort(make_response("", HTTPStatus.NO_CONTENT))
+    is_unlisted = catalogue.read(is_any_unlisted, [copy.domain.name for copy in page.sightings])
     # Some visitors may not see which other domains are stored here.
     if not may_browse():
         page = replace(page, sightings=[] if stored.domain.advertiser_id else [stored])
@@ -96,22 +100,20 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         "pages/ad.html",
         page=page,
         stored=stored,
-        before=_compared_ad(page, request.args.get("before", "")),
+        earlier_ad=_compared_ad(page, request.args.get("before", "")),
         stage=stage,
         is_unlisted=is_unlisted,
         resumes_at=backlog.resumes_at if stage == "resting" else None,
-        is_unread=page.lacks_words or read(unread_among, domain, [(advertiser_id, creative_id)]),
-        was_asked=is_htmx,
-        unfolded=MAX_EARLIER,  # how many of the text's versions show without expanding
+        is_unread=page.lacks_words or catalogue.read(unread_among, domain, [ad_key]),
+        is_htmx=is_htmx,
+        expanded_versions=MAX_EARLIER,
         title=title_of(stored),
         offer_steps=_price_histories(stored),
         kind=AD_KIND_LABELS[stored.ad.format],
         citation=_format_citation(page),
-        outside=archive_ad(advertiser_id, creative_id),
-        places=_country_rows(page.details),
-        seen_on=[
-            name for platform, name in PLATFORMS.items() if stored.content.was_shown_in(platform)
-        ],
+        archive_url=archive_ad(advertiser_id, creative_id),
+        countries=_country_rows(page.details),
+        seen_on=_seen_platforms(stored),
         platforms=_describe_platforms(page.details),
         included=_targeting_labels(page.details, excluded=False),
         excluded=_targeting_labels(page.details, excluded=True),
@@ -146,12 +148,14 @@ def request_details(advertiser_id: str, creative_id: str) -> Response:
 
 
 def _awaited_stage(page: AdPage, backlog: Backlog) -> str:
-    """Return what the page waits for: OCR, the end of an outage or a cooldown, or the download."""
+    """Return the name of what the page is waiting for."""
     if page.lacks_words:
-        return "words"
+        return "words"  # OCR of the ad's picture
     if backlog.outage:
         return "outage"
-    return "resting" if backlog.resumes_at else "preview"
+    if backlog.resumes_at:
+        return "resting"  # the end of a pause in requests to the archive
+    return "preview"
 
 
 def _compared_ad(page: AdPage, creative_id: str) -> SameAds | None:
@@ -159,49 +163,59 @@ def _compared_ad(page: AdPage, creative_id: str) -> SameAds | None:
     if not (creative_id.isascii() and creative_id.isalnum()):
         return None
     advertiser_id = page.newest.ad.advertiser_id
-    keys = [
-        (copy.domain.name, advertiser_id, creative_id) for copy in (page.newest, *page.sightings)
-    ]
+    copies = (page.newest, *page.sightings)
+    keys = [(copy.domain.name, advertiser_id, creative_id) for copy in copies]
     ads_by_key = services().catalogue.read(read_ads_by_key, keys)
     return next((SameAds((stored,)) for stored in ads_by_key.values()), None)
 
 
 def title_of(stored: StoredAd) -> str:
     """Return the ad's headline or description, or else a title like "Text ad by Oak Ltd"."""
-    words, creative = stored.content.words, stored.ad
-    name = sanitise_text(creative.advertiser_name) or creative.advertiser_id
-    excerpt = ad_text(words.headline or words.description, 100)
-    return excerpt or _("{} by {}").format(AD_KIND_LABELS[creative.format], name)
+    words = stored.content.words
+    excerpt = ad_text(words.headline or words.description, MAX_TITLE_LENGTH)
+    kind = AD_KIND_LABELS[stored.ad.format]
+    return excerpt or _("{} by {}").format(kind, _advertiser_label(stored.ad))
+
+
+def _advertiser_label(creative: Ad) -> str:
+    return sanitise_text(creative.advertiser_name) or creative.advertiser_id
 
 
 def _format_citation(page: AdPage) -> str:
     """Return a citation to paste into a report: text, advertiser, dates, source and URL."""
     stored = page.newest
-    creative, checked_at = stored.ad, page.checks.get(stored.last_fetch_id)
-    excerpt = ad_text(stored.content.words.headline or stored.content.words.description, 200)
-    template = _("{} by {}.") if stored.domain.advertiser_id else _("{} by {} for {}.")
-    attribution = template.format(
-        AD_KIND_LABELS[creative.format],
-        sanitise_text(creative.advertiser_name) or creative.advertiser_id,
-        stored.domain,
+    creative, words = stored.ad, stored.content.words
+    parts = []
+    if excerpt := ad_text(words.headline or words.description, MAX_QUOTE_LENGTH):
+        parts.append(f"“{excerpt}”.")
+    parts.append(_describe_attribution(stored))
+    if creative.first_shown and creative.last_shown:
+        parts.append(_describe_dates(creative.first_shown, creative.last_shown))
+    if stored.content.source is TextOrigin.PICTURE:
+        parts.append(_("Words read from its picture."))
+    if checked_at := page.checks.get(stored.last_fetch_id):
+        parts.append(_("Read from {} on {}.").format(archive_name(), format_moment(checked_at)))
+    url = url_for(
+        "pages.ad",
+        advertiser_id=creative.advertiser_id,
+        creative_id=creative.creative_id,
+        _external=True,
     )
-    source = ""
-    if checked_at:
-        source = _("Read from {} on {}.").format(archive_name(), format_moment(checked_at))
-    parts = [
-        f"“{excerpt}”." if excerpt else "",
-        with_one_full_stop(attribution),
-        _describe_dates(creative),
-        _("Words read from its picture.") if stored.content.source is TextOrigin.PICTURE else "",
-        source,
-        url_for(
-            "pages.ad",
-            advertiser_id=creative.advertiser_id,
-            creative_id=creative.creative_id,
-            _external=True,
-        ),
-    ]
-    return " ".join(filter(None, parts))
+    return " ".join([*parts, url])
+
+
+def _describe_attribution(stored: StoredAd) -> str:
+    kind, advertiser = AD_KIND_LABELS[stored.ad.format], _advertiser_label(stored.ad)
+    if stored.domain.advertiser_id:  # The ad is stored under its advertiser, not under a domain.
+        return with_one_full_stop(_("{} by {}.").format(kind, advertiser))
+    return with_one_full_stop(_("{} by {} for {}.").format(kind, advertiser, stored.domain))
+
+
+def _describe_dates(first_shown: datetime, last_shown: datetime) -> str:
+    first, last = shown_day(first_shown), shown_day(last_shown)
+    if first == last:
+        return _("Shown on {}.").format(first)
+    return _("Shown between {} and {}.").format(first, last)
 
 
 def _price_histories(stored: StoredAd) -> Sequence[tuple[OfferSteps, ReportPeriod]]:
@@ -220,15 +234,6 @@ def _price_histories(stored: StoredAd) -> Sequence[tuple[OfferSteps, ReportPerio
     ]
 
 
-def _describe_dates(ad: Ad) -> str:
-    if not (ad.first_shown and ad.last_shown):
-        return ""
-    first, last = shown_day(ad.first_shown), shown_day(ad.last_shown)
-    if first == last:
-        return _("Shown on {}.").format(first)
-    return _("Shown between {} and {}.").format(first, last)
-
-
 def describe_impressions(shown: Impressions | None) -> str:
     """Format the archive's range of impressions, such as "1,000 to 2,000" or "up to 1,000"."""
     match shown:
@@ -244,12 +249,15 @@ def describe_impressions(shown: Impressions | None) -> str:
 def _country_rows(details: AdDetails | None) -> Sequence[CountryRow]:
     if not (details and details.countries):
         return []
-    rows = (
+    rows = [
         CountryRow(
-            country(code), exposure, _describe_exposure(exposure), describe_first_day(exposure)
+            name=country(code),
+            exposure=exposure,
+            impressions=_describe_exposure(exposure),
+            first_day=describe_first_day(exposure),
         )
         for code, exposure in details.countries.items()
-    )
+    ]
     return sorted(rows, key=lambda row: row.name)
 
 
@@ -260,17 +268,26 @@ def _describe_exposure(exposure: Exposure) -> str:
     return describe_impressions(exposure.impressions)
 
 
+def _seen_platforms(stored: StoredAd) -> Sequence[str]:
+    content = stored.content
+    return [label for platform, label in PLATFORM_LABELS.items() if content.was_shown_in(platform)]
+
+
 def _describe_platforms(details: AdDetails | None) -> Sequence[str]:
     """Return a line for each listed platform, the most used first."""
     impressions = details.platforms if details else {}
     lines = []
     for platform, count in sorted(impressions.items(), key=lambda item: -(item[1].lower or 0)):
-        template = _("{}: {} times") if count.is_some else _("{}: {} times, possibly never")
-        if count == Impressions():
+        if count == Impressions():  # neither bound is known
             template = _("{}: possibly never")
-        lines.append(template.format(PLATFORMS[platform], describe_impressions(count)))
+        elif count.is_some:
+            template = _("{}: {} times")
+        else:
+            template = _("{}: {} times, possibly never")
+        lines.append(template.format(PLATFORM_LABELS[platform], describe_impressions(count)))
     return lines
 
 
 def _targeting_labels(details: AdDetails | None, *, excluded: bool) -> Sequence[str]:
-    return [CRITERIA[kind] for kind in details.audience_by(excluded=excluded)] if details else ()
+    criteria = details.audience_by(excluded=excluded) if details else ()
+    return [TARGETING_LABELS[criterion] for criterion in criteria]

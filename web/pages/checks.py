@@ -1,4 +1,4 @@
-"""The Flask view for the page of one check (`Check`): one download of a domain's ads.
+"""The page of one check, which is one update of a domain's or an advertiser's ads.
 
 A full check reads the whole listing in Google's ad archive. A short check (`is_short`) stops at
 the ads that are already stored, which works only if the listing is in date order.
@@ -30,16 +30,16 @@ from web.http.targets import parse_path_target
 from web.http.visitor import current_user, services
 from web.pages import blueprint
 
-MAX_CHECK_ID = 2**63 - 1
-CARDS = 12
+MAX_CHECK_ID = 2**63 - 1  # PostgreSQL's largest bigint
+MAX_CARDS = 12
 
-OUTCOMES = {
+UNFINISHED_OUTCOMES = {
     CheckState.ACTIVE: _("This check is still running."),
     CheckState.PARTIAL: _("This check ended early. We kept what was found."),
     CheckState.FAILED: _("This check failed."),
     CheckState.CANCELLED: _("This check was stopped on request. We kept what was found."),
 }
-REASONS = {
+REASON_LABELS = {
     CheckReason.PERSON: _("Requested by a person"),
     CheckReason.COMMAND: _("Requested by an operator’s command"),
     CheckReason.IMPORT: _("Requested with a list of domains"),
@@ -59,31 +59,32 @@ class AdSection:
     def cards(self) -> Sequence[SameAds]:
         """The largest groups of equal ads."""
         cards = group_into_cards(self.found.ads)
-        return sorted(cards, key=lambda card: len(card.ads), reverse=True)[:CARDS]
+        return sorted(cards, key=lambda card: len(card.ads), reverse=True)[:MAX_CARDS]
 
 
 @blueprint.get("/domains/<domain>/fetches/<int:fetch_id>")
 @blueprint.get("/advertisers/<advertiser:domain>/fetches/<int:fetch_id>")
 def fetch(domain: str, fetch_id: int) -> str:
     """Show when and why a domain was checked, how that went, and what was new."""
+    catalogue = services().catalogue
     target = parse_path_target(domain)
-    page = services().catalogue.read(read_check, target, min(fetch_id, MAX_CHECK_ID))
+    page = catalogue.read(read_check, target, min(fetch_id, MAX_CHECK_ID))
     check, user = page.check, current_user()
     is_requester = user is not None and check.is_requested_by(user.id)
-    profile = services().catalogue.read(read_profiles, [target.name]).get(target.name)
+    profile = catalogue.read(read_profiles, [target.name]).get(target.name)
     return render_template(
         "pages/fetch.html",
         check=check,
         page=page,
         domain=target.name,
-        title=services().catalogue.read(read_titles, [target])[target],
+        title=catalogue.read(read_titles, [target])[target],
         searched=target.unicode,
-        outcome=_describe_outcome(check, services().catalogue.read(read_outcome, check)),
-        missed=describe_missed_ads(check) if check.state is CheckState.DONE else "",
-        not_covered=POLITICAL_NOTE if profile and profile.is_political else None,
-        reason=_("Requested by you") if is_requester else REASONS[check.reason],
-        read=_describe_download(check),
-        malformed=MALFORMED_NOTE,
+        outcome=_describe_outcome(check, catalogue.read(read_outcome, check)),
+        missed_ads_note=describe_missed_ads(check) if check.state is CheckState.DONE else "",
+        political_note=POLITICAL_NOTE if profile and profile.is_political else None,
+        reason=_("Requested by you") if is_requester else REASON_LABELS[check.reason],
+        download_summary=_describe_download(check),
+        malformed_note=MALFORMED_NOTE,
         total=describe_total(check.total, check),
         groups=[
             AdSection("new", _("New ads"), page.new),
@@ -95,7 +96,7 @@ def fetch(domain: str, fetch_id: int) -> str:
 def _describe_outcome(check: Check, outcome: CheckOutcome) -> str:
     """Return the page's opening sentence: how the check ended and what it found."""
     if check.state is not CheckState.DONE:
-        return OUTCOMES[check.state]
+        return UNFINISHED_OUTCOMES[check.state]
     if check.shrunk:  # almost all known ads were missing
         return MISSING_ADS_NOTE
     if check.lost:  # the number of ads whose removal this check confirmed

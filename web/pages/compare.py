@@ -27,13 +27,12 @@ from web.domain_page.reading import read_domain
 from web.domain_page.selection import PageSelection, selection_from
 from web.pages import blueprint
 
-MAX_COMPARED_DOMAINS = 4
-"""The maximum number of domains that fit side by side."""
+MAX_COMPARED_DOMAINS = 4  # as many as fit side by side
 MAX_INPUT_LENGTH = 5_000  # enough for four long links
 MAX_SUGGESTED_DOMAINS = 8
 ADS_PER_DOMAIN = 2
-ROWS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"))
-"""The row labels, in the order of the figures that `comparison_figures` returns."""
+ROW_LABELS = (_("Shown in the last 30 days"), _("Their advertisers"), _("New"))
+"""In the order of the figures that `comparison_figures` returns."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,10 +42,10 @@ class ComparisonColumn:
     page: DomainPage
     selection: PageSelection
     figures: Sequence[Figure]
-    """The figures for the table's `ROWS`; empty if the domain has no ads."""
+    """The figures for the table's `ROW_LABELS`; empty if the domain has no ads."""
     formats: str
     cards: Sequence[SameAds]
-    without: str
+    remove_url: str
     """The URL of the comparison without this domain."""
 
 
@@ -70,7 +69,7 @@ def compare() -> str:
     return render_template(
         "pages/compare.html",
         columns=columns,
-        rows=list(enumerate(ROWS)),
+        rows=list(enumerate(ROW_LABELS)),
         typed=", ".join(domain.unicode for domain in domains),
         problems=problems,
         partial=describe_partial((page.domain, page.extent) for page in pages),
@@ -115,7 +114,7 @@ def _build_column(domain: DomainName, domains: Sequence[DomainName]) -> Comparis
         figures=comparison_figures(page, selection),
         formats=_describe_formats(page),
         cards=group_into_cards(ads_with_content)[:ADS_PER_DOMAIN],
-        without=_compare_url([other for other in domains if other != domain]),
+        remove_url=_compare_url([other for other in domains if other != domain]),
     )
 
 

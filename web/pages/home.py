@@ -1,4 +1,4 @@
-"""The Flask view for the start page. `site().invented` means a demo with emulated ads."""
+"""The start page: a signed-in user's inbox, or a search field and the busiest domains."""
 
 from collections.abc import Sequence
 from datetime import date
@@ -29,19 +29,21 @@ _MAX_RECENT = 6
 def home() -> str:
     """Show the search field with a signed-in user's inbox, or else with domains to browse."""
     if current_user():
-        return str(current_app.view_functions["watch_list.show"]())  # with that view's rate limit
+        inbox_view = current_app.view_functions["watch_list.show"]  # includes its rate limit
+        return str(inbox_view())
     if not may_browse():
         return render_template("pages/home.html", demo_email=None)
     catalogue = services().catalogue
     now = catalogue.read(read_now)
+    is_demo = site().invented
     return render_template(
         "pages/home.html",
         cards=_read_cards(archive_day(now)),
         recent=catalogue.read(read_recently_checked, _MAX_RECENT),
         now=now,
         counts=catalogue.counts(),
-        demo_email=DEMO_EMAIL if site().invented and _has_demo_list() else None,
-        is_filling=site().invented and _is_demo_loading(),
+        demo_email=DEMO_EMAIL if is_demo and _has_demo_list() else None,
+        is_filling=is_demo and _is_demo_loading(),
     )
 
 
@@ -52,7 +54,8 @@ def _read_cards(today: date) -> str:
     busiest, version = read(read_busiest_with_version, listed, None, today, most=_MAX_BUSIEST)
     if not busiest:
         return ""
-    cache, key = page_cache().inbox_rows, ("start page", request.script_root, *busiest)
+    cache = page_cache().inbox_rows
+    key = ("start page", request.script_root, *busiest)
     html = cache.get(key, version)
     if html is None:
         html = _render_cards([DomainName(name) for name in busiest], today)
@@ -62,14 +65,14 @@ def _read_cards(today: date) -> str:
 
 def _render_cards(domains: Sequence[DomainName], today: date) -> str:
     read = services().catalogue.read
-    counts = read(read_facts, domains, ReportPeriod.until(today), None)
-    # A card has no room for a warning, so the strict rule for clients applies to every domain:
-    # the ads of a newcomer, who may be an impostor, are left out until it has a verdict.
-    facts = read(with_newest_ads, counts, domains, None, clients=domains)
-    advertiser_ids = {stored.ad.advertiser_id for card in facts.values() for stored in card.ads}
+    counts = read(read_facts, domains, ReportPeriod.until(today), viewer=None)
+    # A new advertiser may be an impostor, and a card has no room for a warning. So treat every
+    # domain as a client's, where such an advertiser's ads are left out until it has been reviewed.
+    cards = read(with_newest_ads, counts, domains, viewer=None, clients=domains)
+    advertiser_ids = {stored.ad.advertiser_id for card in cards.values() for stored in card.ads}
     names = read(read_advertiser_names, advertiser_ids)
-    domain_cards = get_template_attribute("pages/domain_cards.html", "domain_cards")
-    html: str = domain_cards(show_side_by_side(facts, today, today), names)
+    render_macro = get_template_attribute("pages/domain_cards.html", "domain_cards")
+    html: str = render_macro(show_side_by_side(cards, today, today), names)
     return html
 
 
@@ -78,7 +81,8 @@ def _is_demo_loading() -> bool:
 
     Text inside pictures is not awaited, because OCR may be slow or disabled.
     """
-    read, domains = services().catalogue.read, {*DEMO_RIVALS, *site().examples}
+    read = services().catalogue.read
+    domains = {*DEMO_RIVALS, *site().examples}
     return read(awaits_count, domains) or read(read_backlog, domains).previews > 0
 
 

@@ -5,10 +5,9 @@ import re
 from flask import Blueprint, Response, url_for
 
 from ppcfetch.errors import NotFound
-from web.http.responses import YEAR_SECONDS
+from web.http.assets import CACHE_FOREVER
 from web.http.visitor import services
 
-FOREVER = f"public, max-age={YEAR_SECONDS}, immutable"
 _HASH_PATTERN = re.compile(r"[0-9a-f]{64}")
 
 blueprint = Blueprint("pictures", __name__)
@@ -20,7 +19,7 @@ def show(name: str) -> Response:
     if not _HASH_PATTERN.fullmatch(name):
         raise NotFound("there is no such picture")
     body = services().catalogue.picture(bytes.fromhex(name))
-    return Response(body, mimetype="image/webp", headers={"Cache-Control": FOREVER})
+    return Response(body, mimetype="image/webp", headers={"Cache-Control": CACHE_FOREVER})
 
 
 def picture_address(digest: bytes) -> str:
