@@ -56,6 +56,8 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     app.extensions["ppcfetch.assets"] = assets.hashed_static_urls()
     app.extensions["ppcfetch.progress"] = SharedProgress(services.catalogue.state)
     app.extensions["ppcfetch.pages"] = PageCache(services.catalogue)
+
+    # Request hooks run in the order in which they are installed, and several depend on it.
     errors.install(app, account.FORMS | password_links.FORMS | second_factor.FORMS)
     if follows_origin:
         origin.install(app, services.catalogue)
@@ -73,13 +75,17 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     template_globals.install(app)
     targets.install(app)
     menu.install(app)
+
     for blueprint in BLUEPRINTS:
         app.register_blueprint(blueprint)
+    # These two wrap the views, so they come after the blueprints.
     rate_limits.install(app, site.limiter_storage)
     double_clicks.cache_form_responses(app)
+
+    # WSGI middleware, from the innermost to the outermost.
     static_urls = app.extensions["ppcfetch.assets"]
-    with_files = assets.StaticFiles(app.wsgi_app, static_urls, https=sends_hsts)
-    wrapped = prefix.UnderPrefix(with_files, site.prefix, app.url_map)
+    with_static_files = assets.StaticFiles(app.wsgi_app, static_urls, https=sends_hsts)
+    with_prefix = prefix.UnderPrefix(with_static_files, site.prefix, app.url_map)
     hops = site.proxy_hops
-    app.wsgi_app = ProxyFix(wrapped, x_for=hops, x_proto=hops, x_host=hops)  # type: ignore[method-assign]
+    app.wsgi_app = ProxyFix(with_prefix, x_for=hops, x_proto=hops, x_host=hops)  # type: ignore[method-assign]
     return app

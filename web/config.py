@@ -80,7 +80,7 @@ class SiteConfig:
     ask_above_pages: int | None = None
     """After this many pages, a domain's first check waits for consent; None if it never does."""
     access_to_real_ads: SiteAccess | None = None
-    """The access if the database holds real ads, whatever the source; None if it is the same."""
+    """Replaces the demo's open access if the database holds real ads; None changes nothing."""
     source_problem: str = ""
     """Why no checks can run, for example because real and sample ads would mix; normally empty."""
     source_advice: str = ""
@@ -125,12 +125,12 @@ def build_site_config(settings: Settings, limiter_storage: str) -> SiteConfig:
     source = find_source(settings)
     invented = source.is_invented
     token, previous_key = settings.metrics_token, settings.previous_secret_key
-    configured_hosts = tuple(filter(None, map(str.strip, settings.trusted_hosts.split(","))))
+    hosts = tuple(name.strip() for name in settings.trusted_hosts.split(",") if name.strip())
     return SiteConfig(
         secret_key=secret_key(settings),
         previous_secret_key=previous_key.get_secret_value() if previous_key else None,
         https=settings.https,
-        trusted_hosts=configured_hosts or _default_trusted_hosts(settings.host),
+        trusted_hosts=hosts or _default_trusted_hosts(settings.host),
         proxy_hops=settings.proxy_hops,
         address=settings.links_to,
         **decide_access(settings, is_demo=invented and not settings.may_be_real),
@@ -159,7 +159,8 @@ def decide_access(settings: Settings, *, is_demo: bool) -> SiteAccess:
     PPCFETCH_PUBLIC=true invites visitors to browse, so by default it also lets them read.
     """
     registration = settings.registration or ("open" if is_demo else "closed")
-    readers = settings.readers or ("everyone" if is_demo or settings.public else "signed-in")
+    default_readers = "everyone" if is_demo or settings.public else "signed-in"
+    readers = settings.readers or default_readers
     return SiteAccess(
         registration=Registration.parse(registration),
         signed_in_only=readers == "signed-in",
@@ -169,4 +170,7 @@ def decide_access(settings: Settings, *, is_demo: bool) -> SiteAccess:
 
 def _default_trusted_hosts(host: str) -> tuple[str, ...]:
     """Return the loopback names if `host` is loopback; otherwise (), which trusts every name."""
-    return (*LOOPBACK_NAMES, f"[{host}]" if ":" in host else host) if is_loopback(host) else ()
+    if not is_loopback(host):
+        return ()
+    is_ipv6 = ":" in host
+    return (*LOOPBACK_NAMES, f"[{host}]" if is_ipv6 else host)

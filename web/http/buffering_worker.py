@@ -25,9 +25,9 @@ from web.http.request_buffer import RequestBuffer, RequestRefused
 
 SECONDS_TO_SEND = 15
 """The time allowed for sending a request. It restarts after every `RECV_BYTES` received."""
-MAX_BUFFERED_BYTES = max(LARGE_FORMS.values())
+MAX_BODY_BYTES = max(LARGE_FORMS.values())
 """The largest request body that any form of the site accepts."""
-MAX_WAITING_BYTES = 64 * 2**20
+MAX_TOTAL_BUFFERED_BYTES = 64 * 2**20
 """The limit on all buffered requests in a process. Above it, only small ones are accepted."""
 RECV_BYTES = 65_536
 SEND_BUFFER_BYTES = 1_048_576
@@ -44,7 +44,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
     `conn.request`, which is None while we only wait for a refused client to disconnect.
     """
 
-    _bytes_in_threads = 0
+    _bytes_in_threads = 0  # the size of the requests that are queued or being handled
 
     def enqueue_req(self, conn: TConn) -> None:
         """Start buffering a new connection, or queue a buffered request for a thread."""
@@ -54,7 +54,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
             return
         conn.sock.setsockopt(SOL_SOCKET, SO_SNDBUF, SEND_BUFFER_BYTES)
         conn.sock.setsockopt(SOL_SOCKET, SO_SNDTIMEO, SOCKET_SEND_TIMEOUT)
-        conn.request = RequestBuffer(MAX_BUFFERED_BYTES)
+        conn.request = RequestBuffer(MAX_BODY_BYTES)
         self._watch(conn)
 
     def on_pending_socket_readable(self, conn: TConn, client: socket) -> None:
@@ -87,22 +87,28 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         """Buffer `data`, and hand the request to gunicorn once it is ready."""
         request: RequestBuffer = conn.request
         blocks_before = request.received // RECV_BYTES
-        raw = request.add(data)
-        if raw is not None:
-            chunks = (raw[i : i + RECV_BYTES] for i in range(0, len(raw), RECV_BYTES))
-            conn.parser = RequestParser(self.cfg, chunks, conn.client)
-            # Gunicorn now sets `data_ready`, and calls `enqueue_req` a second time.
-            super().on_pending_socket_readable(conn, conn.sock)
-        elif interim := request.interim_response():
-            conn.sock.sendall(interim)
+        raw_request = request.add(data)
+        if raw_request is not None:
+            self._hand_over(conn, raw_request)
+        elif continue_response := request.interim_response():
+            conn.sock.sendall(continue_response)
         elif request.received // RECV_BYTES > blocks_before:
-            # Another full block has arrived: enforce the memory limit, then restart the timeout.
-            buffered = sum(other.request.received for other in self.pending_conns if other.request)
-            if buffered + self._bytes_in_threads > MAX_WAITING_BYTES:
-                reason = "Too many uploads are running. Please try again in a minute."
-                raise RequestRefused(HTTPStatus.SERVICE_UNAVAILABLE, reason)
+            self._enforce_memory_limit()
+            # Another full block has arrived, so restart the timeout.
             self._unwatch(conn)
             self._watch(conn)
+
+    def _hand_over(self, conn: TConn, raw: bytes) -> None:
+        """Let gunicorn parse the buffered request. It then calls `enqueue_req` a second time."""
+        chunks = (raw[start : start + RECV_BYTES] for start in range(0, len(raw), RECV_BYTES))
+        conn.parser = RequestParser(self.cfg, chunks, conn.client)
+        super().on_pending_socket_readable(conn, conn.sock)  # This sets `conn.data_ready`.
+
+    def _enforce_memory_limit(self) -> None:
+        pending_bytes = sum(conn.request.received for conn in self.pending_conns if conn.request)
+        if pending_bytes + self._bytes_in_threads > MAX_TOTAL_BUFFERED_BYTES:
+            reason = "Too many uploads are running. Please try again in a minute."
+            raise RequestRefused(HTTPStatus.SERVICE_UNAVAILABLE, reason)
 
     def _linger(self, conn: TConn, response: bytes = b"") -> None:
         """Send `response`, then discard input until the client disconnects or times out.

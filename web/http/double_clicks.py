@@ -62,15 +62,15 @@ def install(app: Flask) -> None:
         if request.endpoint not in ONE_TIME_ENDPOINTS or is_cross_site(request):
             return None
         limit_form_size()
-        # `form_responses` is the cache in Redis, and `StreamUnavailable` means that Redis is down.
-        if request.form.get(TOKEN_FIELD):
-            cache = services().form_responses
-            with suppress(StreamUnavailable):
-                key = _submission_key()
-                # Wait for an earlier submission's response, or reserve the key for this one.
-                if cached := cache.claim(key):
-                    return _replay_response(cached)
-                g.form_claim = cache, key
+        if not request.form.get(TOKEN_FIELD):
+            return None
+        cache = services().form_responses
+        with suppress(StreamUnavailable):  # Redis is down
+            key = _submission_key()
+            # Wait for an earlier submission's response, or reserve the key for this one.
+            if cached := cache.claim(key):
+                return _replay_response(cached)
+            g.form_claim = cache, key
         return None
 
     @app.teardown_request
@@ -97,9 +97,9 @@ def _with_caching(view: Callable[..., object]) -> Callable[..., Response]:
             cache, key = g.pop("form_claim")
             # The view may have changed the session, and the duplicate may carry either cookie.
             tokens = [old_token, _browser_token()]
-            entry = [tokens, response.get_data(as_text=True), response.status, [*response.headers]]
+            body, headers = response.get_data(as_text=True), list(response.headers)
             with suppress(StreamUnavailable):
-                cache.keep(key, json.dumps(entry).encode())
+                cache.keep(key, json.dumps([tokens, body, response.status, headers]).encode())
         return response
 
     return wrapper
@@ -108,10 +108,11 @@ def _with_caching(view: Callable[..., object]) -> Callable[..., Response]:
 def _replay_response(cached: bytes) -> Response | None:
     """Rebuild a cached response, or return None if it belongs to another browser."""
     tokens, body, status, headers = json.loads(cached)
-    if not any(hmac.compare_digest(_browser_token().encode(), token.encode()) for token in tokens):
+    own_token = _browser_token().encode()
+    if not any(hmac.compare_digest(own_token, token.encode()) for token in tokens):
         return None
     keep_private()
-    return Response(body, status, [*map(tuple, headers)])
+    return Response(body, status, [(name, value) for name, value in headers])
 
 
 def _browser_token() -> str:
@@ -120,5 +121,5 @@ def _browser_token() -> str:
 
 
 def _submission_key() -> bytes:
-    form = json.dumps(["double click", request.url, [*request.form.lists()]])
+    form = json.dumps(["double click", request.url, list(request.form.lists())])
     return hmac.digest(site().secret_key.encode(), form.encode(), "sha256")

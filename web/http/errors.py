@@ -42,7 +42,7 @@ from web.http.return_path import return_url
 from web.http.unsent import is_long_form, show_unsent
 from web.http.visitor import current_user, is_api, keep_private
 
-EXPLANATIONS = {
+DEFAULT_EXPLANATIONS = {
     400: (
         _("Invalid request"),
         _("The address or the form is not valid. Please go back and try again."),
@@ -59,12 +59,12 @@ EXPLANATIONS = {
         _("Our database is not responding. Nothing was changed. Please try again shortly."),
     ),
 }
-"""The error page's default (title, text) for each HTTP status."""
+"""The error page's (title, text) for each HTTP status."""
 ERROR_HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
 """The headers that are copied from an HTTPException to the error response."""
 RETRY_SECONDS = 10
 WRONG_HOST = _("This site is not available under this name.") + "\n"
-STATUSES = {
+STATUS_BY_ERROR = {
     InvalidAdvertiser: 404,  # like any other unknown ID
     InvalidDomain: 400,
     InvalidFilter: 400,
@@ -78,38 +78,46 @@ FormRenderer = Callable[[int, str], BaseResponse]
 """A function that renders a form again, given the HTTP status and the error message."""
 
 
-def install(app: Flask, forms: Mapping[str, FormRenderer]) -> None:
-    """Register the error handler. `forms` maps endpoints to functions that redisplay their form."""
+def install(app: Flask, form_renderers: Mapping[str, FormRenderer]) -> None:
+    """Register the error handler. `form_renderers` redisplay rejected forms, by endpoint."""
+    app.register_error_handler(Exception, lambda error: _handle_error(error, form_renderers))
 
-    def handle_error(error: Exception) -> BaseResponse:
-        if isinstance(error, SecurityError):
-            # Plain text, because a page's links cannot be built without a trusted host name.
-            return Response(WRONG_HOST, HTTPStatus.BAD_REQUEST, mimetype="text/plain")
-        status = _status_of(error)
-        if is_api():
-            return _api_error(status, error)
-        # Repair a link that was pasted with trailing punctuation, as in `/domains/oak.example).`
-        if _is_broken_link(status) and (url := url_without_stray_ending()):
-            keep_private()  # It may be a secret link.
-            return redirect(url, HTTPStatus.MOVED_PERMANENTLY)
-        text = _specific_message(error) or _default_explanation(status)[1]
-        _log(status, error)
-        _resolve_user(status)
-        # Try to keep the user at a rejected form. An oversized form cannot be read at all.
-        response = None
-        if request.method not in SAFE_METHODS and status != HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
-            render_form = forms.get(request.endpoint or "")
-            if render_form:
-                response = render_form(status, text)
-            elif is_long_form():  # it has much typed text, which must not be lost
-                response = show_unsent(status, _with_request_id(status, text))
-            else:
-                response = _redirect_back(status, text, error)
-        response = response or _error_page(status, _title_of(status, error), text)
-        response.headers.extend(_headers_of(error))
-        return response
 
-    app.register_error_handler(Exception, handle_error)
+def _handle_error(error: Exception, form_renderers: Mapping[str, FormRenderer]) -> BaseResponse:
+    if isinstance(error, SecurityError):
+        # Plain text, because a page's links cannot be built without a trusted host name.
+        return Response(WRONG_HOST, HTTPStatus.BAD_REQUEST, mimetype="text/plain")
+    status = _status_of(error)
+    if is_api():
+        return _api_error(status, error)
+    # Repair a link that was pasted with trailing punctuation, as in `/domains/oak.example).`
+    if _is_broken_link(status) and (url := url_without_stray_ending()):
+        keep_private()  # It may be a secret link.
+        return redirect(url, HTTPStatus.MOVED_PERMANENTLY)
+    title, default_text = _default_explanation(status)
+    if isinstance(error, ClosedAfterRestore):  # This may last for much longer than a moment.
+        title = _("Closed for now")
+    text = _specific_message(error) or default_text
+    _log(status, error)
+    _resolve_user(status)
+    response = _return_to_form(status, text, error, form_renderers)
+    response = response or _error_page(status, title, text)
+    response.headers.extend(_headers_of(error))
+    return response
+
+
+def _return_to_form(
+    status: int, text: str, error: Exception, form_renderers: Mapping[str, FormRenderer]
+) -> BaseResponse | None:
+    """Return a response that keeps the user at a rejected form, or None if that is impossible."""
+    # An oversized form cannot be read at all.
+    if request.method in SAFE_METHODS or status == HTTPStatus.REQUEST_ENTITY_TOO_LARGE:
+        return None
+    if render_form := form_renderers.get(request.endpoint or ""):
+        return render_form(status, text)
+    if is_long_form():  # Its typed text must not be lost.
+        return show_unsent(status, _with_request_id(status, text))
+    return _redirect_back(status, text, error)
 
 
 def _is_broken_link(status: int) -> bool:
@@ -129,9 +137,8 @@ def _api_error(status: int, error: Exception) -> BaseResponse:
         detail = _specific_message(error)
     errors = error.errors if isinstance(error, InvalidApiRequest) else None
     reference = request_id() if status >= HTTPStatus.INTERNAL_SERVER_ERROR else None
-    response = problem_response(
-        status, detail or _default_explanation(status)[1], errors, reference
-    )
+    _title, default_text = _default_explanation(status)
+    response = problem_response(status, detail or default_text, errors, reference)
     response.headers.extend(_headers_of(error))
     return response
 
@@ -139,7 +146,10 @@ def _api_error(status: int, error: Exception) -> BaseResponse:
 def _status_of(error: Exception) -> int:
     if isinstance(error, HTTPException):
         return error.code or 500
-    return next((status for kind, status in STATUSES.items() if isinstance(error, kind)), 500)
+    for error_class, status in STATUS_BY_ERROR.items():
+        if isinstance(error, error_class):
+            return status
+    return 500
 
 
 def _specific_message(error: Exception) -> str | None:
@@ -172,7 +182,8 @@ def _too_large_message() -> str:
 
 
 def _default_explanation(status: int) -> tuple[str, str]:
-    return EXPLANATIONS.get(status) or EXPLANATIONS[400 if status < 500 else 500]  # noqa: PLR2004
+    fallback = 400 if status < HTTPStatus.INTERNAL_SERVER_ERROR else 500
+    return DEFAULT_EXPLANATIONS.get(status, DEFAULT_EXPLANATIONS[fallback])
 
 
 def _headers_of(error: Exception) -> Mapping[str, str]:
@@ -218,12 +229,6 @@ def _with_request_id(status: int, text: str) -> str:
     if status < HTTPStatus.INTERNAL_SERVER_ERROR:
         return text
     return " ".join((text, _("Reference: {}").format(request_id())))
-
-
-def _title_of(status: int, error: Exception) -> str:
-    if isinstance(error, ClosedAfterRestore):  # It may last for much longer than a moment.
-        return _("Closed for now")
-    return _default_explanation(status)[0]
 
 
 def _error_page(status: int, title: str, text: str) -> Response:

@@ -58,7 +58,8 @@ class Health:
     @property
     def stops_jobs(self) -> bool:
         """Whether a server is known to keep jobs from running. A slow probe proves nothing."""
-        return not self.takes_writes or not (self.stream or self.is_stream_slow)
+        is_redis_down = not self.stream and not self.is_stream_slow
+        return is_redis_down or not self.takes_writes
 
     @property
     def is_ready(self) -> bool:
@@ -125,11 +126,13 @@ class HealthChecker:
     def _start_probe(self, name: str) -> "Future[Any]":
         """Return the future of a running or recently successful probe, or start a new probe."""
         with self._lock:
-            future, started_at = self._latest_probes.get(name, (None, 0.0))
-            is_recent = self._now() - started_at < PROBE_RESULT_TTL.total_seconds()
-            if future is None or (future.done() and (future.exception() or not is_recent)):
-                future = self._executor.submit(self._probes[name])
-                self._latest_probes[name] = future, self._now()
+            if name in self._latest_probes:
+                future, started_at = self._latest_probes[name]
+                is_recent = self._now() - started_at < PROBE_RESULT_TTL.total_seconds()
+                if not future.done() or (is_recent and future.exception() is None):
+                    return future
+            future = self._executor.submit(self._probes[name])
+            self._latest_probes[name] = future, self._now()
             return future
 
     def _await_error(self, future: "Future[Any]", deadline: float) -> str:

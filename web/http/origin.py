@@ -6,7 +6,7 @@ query detects that this release has become too old for the schema, and that the 
 a restore.
 """
 
-from contextlib import nullcontext, suppress
+from contextlib import suppress
 from dataclasses import replace
 from threading import Lock
 from time import monotonic
@@ -29,13 +29,13 @@ _HEALTH_PATHS = frozenset({"/livez", "/readyz"})
 def install(app: Flask, catalogue: Catalogue) -> None:
     """Add the hook that updates the configuration. Call this before adding hooks that read it.
 
-    Until the database has answered once, every request asks it, and only monitoring works without
-    an answer: the database may hold real ads, or have been restored.
+    The database may hold real ads or have been restored. So until it has been read once, every
+    request except monitoring fails while it is down. Later, the last configuration stays in use.
     """
     initial: SiteConfig = app.extensions["ppcfetch.site"]
     app.extensions["ppcfetch.site"] = initial.without_demo_access()
     lock = Lock()
-    recheck_at: float | None = None
+    recheck_at: float | None = None  # None until the database has been read once
 
     def update_config() -> None:
         origin, outdated, is_closed = catalogue.read(
@@ -47,14 +47,17 @@ def install(app: Flask, catalogue: Catalogue) -> None:
             app.extensions["ppcfetch.pages"] = PageCache(catalogue)
 
     @app.before_request
-    def follow_origin() -> None:
+    def update_config_if_due() -> None:
         nonlocal recheck_at
         if request.path in _HEALTH_PATHS:
             return
         if recheck_at is None:
-            with suppress(DatabaseUnavailable) if request.path == "/metrics" else nullcontext():
+            try:
                 update_config()
                 recheck_at = monotonic() + _RECHECK_SECONDS
+            except DatabaseUnavailable:
+                if request.path != "/metrics":
+                    raise
         elif monotonic() >= recheck_at and lock.acquire(blocking=False):
             try:
                 with suppress(DatabaseUnavailable):
@@ -75,6 +78,6 @@ def _apply_origin(initial: SiteConfig, origin: DataOrigin) -> SiteConfig:
     if origin.kind is AdKind.INVENTED:
         return replace(config, invented=True, archive_site=None)
     if origin.kind is AdKind.REAL:
-        closed = config.without_demo_access()
-        return replace(closed, invented=False, archive_site=PUBLIC_ARCHIVE, examples=())
+        restricted = config.without_demo_access()
+        return replace(restricted, invented=False, archive_site=PUBLIC_ARCHIVE, examples=())
     return config

@@ -14,20 +14,16 @@ from flask import Flask, redirect, request, url_for
 from werkzeug.exceptions import Forbidden, SecurityError
 from werkzeug.wrappers import Response
 
-from web.http.return_path import return_url
+from web.http.return_path import SIGN_IN_ENDPOINTS, return_url
 from web.http.targets import is_about_advertiser
 from web.http.unsent import is_long_form
 from web.http.visitor import current_session, current_user, is_api, keep_private, site, unauthorized
 
-PORT = re.compile(r":\d+$")
+_PORT_PATTERN = re.compile(r":\d+$")
 
-ALWAYS_OPEN = frozenset(
+ALWAYS_OPEN = SIGN_IN_ENDPOINTS | frozenset(
     {
-        "accounts.send_register",
-        "accounts.send_sign_in",
         "accounts.send_sign_out",
-        "accounts.show_register",
-        "accounts.show_sign_in",
         "api.openapi",
         "health.livez",
         "health.metrics",
@@ -39,17 +35,11 @@ ALWAYS_OPEN = frozenset(
         "pages.favicon",
         "pages.robots",
         "pages.watch_feed",
-        "passwords.send",
-        "passwords.set_new",
-        "passwords.show_forgotten",
-        "passwords.show_new",
         "pictures.show",
         "lists.load_offers",
         "reports.show",
         "reports.show_logo",
         "reports.show_style",
-        "second_factor.ask_code",
-        "second_factor.send_code",
     }
 )
 """Endpoints that need no sign-in, even if the site is restricted to signed-in users.
@@ -209,6 +199,7 @@ SIGNED_IN = frozenset(
     }
 )
 """Endpoints that require a signed-in user or, in the API, a key."""
+_USER_ENDPOINTS = PUBLIC | SIGNED_IN
 _SECOND_FACTOR_SETUP = frozenset({"second_factor.show", "second_factor.turn_on"})
 """The only protected endpoints available to a user who must still set up a second factor."""
 OPERATOR_BLUEPRINT = "ops"
@@ -239,36 +230,43 @@ def _authorise_request() -> Response | None:
     Raises: Unauthorized, Forbidden.
     """
     endpoint = request.endpoint
-    # First deal with API keys, and with users who have not set up a required second factor.
     if is_api():
-        user = current_user()  # a wrong key is refused, even where none is needed
-        if user is None and endpoint is not None and not _allows_anonymous(endpoint):
-            raise unauthorized("This needs an API key. Create one on your account page.")
+        _check_api_key(endpoint)
     elif _needs_second_factor_setup(endpoint):
         if is_long_form():
             raise Forbidden("set up a second factor first")
-        setup_redirect = _redirect_window(url_for("second_factor.show"))
-        return None if endpoint in _SECOND_FACTOR_SETUP else setup_redirect
-    # Allow what the visitor may use. Without an endpoint, Flask reports its own routing error.
+        if endpoint in _SECOND_FACTOR_SETUP:
+            return None
+        return _redirect_window(url_for("second_factor.show"))
+    # Without an endpoint, Flask reports its own routing error.
     if endpoint is None or _allows_anonymous(endpoint):
         return None
     keep_private()
-    if request.blueprint == OPERATOR_BLUEPRINT:
-        user = current_user()
-        if user and user.operator:
-            return None
-    allows_users = endpoint in PUBLIC | SIGNED_IN
-    if allows_users and current_user():
+    if _allows_current_user(endpoint):
         return None
-    # Access is denied. Offer to sign in if that could help.
     next_url = return_url()
-    if (allows_users or _is_anonymous_console_visit()) and next_url and not is_long_form():
+    could_signing_in_help = endpoint in _USER_ENDPOINTS or _is_anonymous_console_visit()
+    if could_signing_in_help and next_url and not is_long_form():
         return _redirect_window(url_for("accounts.show_sign_in", next=next_url))
     raise Forbidden("sign in first")
 
 
+def _check_api_key(endpoint: str | None) -> None:
+    user = current_user()  # This refuses an invalid key, even where no key is needed.
+    if user is None and endpoint is not None and not _allows_anonymous(endpoint):
+        raise unauthorized("This needs an API key. Create one on your account page.")
+
+
+def _allows_current_user(endpoint: str) -> bool:
+    if request.blueprint == OPERATOR_BLUEPRINT:
+        user = current_user()
+        if user and user.operator:
+            return True
+    return endpoint in _USER_ENDPOINTS and current_user() is not None
+
+
 def _redirect_window(url: str) -> Response:
-    """Redirect to a page. After a normal redirect, htmx would put that page inside the open one."""
+    """Redirect the whole window. htmx would embed a normal redirect's target in the open page."""
     if "HX-Request" in request.headers:
         return Response(status=HTTPStatus.NO_CONTENT, headers={"HX-Redirect": url})
     return redirect(url, HTTPStatus.SEE_OTHER)
@@ -295,15 +293,17 @@ def _allows_anonymous(endpoint: str) -> bool:
     """Return whether the site's settings allow this request without signing in."""
     if endpoint in ALWAYS_OPEN:
         return True
+    if endpoint not in PUBLIC or site().signed_in_only:
+        return False
     # An advertiser's pages name its domains, so they too reveal what users have looked up.
     is_browsing = endpoint in BROWSING or is_about_advertiser()
-    return endpoint in PUBLIC and not site().signed_in_only and (site().public or not is_browsing)
+    return site().public or not is_browsing
 
 
 def is_trusted(host: str, names: Collection[str]) -> bool:
     """Return whether `host` is in `names`, ignoring ports. Empty `names` trusts every host."""
-    return not names or _without_port(host) in set(map(_without_port, names))
+    return not names or _without_port(host) in {_without_port(name) for name in names}
 
 
 def _without_port(host: str) -> str:
-    return PORT.sub("", host.lower())
+    return _PORT_PATTERN.sub("", host.lower())

@@ -27,23 +27,7 @@ from web.http.visitor import current_session, current_user, key_owner, site
 
 View = Callable[..., Any]
 
-API_READS = (
-    "get_ad",
-    "get_advertiser",
-    "get_advertiser_check",
-    "list_advertiser_ads",
-    "list_advertiser_checks",
-    "get_check",
-    "get_domain",
-    "get_suggestions",
-    "list_ads",
-    "list_checks",
-    "list_lists",
-    "search",
-)
-"""The read-only API endpoints that each allow 300 requests a minute."""
-
-SITE_NETWORK_BITS = 64
+IPV6_PREFIX_LENGTH = 64
 """An IPv6 visitor usually controls a whole /64 network, so its addresses share one counter."""
 LIMITER_KEY_PREFIX = "{ppcfetch}:limit"
 """The key prefix of the counters. Our Redis users cannot access keys outside `{ppcfetch}:`."""
@@ -57,7 +41,7 @@ def visitor_network() -> str:
     except ValueError:
         return remote_addr
     if isinstance(address, IPv6Address):
-        return str(address.ipv4_mapped or ip_network((address, SITE_NETWORK_BITS), strict=False))
+        return str(address.ipv4_mapped or ip_network((address, IPV6_PREFIX_LENGTH), strict=False))
     return remote_addr
 
 
@@ -97,7 +81,18 @@ def key_or_network() -> str:
 
 
 ENDPOINT_LIMITS = (
-    *((f"api.{name}", "300 per minute", key_or_network) for name in API_READS),
+    ("api.get_ad", "300 per minute", key_or_network),
+    ("api.get_advertiser", "300 per minute", key_or_network),
+    ("api.get_advertiser_check", "300 per minute", key_or_network),
+    ("api.list_advertiser_ads", "300 per minute", key_or_network),
+    ("api.list_advertiser_checks", "300 per minute", key_or_network),
+    ("api.get_check", "300 per minute", key_or_network),
+    ("api.get_domain", "300 per minute", key_or_network),
+    ("api.get_suggestions", "300 per minute", key_or_network),
+    ("api.list_ads", "300 per minute", key_or_network),
+    ("api.list_checks", "300 per minute", key_or_network),
+    ("api.list_lists", "300 per minute", key_or_network),
+    ("api.search", "300 per minute", key_or_network),
     ("api.look_up", "30 per minute", key_or_network),
     ("api.list_offers", "30 per minute", user_or_network),
     ("api.get_list", "60 per minute", user_or_network),

@@ -26,7 +26,7 @@ def request_look_up(
 
     Raises: AlreadyFresh, TooManyActive, BudgetUsed.
     """
-    wanted = CheckRequest(
+    check_request = CheckRequest(
         domain,
         CheckReason.PERSON,
         asked_by=user_id,
@@ -37,7 +37,8 @@ def request_look_up(
         is_unattended=_is_api_request(),
         is_visit=is_visit,
     )
-    return request_check(wanted, checks=services().checks, publisher=services().publisher).check
+    result = request_check(check_request, checks=services().checks, publisher=services().publisher)
+    return result.check
 
 
 def user_actions() -> UserActions:
@@ -61,7 +62,7 @@ def _is_api_request() -> bool:
 
 
 def _accepted_searches() -> int | None:
-    """Return the highest cost that the form has shown the user. An API client is shown none."""
+    """Return the maximum number of paid searches that the form showed; None in the API."""
     return None if _is_api_request() else request.form.get("max_searches", type=int)
 
 

@@ -9,7 +9,7 @@ from web.http.forms import SAFE_METHODS
 from web.http.responses import SECRET_PATH
 from web.rendering.formatting import safe_path
 
-SIGNING_IN = frozenset(
+SIGN_IN_ENDPOINTS = frozenset(
     {
         "accounts.send_register",
         "accounts.send_sign_in",
@@ -23,7 +23,7 @@ SIGNING_IN = frozenset(
         "second_factor.send_code",
     }
 )
-"""The endpoints of the sign-in flow, which pass the return URL along in `next`."""
+"""The sign-in flow. It is open to everybody, and passes the return URL along in `next`."""
 
 MAX_QUOTED_LENGTH = 2_000
 """Longer URLs lose their query string, since servers refuse long request lines."""
@@ -40,7 +40,7 @@ def return_url() -> str | None:
     """
     if request.path.startswith(SECRET_PATH):
         return None  # an error page would put the secret in its link to sign in
-    if request.endpoint in SIGNING_IN:
+    if request.endpoint in SIGN_IN_ENDPOINTS:
         return safe_path(_next_parameter(), "") or None
     if request.method not in SAFE_METHODS or "HX-Request" in request.headers:
         return _local_referrer()

@@ -41,9 +41,10 @@ The rest of such a field's name is a domain, or the key of a report's row."""
 
 def label_of(field: str) -> str | None:
     """Return a text field's label, else None: `name:oak.example` gives "Name for oak.example"."""
-    kind, colon, key = field.partition(":")
-    label = _LABELS.get(kind + colon)
-    return label.format(key.partition("/")[0]) if label else None
+    prefix, colon, key = field.partition(":")
+    label = _LABELS.get(prefix + colon)
+    domain = key.partition("/")[0]
+    return label.format(domain) if label else None
 
 
 def is_long_form() -> bool:
@@ -63,8 +64,8 @@ def show_unsent(status: int, reason: str) -> Response:
     is_other_user = is_of_another_account()
     text_fields, hidden_fields = [], []
     for field, value in request.form.items(multi=True):
-        label = None if is_other_user or not value.strip() else label_of(field)
-        if label:
+        label = label_of(field)
+        if label and value.strip() and not is_other_user:
             text_fields.append((field, label, value))
         elif field != TOKEN_FIELD:
             hidden_fields.append((field, value))
