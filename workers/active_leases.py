@@ -24,41 +24,36 @@ class ActiveLease:
         *,
         limits: LeaseLimits,
         now: Callable[[], float],
-        asked: float,
+        requested_at: float,
     ) -> None:
-        """`asked` is when the lease was requested, which counts as its first heartbeat."""
-        self._lease = lease
+        """The request for the lease, at `requested_at`, counts as its first heartbeat."""
+        self.lease = lease  # Holds the job as of its last saved step.
         self.delivery = delivery
-        self.pages = 0  # The steps saved under this lease.
-        self.began = asked
+        self.saved_steps = 0  # Under this lease only.
+        self.started_at = requested_at
         self.revoked_at: float | None = None
         self._revoke_reason = ""
-        self._last_heartbeat_at = asked
-        self._last_progress_at = asked
+        self._last_heartbeat_at = requested_at
+        self._last_progress_at = requested_at
         self._limits = limits
         self._now = now
 
     @property
-    def lease(self) -> Lease:
-        """The lease, with the job as of its last saved step."""
-        return self._lease
-
-    @property
-    def ended(self) -> bool:
+    def is_done(self) -> bool:
         """Whether the job has saved its final step."""
-        return self._lease.job.state is JobState.DONE
+        return self.lease.job.state is JobState.DONE
 
     @property
     def is_suspect(self) -> bool:
-        """Whether the job may have killed several workers lately, or one since its last step."""
+        """Whether the job may crash workers: it lost one since its last step, or several lately."""
         # `starts` counts this lease, and those lost to a crash or hang since the last saved step.
-        return self._lease.job.starts > 1 or self._lease.crashes_often
+        return self.lease.job.starts > 1 or self.lease.crashes_often
 
     @property
     def should_yield_to_suspects(self) -> bool:
         """Whether a job that often crashes workers should now let the next suspect run."""
-        ran_long_enough = self._now() - self.began >= self._limits.renew.total_seconds()
-        return self._lease.crashes_often and self.pages > 0 and ran_long_enough
+        ran_long_enough = self._now() - self.started_at >= self._limits.renew.total_seconds()
+        return self.lease.crashes_often and self.saved_steps > 0 and ran_long_enough
 
     def check(self) -> None:
         """Raise LeaseLost if the lease was revoked or its last accepted heartbeat is too old."""
@@ -66,13 +61,13 @@ class ActiveLease:
             raise LeaseLost(self._revoke_reason)
         elapsed = self._now() - self._last_heartbeat_at
         if elapsed > self._limits.local_deadline.total_seconds():
-            message = f"no heartbeat of job {self._lease.job.id} was accepted for {elapsed:.1f} s"
+            message = f"no heartbeat of job {self.lease.job.id} was accepted for {elapsed:.1f} s"
             raise LeaseLost(message)
 
     def advanced(self, job: Job) -> None:
         """Record a saved step and restart the stall timer; `job` is the updated job."""
-        self._lease = replace(self._lease, job=job)
-        self.pages += 1
+        self.lease = replace(self.lease, job=job)
+        self.saved_steps += 1
         self._last_progress_at = self._now()
 
     def record_heartbeat(self, sent_at: float) -> None:
@@ -139,7 +134,7 @@ class ActiveLeases:
         with self._lock:
             return (*self._superseded, *self._by_job_id.values())
 
-    def of(self, job_id: int) -> ActiveLease | None:
+    def get(self, job_id: int) -> ActiveLease | None:
         """Return the newest lease of a job, None when there is none."""
         with self._lock:
             return self._by_job_id.get(job_id)

@@ -21,15 +21,15 @@ class Admitter:
     """Admits waiting jobs after others were leased or ended. Wake-ups are merged into one poll."""
 
     def __init__(self, ports: WorkerPorts, *, woken: Signal) -> None:
-        self._store = ports.due
+        self._store = ports.sweep_store
         self._publisher = ports.publisher
         self._clock = ports.clock
         self._woken = woken
         self._requeued: deque[int] = deque()
 
-    def wake(self, requeued: Iterable[int]) -> None:
-        """Request a poll. `requeued` has IDs of just requeued jobs, which may need a message."""
-        self._requeued.extend(requeued)
+    def wake(self, requeued_ids: Iterable[int] = ()) -> None:
+        """Request a poll. `requeued_ids` are jobs that may need a new message."""
+        self._requeued.extend(requeued_ids)
         self._woken.set()
 
     def run(self) -> None:
@@ -37,15 +37,17 @@ class Admitter:
         while True:
             self._woken.wait()
             self._woken.clear()
-            if not self.look():
+            if not self.poll():
                 self._clock.sleep(IDLE_DELAY_SECONDS)
 
-    def look(self) -> int:
+    def poll(self) -> int:
         """Admit and publish jobs; return how many. After a failure, the next sweep catches up."""
         # Pop the IDs singly, because other threads may be appending more.
-        requeued = [self._requeued.popleft() for _ in range(len(self._requeued))]
+        job_ids = [self._requeued.popleft() for _ in range(len(self._requeued))]
         try:
-            return admit_and_publish(due=self._store, publisher=self._publisher, again=requeued)
+            return admit_and_publish(
+                store=self._store, publisher=self._publisher, requeued_ids=job_ids
+            )
         except Unavailable as error:
             structlog.get_logger().warning("admission.failed", error=str(error))
             return 0

@@ -2,8 +2,6 @@
 
 A worker is dead if, for `GRACE_SECONDS`, it has neither a database session nor a sign of life (a
 short-lived Redis key). `Receiver` calls this module in each scan of the pending messages.
-
-An *absence* is a lease whose worker has no database session; see `Presence.absences`.
 """
 
 from collections.abc import Sequence
@@ -30,19 +28,19 @@ class DeadWorkerDetector:
         self._presence = ports.presence
         self._signs = ports.signs_of_life
         self._clock = ports.clock
-        # When each absence was first seen: for those of this scan, and those of the previous scan.
-        self._absent_since: dict[SessionlessLease, float] = {}
-        self._last_scan: dict[SessionlessLease, float] = {}
+        # Since when each lease's worker has seemed dead, as seen by this scan and the previous one.
+        self._current_scan: dict[SessionlessLease, float] = {}
+        self._previous_scan: dict[SessionlessLease, float] = {}
 
     def begin_scan(self) -> None:
-        """Start a new scan, keeping only the absences that the previous scan saw."""
-        self._last_scan, self._absent_since = self._absent_since, {}
+        """Start a new scan, remembering only the leases that the previous scan saw."""
+        self._previous_scan, self._current_scan = self._current_scan, {}
         self.has_disconnected_worker = False
         self.has_unconfirmed_death = False
 
     def continue_from(self, startup_scan: StartupScan) -> None:
         """Count the scan that this process ran while it was starting as the latest scan."""
-        self._absent_since = dict.fromkeys(startup_scan.leases, startup_scan.ended_at)
+        self._current_scan = dict.fromkeys(startup_scan.leases, startup_scan.ended_at)
         self.has_unconfirmed_death = True
 
     def expire_dead_leases(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
@@ -55,43 +53,46 @@ class DeadWorkerDetector:
         if self._presence is None or self._signs is None or not job_ids:
             return []
         queried_at = self._clock.monotonic()
-        absences = self._presence.absences(job_ids)
-        seemingly_dead = self._without_sign_of_life(absences, self._signs)
+        sessionless = self._presence.sessionless_leases(job_ids)
+        seemingly_dead = self._without_sign_of_life(sessionless, self._signs)
         dead = self._confirm_deaths(seemingly_dead, queried_at)
 
-        unexpired = [absence for absence in dead if not absence.is_expired]
+        unexpired = [lease for lease in dead if not lease.is_expired]
         if unexpired:
             self._presence.expire(unexpired)
             structlog.get_logger().info(
                 "worker.absent",
-                holders=sorted({absence.consumer for absence in unexpired}),
-                jobs=[absence.job_id for absence in unexpired],
+                holders=sorted({lease.consumer for lease in unexpired}),
+                jobs=[lease.job_id for lease in unexpired],
             )
-        dead_leases = {(absence.job_id, absence.consumer) for absence in dead}
+        dead_leases = {(lease.job_id, lease.consumer) for lease in dead}
         return [
-            entry for entry in deliveries if (entry.job_id, entry.token.consumer) in dead_leases
+            delivery
+            for delivery in deliveries
+            if (delivery.job_id, delivery.token.consumer) in dead_leases
         ]
 
     def _without_sign_of_life(
-        self, absences: Sequence[SessionlessLease], signs: SignsOfLife
+        self, leases: Sequence[SessionlessLease], signs: SignsOfLife
     ) -> list[SessionlessLease]:
-        """Leave out the absences of workers that have an unexpired lease and may still be alive."""
-        without_session = {absence.process_key for absence in absences if not absence.is_expired}
+        """Leave out the leases of workers that have an unexpired lease and may still be alive."""
+        without_session = {lease.process_key for lease in leases if not lease.is_expired}
         alive = without_session - find_dead(without_session, signs)
         if alive:
             self.has_disconnected_worker = True
-        return [absence for absence in absences if absence.process_key not in alive]
+        return [lease for lease in leases if lease.process_key not in alive]
 
     def _confirm_deaths(
-        self, absences: Sequence[SessionlessLease], queried_at: float
+        self, leases: Sequence[SessionlessLease], queried_at: float
     ) -> list[SessionlessLease]:
-        """Return the absences that have expired, or were seen in every scan of the grace period."""
+        """Return the leases that have expired, or were seen in every scan of the grace period."""
         now = self._clock.monotonic()
         confirmed = []
-        for absence in absences:
-            self._absent_since[absence] = self._last_scan.get(absence, now)
-            if absence.is_expired or queried_at - self._absent_since[absence] >= GRACE_SECONDS:
-                confirmed.append(absence)
+        for lease in leases:
+            first_seen_at = self._previous_scan.get(lease, now)
+            self._current_scan[lease] = first_seen_at
+            if lease.is_expired or queried_at - first_seen_at >= GRACE_SECONDS:
+                confirmed.append(lease)
             else:
                 self.has_unconfirmed_death = True
         return confirmed

@@ -16,8 +16,8 @@ POLL_SECONDS = 0.5
 class AliveFile:
     """The file whose age shows that a worker's main loop runs.
 
-    The worker also holds a shared lock on the file, which ends with the process. The file stays
-    empty where locks do not work, so that a missing lock is not taken for a death.
+    The worker also holds a shared lock on the file, which ends with the process. It writes a line
+    only after locking, so an empty file tells the checker that a missing lock proves nothing.
     """
 
     def __init__(self, path: Path) -> None:
@@ -28,11 +28,7 @@ class AliveFile:
     def touch(self) -> None:
         """Touch the file, or warn once: a full disk must not end a worker."""
         try:
-            try:
-                self._path.touch()
-            except FileNotFoundError:
-                self._path.parent.mkdir(parents=True, exist_ok=True)
-                self._path.touch()
+            self._touch_or_create()
         except OSError as error:
             if not self._has_warned:
                 advice = "`worker --check` will fail; set PPCFETCH_DATA_DIR or --alive-file"
@@ -43,16 +39,23 @@ class AliveFile:
             with suppress(OSError):
                 self._lock()
 
+    def _touch_or_create(self) -> None:
+        try:
+            self._path.touch()
+        except FileNotFoundError:
+            self._path.parent.mkdir(parents=True, exist_ok=True)
+            self._path.touch()
+
     def _lock(self) -> None:
-        """Lock the file, also a new one that has replaced a deleted one."""
-        if self._descriptor is not None and not os.fstat(self._descriptor).st_nlink:
+        """Lock the file. If the locked file was deleted, lock its replacement instead."""
+        if self._descriptor is not None and os.fstat(self._descriptor).st_nlink == 0:
             os.close(self._descriptor)
             self._descriptor = None
         if self._descriptor is None:
             with self._path.open("r+b", buffering=0) as file:
                 fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-                self._descriptor = os.dup(file.fileno())
-                if not file.read(1):  # `--alive-file` may name somebody's file.
+                self._descriptor = os.dup(file.fileno())  # Keeps the lock after `file` closes.
+                if not file.read(1):  # Never overwrite: `--alive-file` may name any file.
                     file.write(b"locked while the worker runs\n")
 
 
@@ -61,17 +64,17 @@ def report_problems(finished: Signal, problem: Callable[[], str], alive_file: Pa
 
     An empty result removes the file. This runs in its own thread, and never waits for a server.
     """
-    file = Path(f"{alive_file}.problem")
+    problem_file = Path(f"{alive_file}.problem")
     with suppress(OSError):
-        file.unlink()
+        problem_file.unlink()
     previous = ""
     while not finished.wait(POLL_SECONDS):
         current = problem()
         if current and not previous:
             structlog.get_logger().error("worker.unhealthy", problem=current)
-        with suppress(OSError):  # a full disk must not end a worker
+        with suppress(OSError):  # A full disk must not end a worker.
             if current and current != previous:
-                file.write_text(current, encoding="utf-8")
+                problem_file.write_text(current, encoding="utf-8")
             elif previous and not current:
-                file.unlink()
+                problem_file.unlink()
         previous = current

@@ -1,10 +1,11 @@
 """The heartbeat thread, which renews the leases of a worker's jobs while they make progress.
 
 Each round first renews the leases in PostgreSQL, the source of truth, and then the jobs' pending
-Redis messages (deliveries).
+Redis messages (deliveries). The thread has its own connections, so no job handler can starve it. It
+is a daemon thread, so it dies with the process, and it is the last thread to stop.
 
-This is a daemon thread with its own connections, so it dies with the process, no job handler can
-starve it, and it is the last thing to stop.
+Each lease counts as a *start*, and a job with too many starts fails permanently, as it seems to
+crash workers. So at shutdown the starts are *refunded*, before a SIGKILL can be blamed on the jobs.
 """
 
 from collections.abc import Callable, Sequence
@@ -28,7 +29,7 @@ class Heartbeat:
         self._leases = leases
         self._jobs = ports.heartbeat_jobs
         self._acks = ports.renewing_acks
-        self._name_lock = ports.name
+        self._name_lock = ports.name_lock
         self._limits = limits
         self._clock = ports.clock
         self._refunded: set[tuple[int, str]] = set()
@@ -53,6 +54,14 @@ class Heartbeat:
         max_seconds = self._limits.lease.total_seconds() / 2
         return started_at is not None and monotonic() - started_at > max_seconds
 
+    def stuck_runs(self) -> Sequence[ActiveLease]:
+        """Return the leases whose handler still runs a full lease period after revocation."""
+        return [run for run in self._leases.all() if run.is_unresponsive()]
+
+    def disable_refunds(self) -> None:
+        """Let the shutdown count as a crash of the running jobs, which may have caused it."""
+        self._may_refund = False
+
     def _renew_all(self, *, stopping: bool) -> None:
         live_runs = self._revoke_stalled(self._leases.all())
         if stopping and self._may_refund:
@@ -65,18 +74,10 @@ class Heartbeat:
         except StreamUnavailable as error:
             structlog.get_logger().warning("renewal.unknown", error=str(error))
 
-    def stuck(self) -> Sequence[ActiveLease]:
-        """Return the leases whose handler still runs a full lease period after revocation."""
-        return [run for run in self._leases.all() if run.is_unresponsive()]
-
-    def disable_refunds(self) -> None:
-        """Let the shutdown count as a crash of the running jobs, which may have caused it."""
-        self._may_refund = False
-
     def _revoke_stalled(self, runs: Sequence[ActiveLease]) -> list[ActiveLease]:
         """Revoke the leases of stalled jobs, and return the leases that are not revoked."""
         for run in runs:
-            if run.is_stalled() and not run.ended:
+            if run.is_stalled() and not run.is_done:
                 run.revoke(f"no progress for {self._limits.stall.total_seconds():g} s")
         return [run for run in runs if run.revoked_at is None]
 
@@ -85,14 +86,14 @@ class Heartbeat:
             return
         sent_at = self._clock.monotonic()
         try:
-            renewed_ids = self._jobs.beat([run.lease for run in live_runs])
+            renewed_ids = self._jobs.renew_leases([run.lease for run in live_runs])
         except DatabaseUnavailable as error:
             structlog.get_logger().warning("heartbeat.unknown", error=str(error))
             return
         for run in live_runs:
             if run.lease.job.id in renewed_ids:
                 run.record_heartbeat(sent_at)
-            elif not run.ended:
+            elif not run.is_done:
                 run.revoke(f"job {run.lease.job.id} was leased again or cancelled")
 
     def _renew_deliveries(self, live_runs: Sequence[ActiveLease]) -> None:
@@ -102,10 +103,6 @@ class Heartbeat:
             self._acks.renew([run.delivery.token for run in live_runs])
 
     def _refund_starts(self, runs: Sequence[ActiveLease]) -> None:
-        """At shutdown, refund the runs' starts, so a later SIGKILL is not blamed on the jobs.
-
-        Each lease counts as a start, and a job with too many unrefunded starts fails permanently.
-        """
         to_refund = [run.lease for run in runs if _refund_key(run) not in self._refunded]
         if not to_refund:
             return
@@ -139,8 +136,8 @@ def beat_until(
             if not stopping.is_set():
                 structlog.get_logger().error("name.lost", error=str(error))
                 stopping.set()
-                continue  # the next round refunds the starts, which must not wait
-        stuck = [] if is_exiting else heartbeat.stuck()
+                continue  # Start the next round at once, to refund the starts.
+        stuck = [] if is_exiting else heartbeat.stuck_runs()
         if stuck:
             is_exiting = True
             structlog.get_logger().error("handler.stuck", jobs=[run.lease.job.id for run in stuck])
@@ -152,4 +149,4 @@ def beat_until(
 
 def _refund_key(run: ActiveLease) -> tuple[int, str]:
     """Identify a lease by job ID and lease ID. Jobs that are leased together share the lease ID."""
-    return run.lease.job.id, run.lease.request
+    return run.lease.job.id, run.lease.lease_id

@@ -31,6 +31,7 @@ class JobRunner:
     """How long a job may run before it yields to other jobs; None for no limit."""
     max_attempts: int
     has_waiting_suspects: Callable[[], bool] = lambda: False
+    """Whether jobs suspected of crashing workers are waiting. They run singly, and take turns."""
 
     def run(self, active: ActiveLease) -> Outcome:
         """Run a leased job until it finishes, fails or must be requeued; return the outcome."""
@@ -38,13 +39,12 @@ class JobRunner:
         try:
             # The handler yields wherever it may be stopped without losing work.
             for _ in self.handlers[job.kind](active):
-                if active.ended:  # The job is done, so only let the handler finish.
+                if active.is_done:  # Nothing is left to interrupt, so let the handler finish.
                     continue
                 if self.stopping.is_set() or self.paused.is_set():
                     return HandBack()
                 if self._is_over_budget(active):
                     return Spill()
-                # Jobs suspected of crashing workers run one at a time, so they take turns.
                 if self.has_waiting_suspects() and active.should_yield_to_suspects:
                     return HandBack()
         except Exception as error:  # noqa: BLE001 - whatever a handler raises ends its run only
@@ -59,9 +59,10 @@ class JobRunner:
         return Done()
 
     def _is_over_budget(self, run: ActiveLease) -> bool:
-        if self.budget is None or not run.pages:
+        if self.budget is None or not run.saved_steps:
             return False
-        spent = timedelta(seconds=self.clock.monotonic() - run.began)
-        # Under a rate limit each page may be a separate run, so test the job's total pages too.
+        spent = timedelta(seconds=self.clock.monotonic() - run.started_at)
+        # Under a rate limit each page may be a separate run, so count the job's pages too: with a
+        # budget of 50 pages, the job yields after its 50th page, its 100th, and so on.
         at_page_limit = run.lease.job.pages % self.budget.pages == 0
-        return at_page_limit or self.budget.is_exhausted(pages=run.pages, spent=spent)
+        return at_page_limit or self.budget.is_exhausted(pages=run.saved_steps, spent=spent)

@@ -4,7 +4,7 @@ A *suspect* is a job that may have crashed earlier workers. When a job is not le
 decides what happens to its message:
 
 - Another worker has the job: leave the message pending.
-- The job is in the other pool: move the stray message there, even if the job is running.
+- The job is in the other pool: move the message there, even if the job is running.
 - The job has ended, or is not yet due or admitted to the stream: delete the message.
 - The job crashed too often or does not exist, or the message is malformed: dead-letter it.
 - The job's kind is unknown: delete the message; the job is published again after a minute.
@@ -68,13 +68,15 @@ class Leasing:
         this consumer until they are recovered.
         """
         by_job: dict[int, Delivery] = {}
-        for delivery in self._filter_readable(deliveries):
-            if delivery.job_id is not None:
+        for delivery in deliveries:
+            if delivery.job_id is None:
+                self._handle_unreadable(delivery)
+            else:
                 by_job.setdefault(delivery.job_id, delivery)
         if not by_job:
             return ()
         with self._keep_alive():
-            return self._lease_jobs(by_job, suspects=False)
+            return self._lease_jobs(by_job, accepts_suspects=False)
 
     def lease_suspect(self) -> Sequence[ActiveLease]:
         """Lease one waiting suspect, unless this worker is already running a suspect.
@@ -89,7 +91,7 @@ class Leasing:
         job_id = min(suspects, key=lambda job_id: suspects[job_id].last_leased_at)
         delivery = suspects.pop(job_id).delivery
         with self._keep_alive():
-            return self._lease_jobs({job_id: delivery}, suspects=True)
+            return self._lease_jobs({job_id: delivery}, accepts_suspects=True)
 
     def offer_suspects(self) -> None:
         """Republish the waiting suspects for other workers, at most once per heartbeat.
@@ -99,21 +101,22 @@ class Leasing:
         """
         suspects = self._leases.suspects
         now = self._clock.monotonic()
-        if suspects and now >= self._next_offer_at and self._is_running_suspect():
-            self._next_offer_at = now + self._limits.renew.total_seconds()
-            oldest_first = sorted(suspects.values(), key=lambda suspect: suspect.last_leased_at)
-            with suppress(StreamUnavailable):  # The suspects then keep waiting here.
-                self._acks.move([suspect.delivery for suspect in oldest_first], self._pool)
-                suspects.clear()
+        if not suspects or now < self._next_offer_at or not self._is_running_suspect():
+            return
+        self._next_offer_at = now + self._limits.renew.total_seconds()
+        oldest_first = sorted(suspects.values(), key=lambda suspect: suspect.last_leased_at)
+        with suppress(StreamUnavailable):  # The suspects then keep waiting here.
+            self._acks.move([suspect.delivery for suspect in oldest_first], self._pool)
+            suspects.clear()
 
     def _is_running_suspect(self) -> bool:
         return any(active.is_suspect for active in self._leases.all())
 
     def _lease_jobs(
-        self, by_job: Mapping[int, Delivery], *, suspects: bool
+        self, by_job: Mapping[int, Delivery], *, accepts_suspects: bool
     ) -> Sequence[ActiveLease]:
         requested_at = self._clock.monotonic()
-        results = self._request_leases(list(by_job), suspects=suspects)
+        results = self._request_leases(list(by_job), accepts_suspects=accepts_suspects)
         log = structlog.get_logger().bind(pool=str(self._pool), consumer=self._holder.consumer)
         granted = []
         refused = []
@@ -127,28 +130,34 @@ class Leasing:
                         refused.append((delivery, refusal))
         self._handle_refusals(refused)
         if granted:
-            # Leasing has made room in the stream for the next waiting jobs.
-            self._admitter.wake(())
+            self._admitter.wake()  # Leasing has made room in the stream for more jobs.
         return granted
 
     def _register_lease(self, lease: Lease, delivery: Delivery, requested_at: float) -> ActiveLease:
         active = ActiveLease(
-            lease, delivery, limits=self._limits, now=self._clock.monotonic, asked=requested_at
+            lease,
+            delivery,
+            limits=self._limits,
+            now=self._clock.monotonic,
+            requested_at=requested_at,
         )
         self._leases.add(active)
         return active
 
     def _request_leases(
-        self, job_ids: Sequence[int], *, suspects: bool
+        self, job_ids: Sequence[int], *, accepts_suspects: bool
     ) -> Mapping[int, Lease | LeaseRefusal]:
-        """Request leases, retrying under the same request ID for up to half a lease period."""
-        request_id = uuid.uuid4().hex
-        requests = [LeaseRequest(job_id, request_id) for job_id in job_ids]
+        """Request leases, retrying under the same lease ID for up to half a lease period."""
+        lease_id = uuid.uuid4().hex
+        requests = [LeaseRequest(job_id, lease_id) for job_id in job_ids]
         deadline = self._clock.monotonic() + self._limits.lease.total_seconds() / 2
         while True:
             try:
                 return self._jobs.take_lease(
-                    requests, holder=self._holder, pool=self._pool, suspects=suspects
+                    requests,
+                    holder=self._holder,
+                    pool=self._pool,
+                    accepts_suspects=accepts_suspects,
                 )
             except DatabaseUnavailable:
                 if self._clock.monotonic() > deadline:
@@ -157,10 +166,10 @@ class Leasing:
 
     def _handle_refusals(self, refused: Sequence[tuple[Delivery, LeaseRefusal]]) -> None:
         for delivery, refusal in refused:
-            if refusal.why is RefusalReason.SUSPECT:
+            if refusal.reason is RefusalReason.SUSPECT:
                 self._leases.suspects[refusal.job_id] = WaitingSuspect(refusal.leased_at, delivery)
-            elif refusal.why is RefusalReason.HELD:
-                running = self._leases.of(refusal.job_id)
+            elif refusal.reason is RefusalReason.HELD:
+                running = self._leases.get(refusal.job_id)
                 if running is not None:
                     # Redis lost the first message of a job that we are running, so this delivery
                     # becomes the one to renew and to acknowledge.
@@ -171,18 +180,13 @@ class Leasing:
             # Do not raise: the other jobs of this batch are leased and must still run.
             structlog.get_logger().warning("deliveries.left", count=len(refused), error=str(error))
 
-    def _filter_readable(self, deliveries: Sequence[Delivery]) -> list[Delivery]:
-        """Return the deliveries with a job ID, and dead-letter those that no worker can parse."""
-        readable = []
-        for delivery in deliveries:
-            if delivery.job_id is not None:
-                readable.append(delivery)
-            elif delivery.version is None:
-                self._acks.dead_letter(delivery, "the message cannot be read")
-            elif delivery.token.deliveries > MAX_DELIVERIES_OF_UNKNOWN_VERSION:
-                reason = f"no worker knows version {delivery.version} of the message"
-                self._acks.dead_letter(delivery, reason)
-        return readable
+    def _handle_unreadable(self, delivery: Delivery) -> None:
+        """Dead-letter a message without a job ID, unless a newer worker may be able to read it."""
+        if delivery.version is None:
+            self._acks.dead_letter(delivery, "the message cannot be read")
+        elif delivery.token.deliveries > MAX_DELIVERIES_OF_UNKNOWN_VERSION:
+            reason = f"no worker knows version {delivery.version} of the message"
+            self._acks.dead_letter(delivery, reason)
 
 
 def _log_lease(log: Any, lease: Lease) -> None:

@@ -41,7 +41,7 @@ def run_worker(
         pool=pool,
         threads=threads,
         limits=settings.limits,
-        sweep=settings.sweep_every,
+        sweep_interval=settings.sweep_every,
         budget=settings.budget_of(pool),
         alive_file=alive_file,
     )

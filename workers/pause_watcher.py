@@ -37,7 +37,7 @@ class PauseWatcher:
             return ""
         return self._error or "the database gave no answer"
 
-    def has_failed(self) -> bool:
+    def has_last_poll_failed(self) -> bool:
         """Return whether the last poll failed. Thread-safe."""
         return bool(self._error)
 
@@ -48,7 +48,8 @@ class PauseWatcher:
         except Unavailable as error:
             self._error = str(error)
             return
-        self._last_success_at, self._error = monotonic(), ""
+        self._last_success_at = monotonic()
+        self._error = ""
         log = structlog.get_logger().bind(pool=str(self._pool))
         # Before the first poll, `paused` is set only as a precaution.
         was_paused = self._has_polled and self.paused.is_set()
@@ -71,17 +72,17 @@ class PauseWatcher:
     def watch(
         self,
         stopping: Signal,
-        every: timedelta,
+        interval: timedelta,
         *,
         is_idle: Callable[[], bool] = lambda: False,
-        while_idle: timedelta = timedelta(0),
+        idle_interval: timedelta = timedelta(0),
     ) -> None:
-        """Poll until `stopping` is set, at the interval `every`, or `while_idle` without jobs."""
+        """Poll every `interval` until `stopping` is set, or every `idle_interval` while idle."""
         self.poll()
-        while not stopping.wait(every.total_seconds()):
-            may_skip = is_idle() and not (self.paused.is_set() or self._error)
-            since_last_poll = (self._skipped_polls + 1) * every
-            if may_skip and since_last_poll < while_idle:
+        while not stopping.wait(interval.total_seconds()):
+            may_skip = is_idle() and not self.paused.is_set() and not self._error
+            since_last_poll = (self._skipped_polls + 1) * interval
+            if may_skip and since_last_poll < idle_interval:
                 self._skipped_polls += 1
             else:
                 self.poll()

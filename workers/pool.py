@@ -53,12 +53,10 @@ class WorkerConfig:
     pool: Pool
     threads: int
     limits: LeaseLimits
-    sweep: timedelta
-    """The interval between the sweeper's maintenance rounds."""
+    sweep_interval: timedelta
     budget: RunBudget | None = None
     """How long a job may run before it yields to other jobs."""
-    poll: timedelta = timedelta(seconds=0.5)
-    """How often to ask whether the pool is paused."""
+    pause_poll_interval: timedelta = timedelta(seconds=0.5)
     alive_file: Path | None = None
     """Touched in each round of the main loop, for health checks."""
 
@@ -73,7 +71,7 @@ class WorkerPool:
         threads: Threads,
         stopping: Signal | None = None,
     ) -> None:
-        """Prepare everything but start nothing; `stopping` may be set by a signal handler."""
+        """Build the components; `run` starts them. Setting `stopping` begins a shutdown."""
         self.stopping = stopping or threads.signal()
         self.leases = ActiveLeases()
         self._finished = threads.signal()
@@ -86,7 +84,7 @@ class WorkerPool:
         paused = threads.signal()
         self._pause_watcher = PauseWatcher(ports.pauses, pool=config.pool, paused=paused)
         self._login_watcher = LoginWatcher(
-            ports.log_in, lease=config.limits.lease, now=ports.clock.monotonic
+            ports.try_login, lease=config.limits.lease, now=ports.clock.monotonic
         )
         # Obtain jobs, and keep their leases.
         self._admitter = Admitter(ports, woken=threads.signal())
@@ -97,7 +95,7 @@ class WorkerPool:
             leases=self.leases,
             limits=config.limits,
             woken=threads.signal(),
-            is_database_down=self._pause_watcher.has_failed,
+            is_database_down=self._pause_watcher.has_last_poll_failed,
         )
         self._leasing = Leasing(
             ports,
@@ -135,7 +133,7 @@ class WorkerPool:
         log.info("worker.started", threads=config.threads, pid=os.getpid(), process=holder.process)
         self._main_loop()
         log.info("worker.draining", running=len(self.leases.all()))
-        self._ports.hurry()  # Makes the handlers cut long waits short.
+        self._ports.interrupt_waits()
         self._drain()
         self._finished.set()
         log.info("worker.stopped", code=self._exit_code)
@@ -146,14 +144,15 @@ class WorkerPool:
         # Run the jobs, publish waiting jobs, wake rate-limited jobs, and record outcomes.
         self.slots.open(self._start_thread)
         self._start_thread("admitter", self._admitter.run)
-        if self._ports.wake_next:
+        wake_next = self._ports.wake_next
+        if wake_next:
             wake_jobs = partial(
-                run_wake_loop, self._ports.wake_next, woken=self._permit_wakeup, idle=config.sweep
+                run_wake_loop, wake_next, woken=self._permit_wakeup, idle=config.sweep_interval
             )
             self._start_thread("caller", wake_jobs)
         self._start_thread("settler", self._settler.run)
         # Do the periodic maintenance.
-        sweeper = Sweeper(self._ports, every=config.sweep)
+        sweeper = Sweeper(self._ports, every=config.sweep_interval)
         self._start_thread("sweeper", partial(sweeper.run, self.stopping))
         # Renew the leases, and show other workers that this one is alive.
         self._start_thread("heartbeat", self._send_heartbeats)
@@ -161,14 +160,15 @@ class WorkerPool:
         # Notice operators' pauses, and a shutdown that hangs.
         self._start_thread("pause-watcher", self._watch_pauses)
         self._start_thread("end", self._enforce_shutdown_timeout)
-        # Report problems to `ppcfetch worker --check`.
         if config.alive_file:
-            self._start_thread("login-watcher", partial(self._login_watcher.watch, self.stopping))
-            report = partial(
-                report_problems, self.stopping, self._health_problem, config.alive_file
-            )
-            self._start_thread("health", report)
-        self._admitter.wake(())  # There may be jobs that nothing has admitted yet.
+            self._start_health_threads(config.alive_file)
+        self._admitter.wake()  # There may be jobs that nothing has admitted yet.
+
+    def _start_health_threads(self, alive_file: Path) -> None:
+        """Start the threads that report problems to `ppcfetch worker --check`."""
+        self._start_thread("login-watcher", partial(self._login_watcher.watch, self.stopping))
+        report = partial(report_problems, self.stopping, self._health_problem, alive_file)
+        self._start_thread("health", report)
 
     def _send_heartbeats(self) -> None:
         beat_until(
@@ -182,9 +182,9 @@ class WorkerPool:
     def _watch_pauses(self) -> None:
         self._pause_watcher.watch(
             self.stopping,
-            self._config.poll,
-            is_idle=lambda: not (self.leases.all() or self.leases.suspects),
-            while_idle=self._config.limits.renew,
+            self._config.pause_poll_interval,
+            is_idle=lambda: not self.leases.all() and not self.leases.suspects,
+            idle_interval=self._config.limits.renew,
         )
 
     def _main_loop(self) -> None:
@@ -229,7 +229,9 @@ class WorkerPool:
         free_slots = self.slots.wait(WAIT_FOR_SLOT_SECONDS)
         if not free_slots:
             return
-        leased = self._leasing.lease_suspect() or self._receive_and_lease(free_slots)
+        leased = self._leasing.lease_suspect()
+        if not leased:
+            leased = self._receive_and_lease(free_slots)
         for active in leased:
             self.slots.start(active)
 

@@ -22,7 +22,7 @@ _MAX_READ_TIMEOUT = timedelta(seconds=2)
 _MIN_READ_TIMEOUT = timedelta(milliseconds=10)
 _MAX_STARTUP_WAIT_SECONDS = 2.0
 _MAX_STARTUP_SCAN_AGE_SECONDS = 3.0
-"""A slower start may have waited out an outage, and an absence before an outage does not count."""
+"""An older start-up scan is ignored: an outage may lie in between, and make workers look dead."""
 
 
 class Receiver:
@@ -38,11 +38,11 @@ class Receiver:
         self._repair = Repair(ports, leases=leases, limits=limits)
 
         self._scan_interval = min(limits.renew.total_seconds(), GRACE_SECONDS)
-        self._short_interval = self._scan_interval / 4  # For when a change is expected soon.
+        self._fast_scan_interval = self._scan_interval / 4
         self._next_scan_at = self._clock.monotonic()
         self._startup_deadline: float | None = None
 
-        # Confirming a death takes two scans, so the process may have run one while it was starting.
+        # Confirming a death takes two scans. The first may have run while the process was starting.
         scan = ports.startup_scan
         if scan and self._clock.monotonic() - scan.ended_at <= _MAX_STARTUP_SCAN_AGE_SECONDS:
             self._dead_workers.continue_from(scan)
@@ -83,7 +83,7 @@ class Receiver:
             tokens = [entry.delivery.token for entry in batch]
             last_id = tokens[-1].message_id
             still_pending.update(tokens)
-            self._ages.record_seen(tokens)  # First, because the database query may fail.
+            self._ages.record_seen(tokens)  # Before the database query, which may fail.
             abandoned = self._find_abandoned(batch, now)
             if abandoned:
                 claimed += self._stream.claim(abandoned[: limit - len(claimed)])
@@ -97,11 +97,11 @@ class Receiver:
         return claimed
 
     def _find_abandoned(self, batch: Sequence[PendingDelivery], now: float) -> list[Delivery]:
-        """Return the deliveries that are stranded or overdue, and whose job has no valid lease."""
+        """Return the deliveries that nobody works on, and whose job has no valid lease."""
         active_ids = self._leases.message_ids()
         entries = [entry for entry in batch if entry.delivery.token.message_id not in active_ids]
         deliveries = [entry.delivery for entry in entries]
-        # Age does not matter for a dead worker's deliveries, or for our own after a server failure.
+        # A dead worker's deliveries, and our own after a server failure, are stranded at any age.
         of_dead_workers = self._dead_workers.expire_dead_leases(deliveries)
         our_own = self._repair.stranded_deliveries(deliveries)
         stranded = {delivery.token for delivery in of_dead_workers + our_own}
@@ -117,8 +117,8 @@ class Receiver:
         return [delivery for delivery in candidates if delivery.job_id not in leased_ids]
 
     def _schedule_next_scan(self) -> None:
-        may_be_dying = self._dead_workers.has_disconnected_worker
-        interval = self._short_interval if may_be_dying else self._scan_interval
+        expects_death = self._dead_workers.has_disconnected_worker
+        interval = self._fast_scan_interval if expects_death else self._scan_interval
         self._next_scan_at = self._clock.monotonic() + interval
 
     def _recover_at_startup(self, limit: int) -> Sequence[Delivery]:
@@ -149,7 +149,7 @@ class Receiver:
         seconds = self._next_scan_at - self._clock.monotonic()
         # Jobs suspected of crashing workers wait in memory, so no message will wake us for them.
         if self._leases.suspects:
-            seconds = min(seconds, self._short_interval)
+            seconds = min(seconds, self._fast_scan_interval)
         return min(max(timedelta(seconds=seconds), _MIN_READ_TIMEOUT), _MAX_READ_TIMEOUT)
 
 

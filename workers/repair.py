@@ -47,8 +47,8 @@ class Repair:
             running = [active.lease for active in self._leases.all()]
             ports.presence.expire_dropped(ports.holder, running)
         try:
-            admit_and_publish(due=ports.due, publisher=ports.publisher)
-            publish_due(ports.due, ports.publisher)
+            admit_and_publish(store=ports.sweep_store, publisher=ports.publisher)
+            publish_due(ports.sweep_store, ports.publisher)
         except Unavailable as error:  # A full Redis takes no message, and must still be drained.
             structlog.get_logger().warning("repair.failed", error=str(error))
         else:

@@ -41,7 +41,7 @@ class Settler:
 
     def put(self, active: ActiveLease, ended: EndedRun) -> None:
         """Queue a finished run. Its lease stays active until the run is settled."""
-        observe("job_run_seconds", self._clock.monotonic() - active.began)
+        observe("job_run_seconds", self._clock.monotonic() - active.started_at)
         self._ended_runs.put((active, ended))
 
     def run(self) -> None:

@@ -66,5 +66,5 @@ class SignOfLife:
             return False
         with suppress(StreamUnavailable):  # The heartbeat logs it.
             ttl = self._lease_period if self._is_database_down() else _KEY_TTL
-            signs.leave(self._ports.holder.key, ttl)
+            signs.mark_alive(self._ports.holder.key, ttl)
         return True

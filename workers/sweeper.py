@@ -15,6 +15,7 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.queue.sweep import (
     SWEEP_JITTER,
     SWEEP_LOCK_ROUNDS,
+    TaskResult,
     rebuild_after_loss,
     sweep,
     try_task,
@@ -30,19 +31,19 @@ class _BackgroundTask:
         self._name = name
         self._task = task
         self._thread: threading.Thread | None = None
-        self._last_result: int | str = 0  # A count, or an error message.
+        self._last_result = TaskResult()
 
     def __call__(self) -> int:
         """Start the task unless it is running; return its last count, or raise its last error."""
         result = self._last_result
         if not _is_running(self._thread):
             # A count is reset once reported, but an error stays until a run succeeds.
-            self._last_result = result if isinstance(result, str) else 0
+            self._last_result = TaskResult(error=result.error)
             self._thread = threading.Thread(target=self._run, name=self._name, daemon=True)
             self._thread.start()
-        if isinstance(result, str):
-            raise PpcFetchError(result)
-        return result
+        if result.error is not None:
+            raise PpcFetchError(result.error)
+        return result.count
 
     def _run(self) -> None:
         self._last_result = try_task(self._name, self._task)
@@ -62,11 +63,10 @@ class Sweeper:
         """Sweep until `stopping` is set. Runs in a daemon thread."""
         try_task("look for loss", self._rebuild_if_lost)
         while not stopping.wait(self._jittered_interval()):
-            # The result is True after a sweep, 0 without the lock, or an error message.
             result = try_task("round", self._try_sweep)
-            error = result if isinstance(result, str) else None
-            self._ports.report_database(error)
-            if result is True:  # The sweep has already checked Redis for data loss.
+            self._ports.report_database(result.error)
+            has_swept = result.count > 0
+            if has_swept:  # The sweep has already checked Redis for data loss.
                 self._expects_empty_redis = False
                 # Start after the sweep, so that the alarm thread needs no second connection.
                 try_task("alarms", self._start_alarm_check)
@@ -82,10 +82,10 @@ class Sweeper:
         ports = self._ports
         report = sweep(
             ports.holder,
-            due=ports.due,
+            store=ports.sweep_store,
             publisher=ports.publisher,
             maintenance=ports.maintenance,
-            turn=self._interval * SWEEP_LOCK_ROUNDS,
+            lock_ttl=self._interval * SWEEP_LOCK_ROUNDS,
             schedule=ports.schedule,
             queue_messages=ports.queue_messages,
             update_alerts=ports.update_alerts,
@@ -101,7 +101,7 @@ class Sweeper:
 
     def _start_alarm_check(self) -> None:
         """Check for alarms in another thread, so that a slow recipient cannot delay a sweep."""
-        check_alarms = self._ports.watch
+        check_alarms = self._ports.check_alarms
         if check_alarms is None or _is_running(self._alarm_thread):
             return
         self._alarm_thread = threading.Thread(
@@ -113,7 +113,7 @@ class Sweeper:
         """Republish the due jobs if Redis has lost its data. This needs no lock."""
         ports = self._ports
         was_lost = rebuild_after_loss(
-            due=ports.due, publisher=ports.publisher, maintenance=ports.maintenance
+            store=ports.sweep_store, publisher=ports.publisher, maintenance=ports.maintenance
         )
         if was_lost:
             log = structlog.get_logger().bind(consumer=ports.holder.consumer)

@@ -70,10 +70,10 @@ def _run_ppcfetch(rig: Rig) -> Figures:
         time.sleep(rig.lease * PAUSE)
         sweep(
             SWEEPERS[number % len(SWEEPERS)],
-            due=store,
+            store=store,
             publisher=services.publisher,
             maintenance=services.maintenance,
-            turn=timedelta(0),  # The lock expires immediately, so every sweeper gets to sweep.
+            lock_ttl=timedelta(0),  # The lock expires immediately, so every sweeper gets to sweep.
         )
     _due_jobs, live_messages = services.read_ledger()
     messages = Counter(message.job_id for message in live_messages)

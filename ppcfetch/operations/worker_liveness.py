@@ -87,5 +87,7 @@ def _read_sessionless_workers(engine: Engine) -> list[Any]:
         row
         for row in rows
         if row.process_key == process_lock_key(row.process)
-        and sessions.lacks(row.process_key, locked_on=row.server_started_at, heard_at=row.seen_at)
+        and sessions.is_worker_gone(
+            row.process_key, server_started_at=row.server_started_at, last_seen_at=row.seen_at
+        )
     ]

@@ -74,12 +74,12 @@ class Lease:
     """The lease's serial number within the job. It is informational only, because a database that
     lost its last commits issues the same number again."""
     holder: LeaseHolder
-    request: str
-    """The lease's random ID. A write takes effect only while the job's row has this ID."""
+    lease_id: str
+    """A random ID. A write takes effect only while the column `jobs.request` holds this ID."""
     recovered_from: str | None = None
     """The consumer whose lease on the job had expired; None if the job was queued."""
     crashes_often: bool = False
-    """Whether the job's workers have crashed repeatedly of late, even if it saved steps."""
+    """Whether the job's workers have recently crashed repeatedly, even if it saved steps."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,10 +92,11 @@ class SessionlessLease:
 
     job_id: int
     consumer: str
-    request: str
+    lease_id: str
     beat_at: datetime
     is_expired: bool
     process_key: int = 0
+    """The worker's `LeaseHolder.key`."""
 
 
 class RefusalReason(StrEnum):
@@ -119,7 +120,7 @@ class LeaseRefusal:
     """The result of `Jobs.take_lease` for a job that was not leased."""
 
     job_id: int
-    why: RefusalReason
+    reason: RefusalReason
     pool: Pool | None = None
     """The row's pool, None when there is no row."""
     starts: int = 0

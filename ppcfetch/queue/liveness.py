@@ -27,7 +27,7 @@ class StartupScan:
 class SignsOfLife(Protocol):
     """Keys in Redis that expire unless their worker renews them. Raises: StreamUnavailable."""
 
-    def leave(self, process_key: int, length: timedelta) -> None:
+    def mark_alive(self, process_key: int, length: timedelta) -> None:
         """Set a key that marks the process as alive for `length` from now."""
         ...
 

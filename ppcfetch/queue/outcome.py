@@ -99,7 +99,7 @@ class Dead:
 class Leave:
     """The lease was lost or a server is down: change neither the job's row nor its delivery."""
 
-    why: str
+    reason: str
 
 
 Outcome = Done | RetryLater | Postpone | Stopped | WaitForPermit | HandBack | Spill | Dead | Leave
@@ -147,8 +147,7 @@ def outcome_for_error(error: Exception, job: Job, *, max_attempts: int, jitter: 
             return Postpone(
                 _retry_delay(job, jitter, error.retry_after), message, reason=error.reason
             )
-        # A doubtful error may be a fluke, so it is final only the second time in a row.
-        case Permanent() if not error.is_doubtful or (job.attempts and job.error == message):
+        case Permanent() if _is_confirmed(error, job, message):
             return Dead(message)
     # Any other error counts as an attempt, and is retried until the attempts are used up.
     retry_after = None
@@ -163,6 +162,12 @@ def outcome_for_error(error: Exception, job: Job, *, max_attempts: int, jitter: 
     if attempts >= max_attempts:
         return Dead(f"gave up after {attempts} attempts: {message}")
     return RetryLater(_retry_delay(job, jitter, retry_after), message, reason)
+
+
+def _is_confirmed(error: Permanent, job: Job, message: str) -> bool:
+    """A doubtful error may be a fluke, so it counts as permanent only the second time in a row."""
+    is_repeated = job.attempts > 0 and job.error == message
+    return not error.is_doubtful or is_repeated
 
 
 def backoff(attempts: int, jitter: float) -> timedelta:

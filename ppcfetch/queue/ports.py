@@ -31,10 +31,10 @@ from ppcfetch.queue.outcome import Outcome
 
 @dataclass(frozen=True, slots=True)
 class LeaseRequest:
-    """A request to lease one job. `request` is a random ID that makes retries idempotent."""
+    """A request to lease one job. `lease_id` is random, and a retry with the same ID is safe."""
 
     job_id: int
-    request: str
+    lease_id: str
 
 
 class Jobs(Protocol):
@@ -46,19 +46,19 @@ class Jobs(Protocol):
         *,
         holder: LeaseHolder,
         pool: Pool,
-        suspects: bool = False,
+        accepts_suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
         """Try to lease the jobs in `lease_requests`; return a lease or a refusal for each job ID.
 
         A job of this pool can be leased if it is queued, admitted and due, or running with an
         expired lease. Each lease counts as a start; a job that has no starts left becomes dead.
 
-        A suspect job, one that lost its last worker before saving a step or lost several lately, is
-        leased only if `suspects` is true. That lets a worker run such jobs one at a time.
+        A job is a *suspect* if it lost its last worker before saving a step, or lost several
+        lately. Leasing it needs `accepts_suspects`, so that a worker can run suspects singly.
         """
         ...
 
-    def beat(self, leases: Sequence[Lease]) -> frozenset[int]:
+    def renew_leases(self, leases: Sequence[Lease]) -> frozenset[int]:
         """Send one heartbeat for all the leases; return the IDs of the jobs still held."""
         ...
 
@@ -85,7 +85,7 @@ class Presence(Protocol):
     since an earlier recovery.
     """
 
-    def absences(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
+    def sessionless_leases(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
         """Return these jobs' leases whose worker has no database session, ordered by job ID.
 
         Omit workers that lost their sessions to a database restart or failover, workers that never
@@ -93,7 +93,7 @@ class Presence(Protocol):
         """
         ...
 
-    def expire(self, absences: Sequence[SessionlessLease]) -> None:
+    def expire(self, leases: Sequence[SessionlessLease]) -> None:
         """Expire these leases now, unless they had a heartbeat after they were observed."""
         ...
 
@@ -134,19 +134,19 @@ class DeadJobs(Protocol):
 class SweepStore(Protocol):
     """The database operations of a sweep; see `ppcfetch.queue.sweep`."""
 
-    def take_turn(self, holder: LeaseHolder, length: timedelta) -> bool:
-        """Acquire or renew the exclusive right to sweep for `length`; return whether granted."""
+    def acquire_lock(self, holder: LeaseHolder, length: timedelta) -> bool:
+        """Acquire or renew the sweep lock for `length`; return whether `holder` has it."""
         ...
 
-    def admit(self, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
+    def admit(self, requeued_ids: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
         """Admit the next waiting jobs, as far as each pool's limit of ready jobs allows.
 
         Return the (job ID, pool) pairs to publish, ordered by ID: the newly admitted jobs, and any
-        jobs in `again` that are already admitted, due and not running.
+        jobs in `requeued_ids` that are already admitted, due and not running.
         """
         ...
 
-    def due_without_message(
+    def list_due_jobs(
         self, after: tuple[int, int] | None, count: int
     ) -> Sequence[tuple[int, Pool]]:
         """Return up to `count` jobs that should have a message, as (job ID, pool) pairs.
@@ -164,7 +164,7 @@ class SweepStore(Protocol):
         """
         ...
 
-    def note_errors(self, errors: Mapping[str, str]) -> None:
+    def replace_errors(self, errors: Mapping[str, str]) -> None:
         """Store the errors of this sweep's tasks, by task name, and clear all other errors."""
         ...
 

@@ -69,9 +69,9 @@ def settle(ended: Sequence[EndedRun], *, jobs: Jobs, acks: Acknowledger) -> bool
     Raises: DatabaseUnavailable. The outcomes may or may not be written; it is safe to retry.
     """
     to_write = [run for run in ended if not run.is_done and not isinstance(run.outcome, Leave)]
-    written_ids = (
-        jobs.settle([(run.lease, run.outcome) for run in to_write]) if to_write else frozenset()
-    )
+    written_ids: frozenset[int] = frozenset()
+    if to_write:
+        written_ids = jobs.settle([(run.lease, run.outcome) for run in to_write])
     recorded = [run for run in ended if run.is_done or run.lease.job.id in written_ids]
     log = structlog.get_logger().bind()
     with batched_logs():
@@ -94,7 +94,7 @@ def handle_refusals(
     """
     to_acknowledge = []
     for delivery, refusal in refused:
-        match REFUSAL_ACTIONS[refusal.why]:
+        match REFUSAL_ACTIONS[refusal.reason]:
             case DeliveryAction.LEAVE:
                 pass
             case DeliveryAction.SETTLE:
@@ -102,7 +102,7 @@ def handle_refusals(
             case DeliveryAction.MOVE:
                 acks.move([delivery], refusal.pool or delivery.pool)
             case DeliveryAction.DEAD_LETTER:
-                acks.dead_letter(delivery, str(refusal.why))
+                acks.dead_letter(delivery, str(refusal.reason))
     if to_acknowledge:
         acks.settle(to_acknowledge)
 
@@ -130,7 +130,8 @@ def _log_outcome(log: Any, run: EndedRun, *, is_recorded: bool) -> None:
     reason = _outcome_reason(run.outcome)
     if not is_recorded and not isinstance(run.outcome, Leave):
         event, reason = "lease.lost", "the row was leased again before the outcome was written"
-    count_metric("jobs", event.partition(".")[2], str(job.pool))
+    _, _, metric_label = event.partition(".")  # "done" for the event "job.done"
+    count_metric("jobs", metric_label, str(job.pool))
     log.info(
         event,
         job=job.id,
@@ -146,13 +147,8 @@ def _log_outcome(log: Any, run: EndedRun, *, is_recorded: bool) -> None:
 
 def _outcome_reason(outcome: Outcome) -> str | None:
     match outcome:
-        case Leave(why):
-            return why
-        case (
-            RetryLater(error=error)
-            | Postpone(error=error)
-            | Stopped(error=error)
-            | Dead(error=error)
-        ):
-            return error
+        case Leave(reason):
+            return reason
+        case RetryLater() | Postpone() | Stopped() | Dead():
+            return outcome.error
     return None

@@ -7,7 +7,7 @@ Lost messages are found by comparing the due jobs in PostgreSQL with the message
 wait alone never causes a job to be published again.
 """
 
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
@@ -22,12 +22,22 @@ from ppcfetch.queue.ports import Publisher, StreamMaintenance, SweepStore
 PUBLISH_BATCH_SIZE = 200
 POOL_RANKS = {Pool.INTERACTIVE: 0, Pool.BULK: 1}
 SWEEP_LOCK_ROUNDS = 2
-"""The right to sweep expires after this many sweep intervals without renewal."""
+"""The sweep lock expires after this many sweep intervals without renewal."""
 SWEEP_JITTER = 0.1
 """The sweep interval varies by this fraction, so that workers do not sweep in lockstep."""
+PRUNE_FRACTION = 0.25
+"""The part of the sweep lock's lifetime that deleting old rows may take."""
 
 SweepTask = Callable[[], int]
 """A task that handles work that has become due, such as checks, and returns a count."""
+
+
+@dataclass(frozen=True, slots=True)
+class TaskResult:
+    """How many items a maintenance task handled, or its error message if it failed."""
+
+    count: int = 0
+    error: str | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,6 +45,7 @@ class SweepReport:
     """How many items each task handled. On a healthy system, the repair tasks report 0."""
 
     rebuilt: int = 0
+    """1 if Redis had lost its data and was refilled."""
     admitted: int = 0
     published: int = 0
     orphans: int = 0
@@ -57,7 +68,7 @@ def nothing_scheduled() -> int:
 def max_sweep_gap(every: timedelta) -> timedelta:
     """Return the longest time between two sweeps, given the sweep interval `every`.
 
-    In the worst case the sweeping worker dies: its right to sweep must expire, and then another
+    In the worst case the sweeping worker dies: its sweep lock must expire, and then another
     worker must begin a round.
     """
     return every * (SWEEP_LOCK_ROUNDS + 1 + SWEEP_JITTER)
@@ -66,44 +77,40 @@ def max_sweep_gap(every: timedelta) -> timedelta:
 def sweep(  # noqa: PLR0913 - one for each task
     holder: LeaseHolder,
     *,
-    due: SweepStore,
+    store: SweepStore,
     publisher: Publisher,
     maintenance: StreamMaintenance,
-    turn: timedelta,
+    lock_ttl: timedelta,
     schedule: SweepTask = nothing_scheduled,
     queue_messages: SweepTask = nothing_scheduled,
     update_alerts: SweepTask = nothing_scheduled,
     judge_wordings: SweepTask = nothing_scheduled,
     idle_tasks: Callable[[], Collection[str]] = tuple,
 ) -> SweepReport | None:
-    """Run all tasks, or return None if another worker has the right to sweep.
+    """Take or renew the sweep lock and run all tasks; return None if another worker has the lock.
 
-    `holder`, the calling worker, acquires or renews that right for the duration `turn`. `due` is
-    the queue's PostgreSQL side, and `maintenance` its Redis side.
+    `schedule` starts due checks of domains, `queue_messages` queues notifications, `update_alerts`
+    updates brand alerts, and `judge_wordings` finds changes in saved ads. `idle_tasks` names the
+    tasks to skip for lack of work; it must name none while any task's error is stored.
 
-    The application supplies four tasks: `schedule` starts due checks of domains, `queue_messages`
-    queues notifications, `update_alerts` updates brand alerts, and `judge_wordings` finds changes
-    in saved ads. `idle_tasks` names the tasks to skip for lack of work; it must name none while
-    any task's error is stored.
-
-    Raises: DatabaseUnavailable if the right to sweep cannot be determined.
+    Raises: DatabaseUnavailable if the lock cannot be requested.
     """
-    if not due.take_turn(holder, turn):
+    if not store.acquire_lock(holder, lock_ttl):
         return None
-    # The keys are the fields of `SweepReport`. Pruning may take a quarter of `turn`.
+    # The keys are the fields of `SweepReport`.
     tasks: dict[str, Callable[[], int]] = {
         "rebuilt": partial(
-            rebuild_after_loss, due=due, publisher=publisher, maintenance=maintenance
+            rebuild_after_loss, store=store, publisher=publisher, maintenance=maintenance
         ),
-        "admitted": partial(admit_and_publish, due=due, publisher=publisher),
-        "published": partial(publish_due, due, publisher),
+        "admitted": partial(admit_and_publish, store=store, publisher=publisher),
+        "published": partial(publish_due, store, publisher),
         "orphans": maintenance.delete_orphans,
         "forgotten": lambda: len(maintenance.forget_consumers()),
         "alerts": update_alerts,
         "wordings": judge_wordings,
         "scheduled": schedule,
         "messages": queue_messages,
-        "pruned": partial(due.prune, turn / 4),
+        "pruned": partial(store.prune, lock_ttl * PRUNE_FRACTION),
     }
     skipped = idle_tasks()
     counts: dict[str, int] = {}
@@ -112,41 +119,44 @@ def sweep(  # noqa: PLR0913 - one for each task
         if name in skipped:
             continue
         result = try_task(name, task)
-        if isinstance(result, str):
-            errors[name] = result
+        if result.error is None:
+            counts[name] = result.count
         else:
-            counts[name] = result
+            errors[name] = result.error
     # If any task was skipped, there are no stored errors to clear.
     if errors or not skipped:
-        due.note_errors(errors)
+        store.replace_errors(errors)
     return SweepReport(**counts)
 
 
-def try_task(name: str, task: Callable[[], int | None]) -> int | str:
-    """Run a maintenance task and return its count. If it fails, log and return the error's text."""
+def try_task(name: str, task: Callable[[], int | None]) -> TaskResult:
+    """Run a maintenance task. An exception is logged and returned, never raised."""
     try:
-        return task() or 0
+        return TaskResult(count=task() or 0)
     except PpcFetchError as error:
         structlog.get_logger().warning("sweep.failed", chore=name, error=str(error))
-        return str(error)
+        return TaskResult(error=str(error))
     except Exception as error:  # noqa: BLE001 - a fault in one task must stop nothing else
         structlog.get_logger().exception("sweep.failed", chore=name)
-        return f"unexpected {type(error).__name__}; a worker's log has the details"
+        message = f"unexpected {type(error).__name__}; a worker's log has the details"
+        return TaskResult(error=message)
 
 
-def admit_and_publish(*, due: SweepStore, publisher: Publisher, again: Collection[int] = ()) -> int:
+def admit_and_publish(
+    *, store: SweepStore, publisher: Publisher, requeued_ids: Collection[int] = ()
+) -> int:
     """Release the next waiting jobs to the streams; return how many messages were added.
 
-    `again` holds the IDs of jobs that were just requeued. They could not be published while their
-    old messages existed, so any that are already admitted are published now.
+    `requeued_ids` are jobs that were just requeued. They could not be published while their old
+    messages existed, so any that are already admitted are published now.
     Raises: DatabaseUnavailable, StreamUnavailable. The next sweep then publishes admitted jobs.
     """
-    admitted = due.admit(again)
+    admitted = store.admit(requeued_ids)
     return publisher.publish(admitted) if admitted else 0
 
 
 def rebuild_after_loss(
-    *, due: SweepStore, publisher: Publisher, maintenance: StreamMaintenance
+    *, store: SweepStore, publisher: Publisher, maintenance: StreamMaintenance
 ) -> bool:
     """Republish all due jobs if Redis has lost its data; return whether it had.
 
@@ -154,23 +164,21 @@ def rebuild_after_loss(
     calls are safe: publishing is idempotent, nothing is deleted, and the epoch is restored last,
     always to the database's value.
     """
-    epoch = due.epoch()
+    epoch = store.epoch()
     if maintenance.epoch() == epoch:
         return False
     maintenance.ensure_groups()
-    publish_due(due, publisher)
+    publish_due(store, publisher)
     maintenance.restore(epoch)
     return True
 
 
-def publish_due(due: SweepStore, publisher: Publisher) -> int:
+def publish_due(store: SweepStore, publisher: Publisher) -> int:
     """Publish the jobs that should have a message; return how many had none."""
-    return sum(publisher.publish(batch) for batch in _due_job_batches(due))
-
-
-def _due_job_batches(due: SweepStore) -> Iterator[Sequence[tuple[int, Pool]]]:
+    published = 0
     after: tuple[int, int] | None = None
-    while batch := due.due_without_message(after, PUBLISH_BATCH_SIZE):
-        yield batch
-        last_job, last_pool = batch[-1]
-        after = (POOL_RANKS[last_pool], last_job)
+    while batch := store.list_due_jobs(after, PUBLISH_BATCH_SIZE):
+        published += publisher.publish(batch)
+        last_job_id, last_pool = batch[-1]
+        after = (POOL_RANKS[last_pool], last_job_id)
+    return published

@@ -28,7 +28,7 @@ from ppcfetch.queue.sweep import SweepTask, nothing_scheduled
 
 FIRST_RETRY_SECONDS = 0.05
 MAX_RETRY_SECONDS = 1.0
-WAIT_FOR_SPACE = timedelta(minutes=1)
+WAIT_FOR_OPERATOR = timedelta(minutes=1)
 
 T = TypeVar("T")
 
@@ -67,7 +67,7 @@ def retry_while_leased(run: JobRun, clock: Clock, write: Callable[[], T]) -> T:
             return write()
         except (DatabaseFull, DatabaseUnfit) as error:
             reason = WaitReason.DISK_FULL if isinstance(error, DatabaseFull) else None
-            raise NotYet(str(error), retry_after=WAIT_FOR_SPACE, reason=reason) from error
+            raise NotYet(str(error), retry_after=WAIT_FOR_OPERATOR, reason=reason) from error
         except DatabaseUnavailable:
             clock.sleep(delay)
             delay = min(delay * 2, MAX_RETRY_SECONDS)
@@ -91,20 +91,19 @@ class WorkerPorts:
 
     # The worker's identity, and the queue's storage.
     holder: LeaseHolder
-    name: ConsumerNamePort
+    name_lock: ConsumerNamePort
     jobs: Jobs
     heartbeat_jobs: Jobs
-    """For heartbeats. Like `renewing_acks` and `name`, it uses a separate connection, so that
-    neither a handler's query nor a blocking read can delay a heartbeat."""
+    """For heartbeats. Like `renewing_acks` and `name_lock`, it uses a separate connection, so
+    that neither a handler's query nor a blocking read can delay a heartbeat."""
     deliveries: Deliveries
     acks: Acknowledger
     renewing_acks: Acknowledger
-    due: SweepStore  # Finds the jobs that are due to be published.
+    sweep_store: SweepStore
     publisher: Publisher
     maintenance: StreamMaintenance
     pauses: Pauses
-    handlers: Mapping[str, Handler]
-    """The handler for each kind of job."""
+    handlers: Mapping[str, Handler]  # By kind of job.
     clock: Clock
 
     # The application's tasks in the sweep; see `ppcfetch.queue.sweep`.
@@ -117,7 +116,7 @@ class WorkerPorts:
     judge_wordings: SweepTask = nothing_scheduled
     """Derives events from saved ads, such as changed offers."""
     idle_tasks: Callable[[], Collection[str]] = tuple
-    """Names the tasks that a sweep can skip."""
+    """Returns the names of the tasks that have no work, which the sweep then skips."""
     is_first_start: bool = False
     """No worker has swept this database yet, so an empty Redis has lost nothing."""
 
@@ -127,18 +126,18 @@ class WorkerPorts:
     signs_of_life: SignsOfLife | None = None
     """The workers' liveness keys in Redis. If None, this worker never declares another dead."""
     startup_scan: StartupScan | None = None
-    """What this process saw of dead workers before it imported its handlers."""
+    """The leases whose workers seemed dead while this process was starting."""
 
     # Other callbacks.
-    watch: Callable[[], None] | None = None
-    """Looks for alarms after each sweep, in a thread of its own."""
+    check_alarms: Callable[[], None] | None = None
+    """Runs after each sweep, in a separate thread."""
     report_database: Callable[[str | None], None] = lambda _problem: None
     """Called after each try to sweep, with the database's error message, or None on success."""
     wake_next: Callable[[], timedelta | None] | None = None
     """Wakes rate-limited jobs. Returns the delay until the next call, or None if no job waits."""
-    hurry: Callable[[], object] = lambda: None
+    interrupt_waits: Callable[[], object] = lambda: None
     """Tells handlers that the worker is stopping, so that they end long waits in time."""
     record_crash: Callable[[], None] = lambda: None
     """Records this process's exit as a crash, even though its connections are closed cleanly."""
-    log_in: Callable[[], None] = lambda: None
+    try_login: Callable[[], None] = lambda: None
     """Tries a new connection to each server, and raises Unavailable if a server refuses it."""

@@ -47,7 +47,7 @@ def run_startup_scan(settings: Settings, pool: Pool) -> StartupScan | None:
             addresses.database, application=f"ppcfetch {pool}", pool_size=1, lease=limits.lease
         )
         stack.callback(engine.pool.dispose)
-        absences = PostgresPresence(engine, limits).absences(job_ids)
+        absences = PostgresPresence(engine, limits).sessionless_leases(job_ids)
         # An expired lease needs no second look, so the worker must not wait for one.
         without_session = {absence.process_key for absence in absences if not absence.is_expired}
         dead = find_dead(without_session, RedisSignsOfLife(redis.rest, keys))

@@ -367,15 +367,17 @@ def open_worker(
         handlers = make_handlers(tools)
         publish = partial(publish_limits, settings, engine, redis, tools.clock, consumer=consumer)
         pauses = open_pauses(engine, find_source(settings), publish)
-        open_jobs = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
+        open_jobs = partial(
+            PostgresJobs, limits=limits, kinds=kinds, runnable_kinds=handlers.keys()
+        )
         leasing = open_pool(f"ppcfetch lease {pool}", size=LEASE_CONNECTIONS, one_plan=True)
         yield WorkerPorts(
             # Taking jobs, renewing their leases (`heartbeat_jobs`), and acknowledging their
             # messages.
             holder=name.holder,
-            name=name,
+            name_lock=name,
             jobs=open_jobs(leasing),
-            presence=PostgresPresence(leasing, limits, sending={MESSAGE}),
+            presence=PostgresPresence(leasing, limits, sending_kinds={MESSAGE}),
             signs_of_life=RedisSignsOfLife(redis.renewing, keys),
             heartbeat_jobs=open_jobs(open_pool(f"ppcfetch beat {pool}", size=1)),
             deliveries=RedisDeliveries(
@@ -383,7 +385,7 @@ def open_worker(
             ),
             acks=RedisAcknowledger(redis.rest, keys, pool),
             renewing_acks=RedisAcknowledger(redis.renewing, keys, pool),
-            due=PostgresSweepStore(
+            sweep_store=PostgresSweepStore(
                 engine, limits, pruner(engine, settings, skip=_PRUNE_SKIPS).prune, settings.window
             ),
             publisher=RedisPublisher(redis.rest, keys),
@@ -391,7 +393,7 @@ def open_worker(
             pauses=pauses,
             handlers=handlers,
             clock=tools.clock,
-            # Periodic tasks. `queue_messages` queues notifications, and `watch` checks alarms.
+            # Periodic tasks; `queue_messages` queues notifications.
             schedule=_make_scheduler(settings, engine, redis, pauses),
             queue_messages=partial(queue_due, engine, settings.schedule_every),
             update_alerts=partial(
@@ -404,17 +406,17 @@ def open_worker(
             judge_wordings=partial(
                 _derive_events, engine, settings, _chart_sampler(engine, settings)
             ),
-            watch=_make_monitor(tools),
+            check_alarms=_make_monitor(tools),
             # Wakes the jobs that wait for the rate limit. This is needed even without a limit,
             # because jobs may still be waiting under an earlier one.
             wake_next=partial(_gate(tools).wake_next, RedisPublisher(redis.rest, keys)),
             # Hooks for shutdown, for skipping idle tasks, and for reporting the worker's health.
-            hurry=tools.stopping.close,
+            interrupt_waits=tools.stopping.close,
             idle_tasks=partial(idle_tasks, engine),
             report_database=watch_database(engine, redis, settings),
             is_first_start=read_sweeper_lock(engine) is None,
             record_crash=mark_crashed,
-            log_in=partial(_check_logins, ConnectionProbe(addresses.database), addresses.redis),
+            try_login=partial(_check_logins, ConnectionProbe(addresses.database), addresses.redis),
         )
 
 

@@ -129,7 +129,8 @@ class _Ports(ABC):
         """Admit waiting jobs, then request a lease."""
         self.due.admit()
         taking = LeaseRequest(job_id, request or f"request {next(_REQUESTS)}")
-        return self.jobs.take_lease([taking], holder=holder, pool=pool, suspects=True)[job_id]
+        results = self.jobs.take_lease([taking], holder=holder, pool=pool, accepts_suspects=True)
+        return results[job_id]
 
     def lease(
         self,
@@ -213,7 +214,7 @@ class RealRig(_Ports):
         self.url = url
         self.engine = engine or make_engine(url, application="contract", pool_size=8, lease=LEASE)
         super().__init__(
-            jobs=PostgresJobs(self.engine, LIMITS, JOB_HOOKS, runs={CHECK_JOB}),
+            jobs=PostgresJobs(self.engine, LIMITS, JOB_HOOKS, runnable_kinds={CHECK_JOB}),
             checks=PostgresChecks(self.engine),
             due=PostgresSweepStore(self.engine, LIMITS, Pruner(self.engine, KEEPING).prune),
             pages=PostgresPages(self.engine),

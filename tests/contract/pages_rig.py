@@ -64,7 +64,7 @@ def lease_of(engine: Engine, domain: str = "shoes.example") -> Lease:
         limits=CheckLimits(depth=CheckDepth(full=True)),
     )
     job_id = PostgresChecks(engine).request(request).check.job_id or 0
-    lease = PostgresJobs(engine, LIMITS, JOB_HOOKS, runs={CHECK_JOB}).take_lease(
+    lease = PostgresJobs(engine, LIMITS, JOB_HOOKS, runnable_kinds={CHECK_JOB}).take_lease(
         [LeaseRequest(job_id, f"r{job_id}")], holder=LeaseHolder("bulk.1", "p1"), pool=Pool.BULK
     )[job_id]
     assert isinstance(lease, Lease), lease

@@ -74,7 +74,7 @@ class Case:
     _others: list[Process] = field(default_factory=list)
 
     @property
-    def due_without_message(self) -> str:
+    def unpublished_domain(self) -> str:
         """Return the domain whose job has no message."""
         return f"ads-{self.lane.number}.example"
 
@@ -123,7 +123,7 @@ class Case:
     def _ask(self, site: Services) -> None:
         """Request one domain, and another one whose job has no message."""
         request_check(_request(self.domain), checks=site.checks, publisher=site.publisher)
-        site.checks.request(_request(self.due_without_message))
+        site.checks.request(_request(self.unpublished_domain))
         setting = self.point.setting
         if setting == "exhausted":
             self._change("UPDATE jobs SET starts = %s WHERE id = 1", MAX_STARTS)
@@ -204,7 +204,7 @@ class Case:
 
     def _check(self, crashing: Process) -> None:
         deployment, exhausted = self.deployment, self.point.setting == "exhausted"
-        assert_truth(deployment, self.due_without_message)
+        assert_truth(deployment, self.unpublished_domain)
         states = deployment.query(
             "SELECT subject, kind, state, starts, fence FROM jobs ORDER BY id"
         )
@@ -218,14 +218,14 @@ class Case:
             assert bool(deployment.stored(self.domain)) == (self.point.setting != "no ads")
             assert max(row["starts"] for row in states) == 0, states
         self._check_pages()
-        complete = [self.due_without_message, *([] if exhausted else [self.domain])]
+        complete = [self.unpublished_domain, *([] if exhausted else [self.domain])]
         assert wrong_events(deployment, complete) == []
         if self.action == "term" and self.point.setting != "asked":
             assert crashing.wait() == 0
 
     def _asked(self) -> int:
         """Count the pages that were ever requested of this case's domains."""
-        domains = (self.domain, self.due_without_message)
+        domains = (self.domain, self.unpublished_domain)
         return sum(int(self.deployment.requests(domain=name)["total"]) for name in domains)
 
     def _check_work(self, *, asked_before: int) -> None:

@@ -37,13 +37,13 @@ LOSE = "lose"
 REACHED = "crash.point"
 HANDLER = ("archive", "pages", "rate_limiter")
 WATCHED = (
-    "name",
+    "name_lock",
     "jobs",
     "heartbeat_jobs",
     "deliveries",
     "acks",
     "renewing_acks",
-    "due",
+    "sweep_store",
     "publisher",
     "maintenance",
 )
@@ -98,7 +98,7 @@ class Trap:
                 answer = method(*args, **kwargs)
             finally:
                 self._inside.call = ""
-            if answer or not call.startswith(("deliveries.", "due.admit")):
+            if answer or not call.startswith(("deliveries.", "sweep_store.admit")):
                 self.at(f"after/{call}")
             return answer
 

@@ -12,7 +12,7 @@ from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.alarms.queue import MAX_DELIVERIES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.redis.maintenance import RedisStreamMaintenance
-from ppcfetch.queue.redis.stream import FIELD, RedisPublisher, encode
+from ppcfetch.queue.redis.stream import PAYLOAD_FIELD, RedisPublisher, encode
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.worker import open_worker
 from tests.e2e.deployment import SECRET, SHORT_LEASES, Deployment
@@ -155,7 +155,7 @@ def test_the_usual_mistakes_of_other_programs_on_our_streams_are_named(
             redis.xautoclaim(Keys().stream(Pool.INTERACTIVE), CONSUMER_GROUP, f"worker-{number}", 0)
         # The healer: jobs that have waited are published again.
         for _ in range(5):
-            redis.xadd(Keys().stream(Pool.INTERACTIVE), {FIELD: encode(2)})
+            redis.xadd(Keys().stream(Pool.INTERACTIVE), {PAYLOAD_FIELD: encode(2)})
         # The deploy: the name of the process that received a message never comes back.
         take(Pool.BULK, "host-4711")
         deployment.start_site()

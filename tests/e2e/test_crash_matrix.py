@@ -41,11 +41,11 @@ FIRST_SIZE = 401
 FIRST_LONG = 2501
 
 NEVER_CALLED = {
-    "jobs": {"beat", "refund_starts"},
+    "jobs": {"renew_leases", "refund_starts"},
     "heartbeat_jobs": {"take_lease", "settle", "actively_held"},
     "acks": {"renew"},
     "renewing_acks": {"settle", "move", "dead_letter"},
-    "name": {"release"},
+    "name_lock": {"release"},
     "rate_limiter": {"failed", "suspect"},
 }
 """Methods that a worker does not call through this port, or only after failures."""

@@ -14,13 +14,13 @@ from tests.simulation.wires import Server, Side
 
 CALLS: dict[Server, tuple[str, ...]] = {
     Server.DATABASE: (
-        "take_lease", "take_lease", "write_page", "write_page", "beat", "settle", "settle",
-        "actively_held", "refund_starts", "due_without_message", "take_turn",
-        "request", "cancel", "admit", "admit", "absences", "expire", "expire_dropped",
+        "take_lease", "take_lease", "write_page", "write_page", "renew_leases", "settle", "settle",
+        "actively_held", "refund_starts", "list_due_jobs", "acquire_lock",
+        "request", "cancel", "admit", "admit", "sessionless_leases", "expire", "expire_dropped",
     ),
     Server.REDIS: (
         "receive", "receive", "pending", "claim", "claim", "settle", "settle", "move", "renew",
-        "publish", "dead_letter", "keep", "take_name", "restore", "delete_orphans", "leave",
+        "publish", "dead_letter", "keep", "take_name", "restore", "delete_orphans", "mark_alive",
         "missing",
     ),
     Server.ARCHIVE: ("page",),

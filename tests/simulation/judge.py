@@ -88,7 +88,7 @@ class Judge:
     def _waits(self, row: JobRow) -> bool:
         if row.job.state is JobState.QUEUED:
             return row.due_at <= self.world.database.moment()
-        held = [one.leases.of(row.job.id) for one in self.world.processes]
+        held = [one.leases.get(row.job.id) for one in self.world.processes]
         fences = {one.lease.fence for one in held if one is not None}
         return row.job.state is JobState.RUNNING and row.job.fence not in fences
 

@@ -133,7 +133,7 @@ class Ledger:
         is_known = (
             self.crashes[job_id] >= 2
             and now - self.crashed_at[job_id] < 10 * self.limits.lease.total_seconds()
-            and culprit.request == self.newest.get(job_id, culprit).request
+            and culprit.lease_id == self.newest.get(job_id, culprit).lease_id
             and not (self.retries[job_id] or self.faults["database rewound"])
         )
         for lease in running:
@@ -173,7 +173,7 @@ class Ledger:
     def stored(self, lease: Lease, number: int, page: ArchivePage) -> None:
         """Note a page that was committed (I3, I4)."""
         job = lease.job
-        if lease.request != self.newest[job.id].request:
+        if lease.lease_id != self.newest[job.id].lease_id:
             self.violation(f"I3: lease {lease.fence} of job {job.id} wrote, but is not its newest")
         if (job.id, number) in self.pages:
             self.violation(f"I3: page {number} of job {job.id} was stored twice")
@@ -204,7 +204,7 @@ class Ledger:
         """Note what was there to see when a run asked."""
         if truth is not None:
             self.first_looks.setdefault(_fetch_of(lease), frozenset(truth))
-            self.looks[lease.job.id, lease.request] = truth
+            self.looks[lease.job.id, lease.lease_id] = truth
 
     def completed(
         self, lease: Lease, held: Mapping[str, datetime | None], *, is_one_look: bool
@@ -214,7 +214,7 @@ class Ledger:
         Every ad that was there when it began must be held. If its last lap was a look at one
         moment, so must every ad of that moment, with the date that it had then.
         """
-        truth = self.looks.get((lease.job.id, lease.request))
+        truth = self.looks.get((lease.job.id, lease.lease_id))
         if truth is None:
             return
         self.complete += 1

@@ -84,11 +84,11 @@ class WatchedSigns:
         self._failed_at = -math.inf
         self._late_at = math.inf
 
-    def leave(self, process_key: int, length: timedelta) -> None:
+    def mark_alive(self, process_key: int, length: timedelta) -> None:
         self._late_at = self._scheduler.now + PROMPT_SECONDS
         is_prompt = False
         try:
-            self._redis.leave(process_key, length)
+            self._redis.mark_alive(process_key, length)
             is_prompt = self._scheduler.now <= self._late_at
         finally:
             self._late_at = math.inf
@@ -144,15 +144,16 @@ class Process:
 
     def must_keep(self, job_id: int, request: str | None) -> bool:
         """Return whether it runs this lease within its deadline, and always reached a server."""
-        held = self.leases.of(job_id)
-        if held is None or held.lease.request != request:
+        held = self.leases.get(job_id)
+        if held is None or held.lease.lease_id != request:
             return False
         try:
             held.check()
         except LeaseLost:
             return False
-        lost_redis = self.paused_until >= held.began or self._signs.has_failed_since(held.began)
-        return not (lost_redis and self.sessionless_until >= held.began)
+        start = held.started_at
+        lost_redis = self.paused_until >= start or self._signs.has_failed_since(start)
+        return not (lost_redis and self.sessionless_until >= start)
 
     def wire_to(self, server: Server) -> Wire:
         """Return its link to a server."""
@@ -208,9 +209,9 @@ class Process:
             pool=self.post.pool,
             threads=self.post.slots,
             limits=world.limits,
-            sweep=world.sweep_every,
+            sweep_interval=world.sweep_every,
             budget=world.budgets[self.post.pool],
-            poll=POLL,
+            pause_poll_interval=POLL,
         )
         self._worker = WorkerPool(ports, work, self)
         if self._is_stopping:
@@ -218,7 +219,7 @@ class Process:
         if self._worker.run() == EXIT_THREAD_DIED:
             world.ledger.violation(f"{self.name}: a thread died")
         with suppress(StreamUnavailable):
-            ports.name.release()
+            ports.name_lock.release()
         self.die("stopped")
 
     def _open(self) -> WorkerPorts:
@@ -231,13 +232,13 @@ class Process:
         deliveries = world.redis.deliveries(self.post.pool, self.consumer, limits.lease)
         return WorkerPorts(
             holder=name.holder,
-            name=redis.port(name, "name", self.post.pool, name.holder),
+            name_lock=redis.port(name, "name", self.post.pool, name.holder),
             jobs=database,
             heartbeat_jobs=database,
             deliveries=redis.port(deliveries, "deliveries", self.post.pool, self.consumer),
             acks=acks,
             renewing_acks=acks,
-            due=database,
+            sweep_store=database,
             publisher=redis.port(world.redis),
             maintenance=redis.port(world.redis),
             pauses=database,

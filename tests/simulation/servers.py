@@ -66,12 +66,14 @@ class WatchedDatabase(FakeDatabase):
         *,
         holder: LeaseHolder,
         pool: Pool,
-        suspects: bool = False,
+        accepts_suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
         before = {job_id: row.request for job_id, row in self.jobs.items()}
-        answers = super().take_lease(lease_requests, holder=holder, pool=pool, suspects=suspects)
+        answers = super().take_lease(
+            lease_requests, holder=holder, pool=pool, accepts_suspects=accepts_suspects
+        )
         for answer in answers.values():
-            if isinstance(answer, Lease) and answer.request != before[answer.job.id]:
+            if isinstance(answer, Lease) and answer.lease_id != before[answer.job.id]:
                 self.ledger.started(answer, pool)
                 if answer.recovered_from:
                     self._judge_takeover(answer.job.id, before[answer.job.id])
@@ -83,9 +85,9 @@ class WatchedDatabase(FakeDatabase):
             if process.must_keep(job_id, request) and not self.rewound:
                 self.ledger.violation(f"L5: job {job_id} was taken from the living {process.name}")
 
-    def expire(self, absences: Sequence[SessionlessLease]) -> None:
+    def expire(self, leases: Sequence[SessionlessLease]) -> None:
         held = self._held_rows()
-        super().expire(absences)
+        super().expire(leases)
         for row in held:
             if not self.is_held(row) and row.holder:
                 is_true = row.holder.process in self.dead

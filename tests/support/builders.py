@@ -52,7 +52,7 @@ def a_lease(job: Job | None = None, **changes: Any) -> Lease:
         "job": leased,
         "fence": leased.fence,
         "holder": HOLDER,
-        "request": "r1",
+        "lease_id": "r1",
     }
     return Lease(**{**values, **changes})
 

@@ -170,7 +170,7 @@ class Seat:
         """Run a leased job as a worker thread does, and settle its outcome."""
         outcome = self.consumer.run(held)
         self.settler.settle([(held, EndedRun(held.lease, held.delivery, outcome))])
-        self.admitter.look()
+        self.admitter.poll()
         return outcome
 
     def work(self) -> list[Outcome]:
@@ -226,13 +226,13 @@ class Stage:
         acks = self.redis.acks(pool)
         return WorkerPorts(
             holder=name.holder,
-            name=name,
+            name_lock=name,
             jobs=self.database,
             heartbeat_jobs=self.database,
             deliveries=deliveries,
             acks=acks,
             renewing_acks=acks,
-            due=self.database,
+            sweep_store=self.database,
             publisher=self.redis,
             maintenance=self.redis,
             pauses=self.database,
@@ -261,10 +261,10 @@ class Stage:
         """Run one round of the sweeper in a worker."""
         return sweep(
             seat.ports.holder,
-            due=self.database,
+            store=self.database,
             publisher=self.redis,
             maintenance=self.redis,
-            turn=turn,
+            lock_ttl=turn,
             schedule=schedule,
         )
 

@@ -44,7 +44,7 @@ def dry_run(
         task=CheckTask(0, domain).to_json(),
         checkpoint={},
     )
-    run = _RunInMemory(Lease(job, job.fence, LeaseHolder("", ""), request=""))
+    run = _RunInMemory(Lease(job, job.fence, LeaseHolder("", ""), lease_id=""))
     for _progress in run_job(
         run,
         archive=archive,

@@ -29,7 +29,8 @@ _LOCK_KEY = 0x70706366
 """The key of the advisory lock that keeps concurrent admissions from overfilling the window."""
 
 HAS_WAITING_JOBS = b"""
-SELECT EXISTS (SELECT FROM jobs WHERE state = 'queued' AND NOT admitted AND NOT needs_permit) AS any
+SELECT EXISTS (SELECT FROM jobs WHERE state = 'queued' AND NOT admitted AND NOT needs_permit)
+    AS has_any
 """
 
 _LOCK_ADMISSION = b"SELECT pg_advisory_xact_lock(%d);" % _LOCK_KEY
@@ -45,9 +46,9 @@ ADMIT = f"""
 WITH room AS MATERIALIZED (
     -- Count the free places in the window of each pool.
     SELECT pools.pool, greatest(%(window)s - count(jobs.id) FILTER (
-        -- A job that lost two workers within an hour takes no place, since such jobs may wait for
-        -- each other while threads are free. Losing two takes at least three leases, so the test of
-        -- the fence spares most jobs the lookup.
+        -- A job that crashed two workers within an hour takes no place: such jobs run one at a
+        -- time, so they may wait while threads are free. Two crashes need at least three leases,
+        -- and `fence` counts leases, so most jobs are spared the lookup.
         WHERE jobs.fence < 3 OR (SELECT count(*) < 2 FROM {RECENT_RECOVERIES})
     ), 0) AS free
     FROM (VALUES ('interactive'), ('bulk')) AS pools (pool)
@@ -70,16 +71,19 @@ RETURNING id, pool
 """.encode()  # noqa: S608 -- our own text
 
 
-def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
+def admit(
+    engine: Engine, window: int, requeued_ids: Collection[int] = ()
+) -> Sequence[tuple[int, Pool]]:
     """Admit waiting jobs until the window is full; return (job ID, pool) pairs to publish.
 
-    The result also includes the jobs in `again` that are already admitted, queued and due.
+    The result also includes the jobs in `requeued_ids` that are already admitted, queued and due.
     """
     with translate_db_errors(), borrow_raw(engine) as raw:
         rows = []
-        if again:
-            rows = run_prepared(raw, _SELECT_READY_JOBS, {"ids": list(again)}).fetchall()
-        if any(row.any for row in run_prepared(raw, HAS_WAITING_JOBS, {})):
+        if requeued_ids:
+            rows = run_prepared(raw, _SELECT_READY_JOBS, {"ids": list(requeued_ids)}).fetchall()
+        (waiting,) = run_prepared(raw, HAS_WAITING_JOBS, {}).fetchall()
+        if waiting.has_any:
             # Lock, update and commit in one round trip, so a frozen client cannot keep the lock.
             cursor = ClientCursor(raw, row_factory=namedtuple_row)
             commit = b"" if raw.autocommit else b"; COMMIT"
@@ -90,10 +94,10 @@ def admit(engine: Engine, window: int, again: Collection[int] = ()) -> Sequence[
 
 
 def admit_committed(
-    engine: Engine, window: int, again: Collection[int] = ()
+    engine: Engine, window: int, requeued_ids: Collection[int] = ()
 ) -> tuple[tuple[int, Pool], ...]:
-    """Admit after the commit of a request; while the database is unavailable, return no jobs."""
+    """Like `admit`, but return no jobs if the database is down; the next sweep admits them."""
     jobs: Sequence[tuple[int, Pool]] = ()
     with defer_if_unavailable():
-        jobs = admit(engine, window, again)
+        jobs = admit(engine, window, requeued_ids)
     return tuple(jobs)

@@ -30,7 +30,7 @@ from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.postgres.crash_loops import CRASHES_OFTEN
 from ppcfetch.queue.postgres.kinds import HooksByKind, run_end_hooks
 from ppcfetch.queue.postgres.outcomes import ends_job, settle_outcomes
-from ppcfetch.queue.postgres.presence import SERVER_START_SQL, process_lock_key
+from ppcfetch.queue.postgres.presence import SERVER_START_SQL
 
 JOB_COLUMNS = (
     "id, kind, pool, subject, state, fence, starts, attempts, pages, task, checkpoint, error,"
@@ -39,41 +39,46 @@ JOB_COLUMNS = (
 """The columns that `job_of` needs."""
 _QUALIFIED_COLUMNS = ", ".join(f"jobs.{name}" for name in JOB_COLUMNS.split(", "))
 
-# Leases each requested job that is due or whose lease has expired. Returns a row for each job that
-# exists, with the result in `verdict`: one of `_GRANTED_RESULTS`, or a key of `_REFUSALS`.
+# The verdict on one lease request: one of `_GRANTING_VERDICTS`, or a key of `_REFUSALS`. The first
+# matching rule applies. Only admitted jobs, whose turn in the fair order has come, may run.
+_VERDICT_SQL = f"""CASE
+    -- The response to this very request was lost, so repeat its result.
+    WHEN jobs.request = requested.request AND jobs.holder = %(consumer)s
+        AND jobs.state IN ('running', 'dead')
+    THEN CASE jobs.state WHEN 'running' THEN 'already granted' ELSE 'already exhausted' END
+    WHEN jobs.state NOT IN ('queued', 'running') THEN 'settled'
+    WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN 'not due'
+    WHEN jobs.pool <> %(pool)s THEN 'other pool'
+    WHEN jobs.state = 'queued' AND jobs.due_at > clock_timestamp() THEN 'not due'
+    WHEN jobs.state = 'running'
+        AND jobs.beat_at > clock_timestamp() - CAST(%(lease)s AS interval)
+    THEN 'held'
+    WHEN jobs.kind <> ALL(CAST(%(runnable_kinds)s AS text[])) THEN 'unknown kind'
+    WHEN jobs.starts >= %(max_starts)s THEN 'exhausted'
+    -- A suspect is a job that may have crashed its workers.
+    WHEN jobs.starts > 0 AND NOT %(accepts_suspects)s THEN 'suspect'
+    WHEN NOT %(accepts_suspects)s AND {CRASHES_OFTEN} THEN 'suspect'
+    ELSE 'granted'
+END"""
+
+# The consumer whose expired lease is taken over. A repeated request finds it in `recoveries`.
+_PREVIOUS_HOLDER_SQL = """CASE
+    WHEN jobs.request = requested.request THEN (
+        SELECT last_holder FROM recoveries WHERE job_id = jobs.id AND request = requested.request
+    )
+    WHEN jobs.state = 'running' THEN jobs.holder
+END"""
+
+# Locks the requested jobs and applies the verdicts. Returns one row for each job that exists.
 _TAKE_LEASES = f"""
 WITH requested AS (
     SELECT id, request
     FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[])) AS requested (id, request)
 ), decided AS (
-    -- Lock the jobs, and decide the result for each. The first matching rule applies.
     SELECT {_QUALIFIED_COLUMNS}, requested.request AS new_request, jobs.taken_at,
         {CRASHES_OFTEN} AS crashes_often,
-        CASE  -- The consumer whose lease is taken over. A repeated request finds it in the log.
-            WHEN jobs.request = requested.request THEN (
-                SELECT last_holder FROM recoveries
-                WHERE job_id = jobs.id AND request = requested.request
-            )
-            WHEN jobs.state = 'running' THEN jobs.holder
-        END AS recovered_from,
-        CASE
-            -- The response to this very request was lost, so repeat its result.
-            WHEN jobs.request = requested.request AND jobs.holder = %(consumer)s
-                AND jobs.state IN ('running', 'dead')
-            THEN CASE jobs.state WHEN 'running' THEN 'leased' ELSE 'used up' END
-            WHEN jobs.state NOT IN ('queued', 'running') THEN 'settled'
-            WHEN jobs.state = 'queued' AND NOT jobs.admitted THEN 'not due'
-            WHEN jobs.pool <> %(pool)s THEN 'other pool'
-            WHEN jobs.state = 'queued' AND jobs.due_at > clock_timestamp() THEN 'not due'
-            WHEN jobs.state = 'running'
-                AND jobs.beat_at > clock_timestamp() - CAST(%(lease)s AS interval)
-            THEN 'held'
-            WHEN jobs.kind <> ALL(CAST(%(runs)s AS text[])) THEN 'unknown kind'
-            WHEN jobs.starts >= %(max_starts)s THEN 'dies'  -- It has no starts left.
-            WHEN jobs.starts > 0 AND NOT %(suspects)s THEN 'suspect'
-            WHEN NOT %(suspects)s AND {CRASHES_OFTEN} THEN 'suspect'
-            ELSE 'free'  -- The lease is granted.
-        END AS verdict
+        {_PREVIOUS_HOLDER_SQL} AS recovered_from,
+        {_VERDICT_SQL} AS verdict
     FROM jobs JOIN requested ON requested.id = jobs.id
     ORDER BY jobs.id
     FOR UPDATE OF jobs
@@ -90,14 +95,14 @@ WITH requested AS (
     -- Log each takeover with its lease: a job that kills workers leaves no time to do it later.
     INSERT INTO recoveries (job_id, request, pool, last_holder)
     SELECT id, new_request, pool, recovered_from FROM decided
-    WHERE verdict = 'free' AND recovered_from IS NOT NULL
+    WHERE verdict = 'granted' AND recovered_from IS NOT NULL
     ON CONFLICT DO NOTHING
 ), updated AS (
-    -- Store the verdicts that the caller lists as written: granted leases, and perhaps deaths.
+    -- Store the granted leases and, if the caller asks for it, mark exhausted jobs as dead.
     UPDATE jobs SET
-        state = CASE decided.verdict WHEN 'free' THEN 'running' ELSE 'dead' END,
+        state = CASE decided.verdict WHEN 'granted' THEN 'running' ELSE 'dead' END,
         fence = jobs.fence + 1,  -- The number of leases that the job has had.
-        starts = jobs.starts + CASE decided.verdict WHEN 'free' THEN 1 ELSE 0 END,
+        starts = jobs.starts + CASE decided.verdict WHEN 'granted' THEN 1 ELSE 0 END,
         start_given_back = false,
         holder = %(consumer)s,
         request = decided.new_request,
@@ -106,23 +111,24 @@ WITH requested AS (
         process_fence = jobs.fence + 1,
         server_started_at = {SERVER_START_SQL},
         beat_at = clock_timestamp(),
-        taken_at = CASE decided.verdict WHEN 'free' THEN clock_timestamp() ELSE jobs.taken_at END,
-        finished_at = CASE decided.verdict WHEN 'dies' THEN clock_timestamp() END,
+        taken_at = CASE decided.verdict
+            WHEN 'granted' THEN clock_timestamp() ELSE jobs.taken_at END,
+        finished_at = CASE decided.verdict WHEN 'exhausted' THEN clock_timestamp() END,
         error = CASE decided.verdict
-            WHEN 'dies' THEN format('started %%s times without storing anything', jobs.starts)
+            WHEN 'exhausted' THEN format('started %%s times without storing anything', jobs.starts)
             ELSE jobs.error
         END
     FROM decided
-    WHERE jobs.id = decided.id AND decided.verdict = ANY(CAST(%(written)s AS text[]))
+    WHERE jobs.id = decided.id AND decided.verdict = ANY(CAST(%(stored_verdicts)s AS text[]))
     RETURNING {_QUALIFIED_COLUMNS}, decided.verdict, decided.recovered_from, decided.crashes_often
 )
 SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, NULL AS taken_at FROM updated
 UNION ALL
 SELECT {JOB_COLUMNS}, verdict, recovered_from, crashes_often, taken_at FROM decided
-WHERE verdict <> ALL(CAST(%(written)s AS text[]))
+WHERE verdict <> ALL(CAST(%(stored_verdicts)s AS text[]))
 """.encode()  # noqa: S608 -- column names of our own
 
-_GRANTED_RESULTS = frozenset({"free", "leased"})
+_GRANTING_VERDICTS = frozenset({"granted", "already granted"})
 _REFUSALS = {
     "settled": RefusalReason.SETTLED,
     "other pool": RefusalReason.OTHER_POOL,
@@ -130,8 +136,8 @@ _REFUSALS = {
     "held": RefusalReason.HELD,
     "unknown kind": RefusalReason.UNKNOWN_KIND,
     "suspect": RefusalReason.SUSPECT,
-    "dies": RefusalReason.EXHAUSTED,
-    "used up": RefusalReason.EXHAUSTED,
+    "exhausted": RefusalReason.EXHAUSTED,
+    "already exhausted": RefusalReason.EXHAUSTED,
 }
 
 
@@ -144,7 +150,6 @@ class LeasingWorker:
     limits: LeaseLimits
     runnable_kinds: Collection[str]
     accepts_suspects: bool
-    """Whether the worker accepts jobs that are suspected of crashing workers."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,18 +172,18 @@ def take_leases(
     A job without starts left is always refused, but becomes dead only if `marks_dead` is true. The
     caller then needs a transaction, in which to run the `ended` hook of the job's kind.
     """
-    lease_ids = {request.job_id: request.request for request in lease_requests}
+    lease_ids = {request.job_id: request.lease_id for request in lease_requests}
     parameters = {
         "ids": array(lease_ids),
         "requests": array(lease_ids.values()),
         "consumer": worker.holder.consumer,
-        "process_key": process_lock_key(worker.holder.process),
+        "process_key": worker.holder.key,
         "pool": worker.pool.value,
         "lease": worker.limits.lease,
         "max_starts": worker.limits.max_starts,
-        "runs": array(worker.runnable_kinds),
-        "suspects": worker.accepts_suspects,
-        "written": "{free,dies}" if marks_dead else "{free}",
+        "runnable_kinds": array(worker.runnable_kinds),
+        "accepts_suspects": worker.accepts_suspects,
+        "stored_verdicts": "{granted,exhausted}" if marks_dead else "{granted}",
     }
     rows = run_prepared(raw, _TAKE_LEASES, parameters).fetchall()
     results: dict[int, Lease | LeaseRefusal] = {
@@ -186,13 +191,14 @@ def take_leases(
     }
     for row in rows:  # A job that does not exist has no row.
         results[row.id] = _lease_or_refusal(row, worker.holder, lease_ids[row.id])
-    died = [(row.kind, row.id) for row in rows if marks_dead and row.verdict == "dies"]
+    died = [(row.kind, row.id) for row in rows if marks_dead and row.verdict == "exhausted"]
     return LeaseResults(results, died)
 
 
-def _lease_or_refusal(row: Any, holder: LeaseHolder, request: str) -> Lease | LeaseRefusal:
-    if row.verdict in _GRANTED_RESULTS:
-        return Lease(job_of(row), row.fence, holder, request, row.recovered_from, row.crashes_often)
+def _lease_or_refusal(row: Any, holder: LeaseHolder, lease_id: str) -> Lease | LeaseRefusal:
+    if row.verdict in _GRANTING_VERDICTS:
+        job = job_of(row)
+        return Lease(job, row.fence, holder, lease_id, row.recovered_from, row.crashes_often)
     starts = row.starts if row.verdict == "suspect" else 0
     leased_at = row.taken_at.timestamp() if row.taken_at else 0.0
     return LeaseRefusal(row.id, _REFUSALS[row.verdict], Pool(row.pool), starts, leased_at)
@@ -265,13 +271,17 @@ class PostgresJobs:
     """The port `ppcfetch.queue.ports.Jobs` on PostgreSQL."""
 
     def __init__(
-        self, engine: Engine, limits: LeaseLimits, kinds: HooksByKind, *, runs: Collection[str]
+        self,
+        engine: Engine,
+        limits: LeaseLimits,
+        kinds: HooksByKind,
+        *,
+        runnable_kinds: Collection[str],
     ) -> None:
-        """`kinds` has the hooks for ended jobs; `runs` names the kinds this worker can run."""
         self._engine = engine
         self._limits = limits
-        self._kinds = kinds
-        self._runnable_kinds = runs
+        self._hooks = kinds
+        self._runnable_kinds = runnable_kinds
 
     def take_lease(
         self,
@@ -279,12 +289,12 @@ class PostgresJobs:
         *,
         holder: LeaseHolder,
         pool: Pool,
-        suspects: bool = False,
+        accepts_suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
         """Return a lease or refusal for each job ID; jobs with no starts left become dead."""
         if not lease_requests:
             return {}
-        worker = LeasingWorker(holder, pool, self._limits, self._runnable_kinds, suspects)
+        worker = LeasingWorker(holder, pool, self._limits, self._runnable_kinds, accepts_suspects)
         with translate_db_errors(), borrow_raw(self._engine) as raw:
             results = take_leases(raw, lease_requests, worker).by_job
         # Marking a job dead needs a transaction for its hook, so such jobs get a second call.
@@ -295,11 +305,11 @@ class PostgresJobs:
             with translate_db_errors(), self._engine.begin() as connection:
                 with driver(connection) as raw:
                     final = take_leases(raw, exhausted, worker, marks_dead=True)
-                run_end_hooks(connection, final.died, self._kinds)
+                run_end_hooks(connection, final.died, self._hooks)
             results |= final.by_job
         return results
 
-    def beat(self, leases: Sequence[Lease]) -> frozenset[int]:
+    def renew_leases(self, leases: Sequence[Lease]) -> frozenset[int]:
         """Renew all leases in one statement; return the IDs of the jobs still held."""
         if not leases:
             return frozenset()
@@ -325,7 +335,7 @@ class PostgresJobs:
             with driver(connection) as raw:
                 rows = settle_outcomes(raw, outcomes)
             ended = ((row.kind, row.id) for row in rows if row.has_ended)
-            run_end_hooks(connection, ended, self._kinds)
+            run_end_hooks(connection, ended, self._hooks)
         return frozenset(row.id for row in rows)
 
     def actively_held(self, job_ids: Collection[int]) -> frozenset[int]:
@@ -337,15 +347,15 @@ class PostgresJobs:
             return frozenset(connection.scalars(_SELECT_LEASED_JOBS, parameters))
 
     def _needs_end_hook(self, lease: Lease, outcome: Outcome) -> bool:
-        return lease.job.kind in self._kinds and ends_job(outcome)
+        return lease.job.kind in self._hooks and ends_job(outcome)
 
 
 def _is_exhausted(result: Lease | LeaseRefusal) -> bool:
-    return isinstance(result, LeaseRefusal) and result.why is RefusalReason.EXHAUSTED
+    return isinstance(result, LeaseRefusal) and result.reason is RefusalReason.EXHAUSTED
 
 
 def _lease_parameters(leases: Sequence[Lease]) -> dict[str, list[int] | list[str]]:
     return {
         "ids": [lease.job.id for lease in leases],
-        "requests": [lease.request for lease in leases],
+        "requests": [lease.lease_id for lease in leases],
     }

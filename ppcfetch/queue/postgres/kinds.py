@@ -10,13 +10,14 @@ transaction locks jobs first, in ID order, and the kind's rows after them.
 import json
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from functools import partial
 from typing import Any, Protocol
 
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.errors import LeaseLost
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.infrastructure.database.driver import driver, run_prepared
+from ppcfetch.infrastructure.database.driver import RawConnection, driver, run_prepared
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.lease import Lease
@@ -46,9 +47,9 @@ ORDER BY id
 RETURNING id
 """)
 
-# Resets `due_at`, or time spent in the bulk pool would raise alarms as a long interactive wait.
 _PROMOTE_JOB = text("""
 UPDATE jobs SET pool = 'interactive', needs_permit = false,
+    -- Reset `due_at`, or time spent in the bulk pool would raise alarms as an interactive wait.
     due_at = CASE WHEN :keeps_backoff THEN greatest(due_at, clock_timestamp())
         ELSE clock_timestamp() END,
     requester = CASE pool WHEN 'bulk' THEN :requester ELSE requester END,
@@ -148,7 +149,7 @@ def step_parameters(lease: Lease, checkpoint: Mapping[str, Any], *, ended: bool)
     """Return the SQL parameters for `SAVE_STEP` and `SELECT_SAVED_STEP`."""
     return {
         "job": lease.job.id,
-        "request": lease.request,
+        "request": lease.lease_id,
         "pages": lease.job.pages,
         "checkpoint": json.dumps(dict(checkpoint)),
         "ended": ended,
@@ -176,30 +177,33 @@ class JobStepStore:
         The step is retried while the database is unavailable, but is never stored twice.
         Raises: LeaseLost if the job was cancelled or another worker has it.
         """
-        retry_while_leased(
-            run, self._clock, lambda: self._save(run.lease, checkpoint, write, ended)
-        )
+        save_once = partial(self._save_once, run, checkpoint, write=write, ended=ended)
+        retry_while_leased(run, self._clock, save_once)
         run.advanced(run.lease.job.advanced(checkpoint, ended=ended))
 
-    def _save(
+    def _save_once(
         self,
-        lease: Lease,
+        run: JobRun,
         checkpoint: Mapping[str, Any],
+        *,
         write: Callable[[Connection], object],
-        ended: bool,  # noqa: FBT001 -- passed on by `save`
+        ended: bool,
     ) -> None:
+        lease = run.lease
         parameters = step_parameters(lease, checkpoint, ended=ended)
         with translate_db_errors(), self._engine.begin() as connection:
             with driver(connection) as raw:
                 is_new_step = run_prepared(raw, SAVE_STEP, parameters).rowcount == 1
-                if not is_new_step:
-                    earlier_try = run_prepared(raw, SELECT_SAVED_STEP, parameters).fetchone()
-                    if earlier_try is None:
-                        raise LeaseLost(f"job {lease.job.id} has been leased again or cancelled")
+                if not is_new_step and not _is_step_saved(raw, parameters):
+                    raise LeaseLost(f"job {lease.job.id} has been leased again or cancelled")
             if is_new_step:
                 write(connection)
                 if ended:
                     run_end_hooks(connection, [(lease.job.kind, lease.job.id)], self._kinds)
+
+
+def _is_step_saved(raw: RawConnection, parameters: dict[str, Any]) -> bool:
+    return run_prepared(raw, SELECT_SAVED_STEP, parameters).fetchone() is not None
 
 
 def _job_columns(job: NewJob) -> dict[str, Any]:

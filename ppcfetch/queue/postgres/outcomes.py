@@ -7,6 +7,7 @@ still holds the ID of the worker's lease, so a worker that has lost a job cannot
 import json
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
+from functools import partial
 from typing import Any, NamedTuple
 
 from ppcfetch.errors import WaitReason
@@ -33,11 +34,11 @@ WITH changes AS (
     SELECT * FROM unnest(
         CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]), CAST(%(states)s AS text[]),
         CAST(%(pools)s AS text[]), CAST(%(delays)s AS interval[]), CAST(%(attempts)s AS integer[]),
-        CAST(%(errors)s AS text[]), CAST(%(waits)s AS boolean[]),
+        CAST(%(errors)s AS text[]), CAST(%(needs_admission)s AS boolean[]),
         CAST(%(needs_permit)s AS boolean[]), CAST(%(checkpoints)s AS jsonb[]),
         CAST(%(needs_consent)s AS boolean[]), CAST(%(reasons)s AS text[])
-    ) AS changes (id, request, state, pool, delay, attempts, error, waits, needs_permit, checkpoint,
-        needs_consent, reason)
+    ) AS changes (id, request, state, pool, delay, attempts, error, needs_admission, needs_permit,
+        checkpoint, needs_consent, reason)
 ), leased AS (
     -- Lock the jobs that still have our lease ID.
     SELECT changes.*, jobs.kind, jobs.state AS old_state
@@ -48,7 +49,7 @@ WITH changes AS (
     UPDATE jobs SET
         state = leased.state,
         pool = coalesce(leased.pool, jobs.pool),
-        admitted = jobs.admitted AND NOT leased.waits,
+        admitted = jobs.admitted AND NOT leased.needs_admission,
         needs_permit = leased.needs_permit,
         needs_consent = leased.needs_consent,
         checkpoint = coalesce(leased.checkpoint, jobs.checkpoint),
@@ -56,7 +57,8 @@ WITH changes AS (
             WHEN 'queued' THEN clock_timestamp() + leased.delay ELSE jobs.due_at END,
         finished_at = CASE WHEN leased.state <> 'queued' THEN clock_timestamp() END,
         attempts = jobs.attempts + leased.attempts,
-        -- A requeued job gets its start refunded, but only once per lease.
+        -- `starts` must count only crashes and hangs, so a requeued job gets its start refunded,
+        -- but only once per lease.
         starts = CASE WHEN leased.state = 'queued' AND NOT jobs.start_given_back
             THEN greatest(jobs.starts - 1, 0) ELSE jobs.starts END,
         start_given_back = jobs.start_given_back OR leased.state = 'queued',
@@ -82,8 +84,8 @@ class _RowChange(NamedTuple):
     attempts: int = 0
     """The number to add to the job's failed attempts."""
     error: str | None = None
-    waits: bool = False
-    """Whether the job must wait for its turn again before it is `admitted` to the Redis stream."""
+    needs_admission: bool = False
+    """Whether the job must wait for its turn again before it is published to the workers."""
     needs_permit: bool = False
     """Whether the job waits for the rate limit, which lets it keep its queue position."""
     checkpoint: Mapping[str, object] | None = None
@@ -95,19 +97,18 @@ class _RowChange(NamedTuple):
 def settle_outcomes(raw: RawConnection, outcomes: Sequence[tuple[Lease, Outcome]]) -> Sequence[Any]:
     """Write the outcomes in one statement; return a row for each job whose lease matched.
 
-    Rows have `id`, `kind` and `has_ended`, which says whether this call ended the job. A requeued
-    job has its `starts` decremented, because that count is meant to reveal only crashes and hangs.
+    Rows have `id`, `kind` and `has_ended`, which says whether this call ended the job.
     """
     changes = [_row_change(outcome) for _, outcome in outcomes]
     columns: dict[str, Sequence[str | int | None]] = {
         "ids": [lease.job.id for lease, _ in outcomes],
-        "requests": [lease.request for lease, _ in outcomes],
+        "requests": [lease.lease_id for lease, _ in outcomes],
         "states": [change.state for change in changes],
         "pools": [change.pool for change in changes],
         "delays": [f"{change.delay // timedelta.resolution} microseconds" for change in changes],
         "attempts": [change.attempts for change in changes],
         "errors": [change.error for change in changes],
-        "waits": [change.waits for change in changes],
+        "needs_admission": [change.needs_admission for change in changes],
         "needs_permit": [change.needs_permit for change in changes],
         "needs_consent": [change.needs_consent for change in changes],
         "reasons": [change.reason for change in changes],
@@ -126,24 +127,23 @@ def ends_job(outcome: Outcome) -> bool:
 
 
 def _row_change(outcome: Outcome) -> _RowChange:
+    requeue = partial(_RowChange, JobState.QUEUED, needs_admission=True)
     match outcome:
         case RetryLater(delay, error, reason):
-            return _RowChange(
-                JobState.QUEUED, delay=delay, attempts=1, error=error, waits=True, reason=reason
-            )
+            return requeue(delay=delay, attempts=1, error=error, reason=reason)
         case Stopped(error) | Postpone(error=error, needs_consent=True):
             return _RowChange(JobState.CANCELLED, error=error, needs_consent=True)
         case Postpone(delay, error, reason=reason):
-            return _RowChange(JobState.QUEUED, delay=delay, error=error, waits=True, reason=reason)
+            return requeue(delay=delay, error=error, reason=reason)
         case WaitForPermit(checkpoint):
-            return _RowChange(JobState.QUEUED, waits=True, needs_permit=True, checkpoint=checkpoint)
+            return requeue(needs_permit=True, checkpoint=checkpoint)
         case HandBack():
-            return _RowChange(JobState.QUEUED)
+            return requeue(needs_admission=False)
         case Spill():
-            return _RowChange(JobState.QUEUED, pool=Pool.BULK, waits=True)
+            return requeue(pool=Pool.BULK)
         case Dead(error):
             return _RowChange(JobState.DEAD, error=error)
         case Done():
             return _RowChange(JobState.DONE)
-        case Leave(why):
-            raise ValueError(f"a lease that is left has no outcome to write: {why}")
+        case Leave(reason):
+            raise ValueError(f"a lease that is left has no outcome to write: {reason}")

@@ -30,15 +30,16 @@ _DELETE_PAUSE = text("DELETE FROM pauses WHERE pool = :pool")
 
 _DELETE_EXPIRED = text("DELETE FROM pauses WHERE ends_at <= now() RETURNING pool, paused_by")
 
-# A drill (a restore rehearsal) suspends both pools. When `db go-live` ends a drill, its audit entry
-# has a backup as its target, instead of 'database'.
 _WAS_PAUSED = text("""
 SELECT EXISTS (
     SELECT FROM pauses
     WHERE pool = :pool AND (ends_at IS NULL OR ends_at > now() - CAST(:within AS interval))
 ) OR EXISTS (
     SELECT FROM audit
-    WHERE (target = :target AND action = 'resume' OR action = 'go live' AND target <> 'database')
+    -- A drill (a restore rehearsal) suspends both pools. When `db go-live` ends a drill, its audit
+    -- entry has a backup as its target, instead of 'database'.
+    WHERE ((target = :target AND action = 'resume')
+            OR (action = 'go live' AND target <> 'database'))
         AND at BETWEEN now() - CAST(:within AS interval) AND clock_timestamp()
 )
 """)

@@ -46,13 +46,13 @@ WHERE pg_try_advisory_lock_shared(%(key)s)
 # Lets a session notice a closed socket during a statement. Not every platform supports this.
 _WATCH_SOCKET = b"SET client_connection_check_interval = '500ms'"
 
-# `pg_locks` splits a bigint key (`objsubid = 1`) into two halves, which are joined again here. When
-# one session crashes, PostgreSQL ends all others but keeps its start time. Only the reset of its
-# statistics reveals the crash.
 _SELECT_LOCK_HOLDERS = b"""
 SELECT pg_postmaster_start_time() AS started_at,
+    -- When one session crashes, PostgreSQL ends all others but keeps its start time. Only the
+    -- reset of its statistics reveals the crash.
     (SELECT stats_reset FROM pg_stat_bgwriter) AS reset_at,
     ARRAY(
+        -- `pg_locks` splits a bigint key (`objsubid = 1`) into two halves, which are joined here.
         SELECT DISTINCT CAST(classid AS bigint) << 32 | CAST(objid AS bigint) FROM pg_locks
         WHERE locktype = 'advisory' AND objsubid = 1 AND mode = 'ShareLock'
     ) AS keys
@@ -69,7 +69,7 @@ state = 'running'
         SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
     ))
     -- The job sends no mail or webhooks, which a wrong guess would send twice.
-    AND kind <> ALL(CAST(%(sending)s AS text[]))
+    AND kind <> ALL(CAST(%(sending_kinds)s AS text[]))
 """
 
 # Omits recently recovered jobs even if they made progress: other jobs need time between crashes.
@@ -121,7 +121,7 @@ def hold_presence_lock(engine: Engine, process: str, lease: timedelta) -> None:
         "lease_ms": round(lease / timedelta(milliseconds=1)),
     }
 
-    def lock(connection: GuardedConnection, _record: object) -> None:
+    def take_lock(connection: GuardedConnection, _record: object) -> None:
         if connection.is_pooled:
             return
         connection.autocommit = True
@@ -136,7 +136,7 @@ def hold_presence_lock(engine: Engine, process: str, lease: timedelta) -> None:
             raise
         connection.autocommit = False
 
-    event.listen(engine, "connect", lock)
+    event.listen(engine, "connect", take_lock)
 
 
 @dataclass(frozen=True, slots=True)
@@ -150,14 +150,16 @@ class DatabaseSessions:
     reset_at: datetime | None
     keys: frozenset[int]
 
-    def lacks(self, key: int, *, locked_on: datetime | None, heard_at: datetime | None) -> bool:
+    def is_worker_gone(
+        self, key: int, *, server_started_at: datetime | None, last_seen_at: datetime | None
+    ) -> bool:
         """Return whether a worker's lock is gone, and no server restart or crash explains that.
 
-        `heard_at` is when the worker last reported in, and `locked_on` is the server's start time
-        as recorded then. If `heard_at` is None, server crashes are ignored.
+        `server_started_at` is the server's start time as recorded when the worker last reported
+        in, at `last_seen_at`. If `last_seen_at` is None, server crashes are ignored.
         """
-        has_restarted = locked_on != self.started_at
-        has_crashed = bool(heard_at and self.reset_at and self.reset_at >= heard_at)
+        has_restarted = server_started_at != self.started_at
+        has_crashed = bool(last_seen_at and self.reset_at and self.reset_at >= last_seen_at)
         return not has_restarted and not has_crashed and key not in self.keys
 
 
@@ -177,16 +179,15 @@ class PostgresPresence:
     """The port `ppcfetch.queue.ports.Presence` on PostgreSQL."""
 
     def __init__(
-        self, engine: Engine, limits: LeaseLimits, *, sending: Collection[str] = ()
+        self, engine: Engine, limits: LeaseLimits, *, sending_kinds: Collection[str] = ()
     ) -> None:
-        """`sending` names the job kinds that send mail or webhooks; they never expire early."""
-        self._sending = array(sending)
+        """`sending_kinds` are the job kinds that send mail or webhooks; they never expire early."""
         self._engine = engine
-        self._lease_period = limits.lease
+        self._shared_parameters = {"lease": limits.lease, "sending_kinds": array(sending_kinds)}
 
-    def absences(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
+    def sessionless_leases(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
         """Return the leases of these jobs whose process has no session now."""
-        parameters = {"ids": array(job_ids), "lease": self._lease_period, "sending": self._sending}
+        parameters = self._shared_parameters | {"ids": array(job_ids)}
         with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
             rows = run_prepared(raw, _SELECT_EXPIRABLE_LEASES, parameters).fetchall()
             sessions = read_sessions(raw) if rows else None
@@ -197,32 +198,29 @@ class PostgresPresence:
                 row.id, row.holder, row.request, row.beat_at, row.is_expired, row.process_key
             )
             for row in rows
-            if sessions.lacks(
+            if sessions.is_worker_gone(
                 row.process_key,
-                locked_on=row.server_started_at,
-                heard_at=None if row.is_expired else row.beat_at,
+                server_started_at=row.server_started_at,
+                last_seen_at=None if row.is_expired else row.beat_at,
             )
         ]
 
-    def expire(self, absences: Sequence[SessionlessLease]) -> None:
+    def expire(self, leases: Sequence[SessionlessLease]) -> None:
         """Expire the leases by backdating their heartbeats, unless a newer one has arrived."""
-        parameters = {
-            "ids": array(absence.job_id for absence in absences),
-            "requests": array(absence.request for absence in absences),
-            "beats": array(absence.beat_at.isoformat() for absence in absences),
-            "lease": self._lease_period,
+        parameters = self._shared_parameters | {
+            "ids": array(lease.job_id for lease in leases),
+            "requests": array(lease.lease_id for lease in leases),
+            "beats": array(lease.beat_at.isoformat() for lease in leases),
         }
         with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
             run_prepared(raw, _EXPIRE_LEASES, parameters)
 
     def expire_dropped(self, holder: LeaseHolder, held: Sequence[Lease]) -> None:
         """Expire the leases that the database has for `holder`, except those in `held`."""
-        parameters = {
+        parameters = self._shared_parameters | {
             "key": holder.key,
-            "sending": self._sending,
             "ids": array(lease.job.id for lease in held),
-            "requests": array(lease.request for lease in held),
-            "lease": self._lease_period,
+            "requests": array(lease.lease_id for lease in held),
         }
         with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
             run_prepared(raw, _EXPIRE_DROPPED_LEASES, parameters)

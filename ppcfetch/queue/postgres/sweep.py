@@ -15,7 +15,7 @@ from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseHolder, LeaseLimits
 from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW, admit
-from ppcfetch.queue.postgres.presence import SERVER_START_SQL, process_lock_key
+from ppcfetch.queue.postgres.presence import SERVER_START_SQL
 
 _SWEEPER_LOCK = "sweeper"
 _MAX_JOB_ID = 2**63 - 1
@@ -103,7 +103,7 @@ class PostgresSweepStore:
         self._limits = limits
         self._prune = prune
 
-    def take_turn(self, holder: LeaseHolder, length: timedelta) -> bool:
+    def acquire_lock(self, holder: LeaseHolder, length: timedelta) -> bool:
         """Acquire or renew the sweeper's lock for `length`; return whether `holder` has it.
 
         Every worker calls this in each round, so it also records that the worker is alive. A worker
@@ -116,11 +116,11 @@ class PostgresSweepStore:
                 return False
             return connection.scalar(_ACQUIRE_LOCK, parameters) is not None
 
-    def admit(self, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
+    def admit(self, requeued_ids: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
         """Admit the next waiting jobs to the streams; return (job ID, pool) pairs to publish."""
-        return admit(self._engine, self._window, again)
+        return admit(self._engine, self._window, requeued_ids)
 
-    def due_without_message(
+    def list_due_jobs(
         self, after: tuple[int, int] | None, count: int
     ) -> Sequence[tuple[int, Pool]]:
         """Return the next batch of jobs that should have a Redis message, as (job ID, pool).
@@ -136,15 +136,14 @@ class PostgresSweepStore:
             "lease": self._limits.lease,
         }
         with translate_db_errors(), self._engine.begin() as connection:
-            return [
-                (row.id, Pool(row.pool)) for row in connection.execute(_SELECT_DUE_JOBS, parameters)
-            ]
+            rows = connection.execute(_SELECT_DUE_JOBS, parameters)
+            return [(row.id, Pool(row.pool)) for row in rows]
 
     def prune(self, length: timedelta = timedelta(0)) -> int:
         """Spend about `length` deleting rows past their retention; return the number deleted."""
         return self._prune(length)
 
-    def note_errors(self, errors: Mapping[str, str]) -> None:
+    def replace_errors(self, errors: Mapping[str, str]) -> None:
         """Store error messages by task name, and clear the errors of all other tasks."""
         parameters = {"chores": list(errors), "errors": list(errors.values())}
         with translate_db_errors(), self._engine.begin() as connection:
@@ -171,12 +170,10 @@ def register_worker(
     lease: timedelta | None = None,
 ) -> None:
     """Register a worker as alive for `length`, with its thread count and lease period."""
+    parameters = {"length": length, "threads": threads, "lease": lease} | _holder_parameters(holder)
     with translate_db_errors(), engine.begin() as connection:
-        connection.execute(_MARK_WORKER_ALIVE, {"length": length, **_holder_parameters(holder)})
-        connection.execute(
-            _UPDATE_WORKER_SETTINGS,
-            {"threads": threads, "lease": lease, **_holder_parameters(holder)},
-        )
+        connection.execute(_MARK_WORKER_ALIVE, parameters)
+        connection.execute(_UPDATE_WORKER_SETTINGS, parameters)
 
 
 def unregister_worker(engine: Engine, holder: LeaseHolder) -> None:
@@ -186,11 +183,7 @@ def unregister_worker(engine: Engine, holder: LeaseHolder) -> None:
 
 
 def _holder_parameters(holder: LeaseHolder) -> dict[str, str | int]:
-    return {
-        "holder": holder.consumer,
-        "process": holder.process,
-        "key": process_lock_key(holder.process),
-    }
+    return {"holder": holder.consumer, "process": holder.process, "key": holder.key}
 
 
 def read_epoch(engine: Engine) -> str:

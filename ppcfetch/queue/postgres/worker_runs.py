@@ -1,8 +1,8 @@
 """Record the deaths of worker processes, with or without jobs, for the operators' alarms.
 
-A worker adds a row when it starts, and deletes the row when it stops cleanly. A dead worker can
-write nothing, so each worker that starts marks the rows whose process is gone. A worker that was
-marked by mistake clears the mark in its sweeper's next round.
+A worker adds a row to `worker_runs` when it starts, and deletes the row when it stops cleanly. A
+dead worker can write nothing, so each worker that starts marks the rows whose process is gone. A
+worker that was marked by mistake clears the mark the next time it tries to sweep.
 """
 
 from typing import Any
@@ -14,13 +14,14 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.presence import DatabaseSessions, process_lock_key, read_sessions
 
-# A worker `is_current` if its registration is unexpired and the new worker has not taken its name.
 _SELECT_OPEN_RUNS = text("""
 SELECT process, server_started_at, seen_at,
+    -- The worker's registration has not expired, and the new worker has not taken its name.
     (expires_at > now() AND consumer <> :consumer) IS true AS is_current
 FROM worker_runs LEFT JOIN workers USING (process) WHERE died_at IS NULL
 """)
 
+# Dates each death at the expiry of the worker's registration, or now if that is earlier or unknown.
 _MARK_DEAD = text("""
 UPDATE worker_runs SET died_at = least(
     clock_timestamp(), (SELECT max(expires_at) FROM workers WHERE process = worker_runs.process)
@@ -60,8 +61,10 @@ def mark_dead_workers(engine: Engine, consumer: str) -> None:
 def _is_gone(run: Any, sessions: DatabaseSessions | None) -> bool:
     if not run.is_current:
         return True
-    return sessions is not None and sessions.lacks(
-        process_lock_key(run.process), locked_on=run.server_started_at, heard_at=run.seen_at
+    return sessions is not None and sessions.is_worker_gone(
+        process_lock_key(run.process),
+        server_started_at=run.server_started_at,
+        last_seen_at=run.seen_at,
     )
 
 

@@ -69,7 +69,7 @@ def consumers_of(client: Redis, keys: Keys, pool: Pool) -> list[StreamConsumer]:
 
 
 def _parse_consumer(pool: Pool, row: list[Any]) -> StreamConsumer:
-    fields = dict(zip(row[::2], row[1::2], strict=True))
+    fields = dict(zip(row[::2], row[1::2], strict=True))  # Names and values alternate.
     idle = timedelta(milliseconds=fields[b"idle"])
     return StreamConsumer(pool, fields[b"name"].decode(), fields[b"pending"], idle)
 
@@ -116,7 +116,7 @@ def this_process(host: str | None = None) -> str:
 def _release_label() -> str:
     """Return this release, with its folder's name appended if `deploy/install` installed it."""
     folder = Path(sys.prefix)
-    if not (folder / "complete").is_file():
+    if not (folder / "complete").is_file():  # The installer's marker of a finished installation.
         return str(THIS_RELEASE)
     return str(replace(THIS_RELEASE, version=f"{THIS_RELEASE.version}-{folder.name}"))
 

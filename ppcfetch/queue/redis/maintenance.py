@@ -74,10 +74,10 @@ class RedisStreamMaintenance:
     def forget_consumers(self) -> Sequence[str]:
         """Remove idle consumers that have no messages and no process; return their names."""
         return [
-            name
+            consumer.name
             for pool in Pool
-            for name in self._consumer_names(pool)
-            if self._try_remove_consumer(pool, name, self._idle_ms) == CONSUMER_REMOVED
+            for consumer in consumers_of(self._client, self._keys, pool)
+            if self._try_remove_consumer(pool, consumer.name, self._idle_ms) == CONSUMER_REMOVED
         ]
 
     def remove_consumer(self, name: str) -> bool:
@@ -94,9 +94,6 @@ class RedisStreamMaintenance:
     def _try_remove_consumer(self, pool: Pool, name: str, idle_ms: int) -> int:
         keys = [self._keys.stream(pool), self._keys.consumer(name)]
         return int(self._scripts.run("forget_consumer", keys, [name, idle_ms]))
-
-    def _consumer_names(self, pool: Pool) -> list[str]:
-        return [consumer.name for consumer in consumers_of(self._client, self._keys, pool)]
 
     def _delete_orphans(self, pool: Pool) -> int:
         keys = [self._keys.stream(pool)]

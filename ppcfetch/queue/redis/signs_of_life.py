@@ -16,7 +16,7 @@ class RedisSignsOfLife:
         self._client = client
         self._keys = keys
 
-    def leave(self, process_key: int, length: timedelta) -> None:
+    def mark_alive(self, process_key: int, length: timedelta) -> None:
         """Set a key that marks the process as alive for `length` from now."""
         with translate_redis_errors():
             self._client.set(self._keys.alive(process_key), 1, px=length)

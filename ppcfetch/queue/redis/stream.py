@@ -26,12 +26,12 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery, DeliveryToken, PendingDelivery
 from ppcfetch.queue.redis.consumers import ensure_group
 
-FIELD = b"d"  # The name of a stream entry's only field, which holds the payload.
+PAYLOAD_FIELD = b"d"
 VERSION = 1
-MAX_BYTES = 1024
-MAX_ID = 2**63 - 1
-MAX_BATCH = 500
-"""Messages read or added by one run of a script."""
+MAX_PAYLOAD_BYTES = 1024
+MAX_BIGINT = 2**63 - 1
+SCRIPT_BATCH_SIZE = 500
+"""The most messages in one call of a script. Redis does nothing else while a script runs."""
 STREAM_START_ID = "0-0"
 MAX_DEAD_LETTERS = 10_000
 MAX_REASON_LENGTH = 500
@@ -49,7 +49,7 @@ def encode(job_id: int) -> bytes:
 
 def decode(pool: Pool, token: DeliveryToken, fields: Sequence[bytes]) -> Delivery:
     """Build a delivery from a stream entry's alternating field names and values; never raise."""
-    has_only_payload = len(fields) == 2 and fields[0] == FIELD  # noqa: PLR2004
+    has_only_payload = len(fields) == 2 and fields[0] == PAYLOAD_FIELD  # noqa: PLR2004
     raw = fields[1] if has_only_payload else b" ".join(fields)
     job_id, version = _parse_payload(raw)
     return Delivery(pool=pool, token=token, job_id=job_id, version=version, raw=raw)
@@ -57,13 +57,9 @@ def decode(pool: Pool, token: DeliveryToken, fields: Sequence[bytes]) -> Deliver
 
 def _parse_payload(raw: bytes) -> tuple[int | None, int | None]:
     """Return (job ID, version): both None if malformed, and no ID for an unknown version."""
-    match = _PAYLOAD_PATTERN.fullmatch(raw)
-    return (int(match[1]), VERSION) if match else _parse_json_payload(raw)
-
-
-def _parse_json_payload(raw: bytes) -> tuple[int | None, int | None]:
-    """The slow path of `_parse_payload`, for a payload that the pattern does not match."""
-    if len(raw) > MAX_BYTES:
+    if match := _PAYLOAD_PATTERN.fullmatch(raw):
+        return int(match[1]), VERSION
+    if len(raw) > MAX_PAYLOAD_BYTES:
         return None, None
     try:
         content = json.loads(raw)
@@ -75,12 +71,14 @@ def _parse_json_payload(raw: bytes) -> tuple[int | None, int | None]:
     if version != VERSION:
         return None, version
     job_id = _positive_bigint(content.get("job"))
-    return (None, None) if job_id is None else (job_id, VERSION)
+    if job_id is None:
+        return None, None
+    return job_id, VERSION
 
 
 def _positive_bigint(value: object) -> int | None:
-    # True is an int to Python, but not an id.
-    if type(value) is int and 0 < value <= MAX_ID:
+    # `isinstance` would accept True, which is not an ID.
+    if type(value) is int and 0 < value <= MAX_BIGINT:
         return value
     return None
 
@@ -94,10 +92,9 @@ class RedisPublisher:
 
     def publish(self, jobs: Sequence[tuple[int, Pool]]) -> int:
         """Publish jobs that have no live message; return how many messages were added."""
-        # In slices, because the server does nothing else while a script runs.
         return sum(
-            self._publish_batch(jobs[start : start + MAX_BATCH])
-            for start in range(0, len(jobs), MAX_BATCH)
+            self._publish_batch(jobs[start : start + SCRIPT_BATCH_SIZE])
+            for start in range(0, len(jobs), SCRIPT_BATCH_SIZE)
         )
 
     def _publish_batch(self, jobs: Sequence[tuple[int, Pool]]) -> int:
@@ -115,7 +112,7 @@ def live_messages(client: Redis, keys: Keys, pool: Pool) -> Iterator[Delivery]:
     scripts = Scripts(client, QUEUE_SCRIPTS)
     after = STREAM_START_ID
     while True:
-        rows, cursor = scripts.run("live_messages", [keys.stream(pool)], [after, MAX_BATCH])
+        rows, cursor = scripts.run("live_messages", [keys.stream(pool)], [after, SCRIPT_BATCH_SIZE])
         for message_id, owner, delivery_count, fields in rows:
             token = DeliveryToken(message_id.decode(), owner.decode(), delivery_count)
             yield decode(pool, token, fields)
@@ -177,8 +174,8 @@ class RedisDeliveries:
     def claim(self, deliveries: Sequence[Delivery]) -> Sequence[Delivery]:
         """Take over the deliveries whose token is unchanged; only one of two workers can win."""
         arguments: list[Argument] = [self._consumer]
-        for entry in deliveries:
-            arguments += [entry.token.message_id, entry.token.consumer, entry.token.deliveries]
+        for delivery in deliveries:
+            arguments += _token_arguments(delivery.token)
         rows = self._scripts.run("claim", [self._stream], arguments)
         return [self._delivery(*row) for row in rows]
 
@@ -224,7 +221,7 @@ class RedisAcknowledger:
             return frozenset()
         arguments: list[Argument] = []
         for token in tokens:
-            arguments += [token.message_id, token.consumer, token.deliveries]
+            arguments += _token_arguments(token)
         renewed = self._scripts.run("renew", [self._stream], arguments)
         return frozenset(message_id.decode() for message_id in renewed)
 
@@ -234,7 +231,7 @@ class RedisAcknowledger:
             return 0
         arguments: list[Argument] = []
         for delivery in deliveries:
-            arguments += _script_arguments(delivery)
+            arguments += _delivery_arguments(delivery)
         return int(self._scripts.run("settle", self._keys.live_and_streams, arguments))
 
     def move(self, deliveries: Sequence[Delivery], pool: Pool) -> int:
@@ -245,13 +242,13 @@ class RedisAcknowledger:
         for delivery in deliveries:
             # A payload that we cannot read may be a newer worker's: it is passed on unchanged.
             payload = delivery.raw if delivery.job_id is None else encode(delivery.job_id)
-            arguments += [*_script_arguments(delivery), payload]
+            arguments += [*_delivery_arguments(delivery), payload]
         return int(self._scripts.run("move", self._keys.live_and_streams, arguments))
 
     def dead_letter(self, delivery: Delivery, reason: str) -> bool:
         """Atomically move a message to the dead-letter stream; return False if no longer held."""
         arguments = [
-            *_script_arguments(delivery),
+            *_delivery_arguments(delivery),
             delivery.raw[:MAX_RAW_BYTES],
             reason[:MAX_REASON_LENGTH],
             MAX_DEAD_LETTERS,
@@ -260,8 +257,11 @@ class RedisAcknowledger:
         return bool(self._scripts.run("dead_letter", keys, arguments))
 
 
-def _script_arguments(delivery: Delivery) -> list[Argument]:
+def _token_arguments(token: DeliveryToken) -> list[Argument]:
+    return [token.message_id, token.consumer, token.deliveries]
+
+
+def _delivery_arguments(delivery: Delivery) -> list[Argument]:
     """Return the five values by which the Lua scripts find a delivery and verify its token."""
-    token = delivery.token
-    job = "" if delivery.job_id is None else delivery.job_id
-    return [delivery.pool.value, token.message_id, token.consumer, token.deliveries, job]
+    job_id = "" if delivery.job_id is None else delivery.job_id
+    return [delivery.pool.value, *_token_arguments(delivery.token), job_id]

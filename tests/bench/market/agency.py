@@ -153,10 +153,10 @@ class Agency:
         ports = self.ports
         sweep(
             ports.holder,
-            due=ports.due,
+            store=ports.sweep_store,
             publisher=ports.publisher,
             maintenance=ports.maintenance,
-            turn=timedelta(minutes=1),
+            lock_ttl=timedelta(minutes=1),
             schedule=ports.schedule,
             queue_messages=ports.queue_messages,
             update_alerts=ports.update_alerts,
@@ -172,7 +172,7 @@ class Agency:
         ports, has_run = self.ports, False
         self.site.run(_SKIP_BACKOFF)
         ports.wake_next()
-        ports.due.admit()
+        ports.sweep_store.admit()
         for job, pool in self.site.run(_DUE_JOBS):
             request = LeaseRequest(job, uuid4().hex)
             lease = ports.jobs.take_lease([request], holder=ports.holder, pool=Pool(pool))[job]

@@ -102,7 +102,10 @@ class Content:
         self.clock = StageClock()
         self.steps = JobStepStore(postgres.engine, self.clock, JOB_HOOKS)
         self.jobs = PostgresJobs(
-            postgres.engine, LIMITS, JOB_HOOKS, runs={PREVIEWS, COUNTRIES, DETAILS, PROFILE}
+            postgres.engine,
+            LIMITS,
+            JOB_HOOKS,
+            runnable_kinds={PREVIEWS, COUNTRIES, DETAILS, PROFILE},
         )
         self.patience = timedelta(0)
         after_walk = (

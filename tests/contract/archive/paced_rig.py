@@ -77,7 +77,9 @@ class PacedWorker(StageClock):
         )
         self.limiters = open_limiters(self.settings, *parts, consumer="bulk.1")
         self.gate = open_gate(self.settings, *parts, consumer="bulk.1")
-        self.jobs = PostgresJobs(self.engine, self.settings.limits, KINDS, runs=set(self.handlers))
+        self.jobs = PostgresJobs(
+            self.engine, self.settings.limits, KINDS, runnable_kinds=set(self.handlers)
+        )
         return self
 
     def read_account(self):

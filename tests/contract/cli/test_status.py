@@ -178,7 +178,7 @@ def test_an_alarm_is_the_first_line_and_the_exit_code(commands: Commands) -> Non
 @pytest.mark.proof
 def test_a_failing_chore_is_shown_by_three_commands(commands: Commands) -> None:
     job_id = commands.database.queued()
-    commands.database.due.note_errors({"published": "disk full"})
+    commands.database.due.replace_errors({"published": "disk full"})
 
     shown = [commands.run(*words) for words in (["status"], ["doctor"], ["explain", str(job_id)])]
 
@@ -257,7 +257,7 @@ def test_doctor_notices_a_proxy_that_the_settings_do_not_mention(commands: Comma
 def test_doctor_finds_nothing_wrong_with_a_queue_that_works(commands: Commands) -> None:
     for pool in Pool:
         commands.start_worker(pool=pool)
-    commands.database.due.take_turn(LeaseHolder("bulk.1", "p1"), LEASE)
+    commands.database.due.acquire_lock(LeaseHolder("bulk.1", "p1"), LEASE)
 
     findings = commands.findings()
 

@@ -200,8 +200,8 @@ def test_workers_verify_only_the_real_archive(
         commands.run("db", "kind", "invented" if is_emulated else "real")
         settings = Settings(archive_url=emulator.url, archive_emulated=is_emulated)
         with open_worker(settings, pool=Pool.BULK, threads=1) as ports:
-            assert ports.watch
-            ports.watch()
+            assert ports.check_alarms
+            ports.check_alarms()
             if not is_emulated:
                 wait_until(lambda: commands.database.run("TABLE blocks"), describe="it is blocked")
         assert emulator.calls.requests()["total"] == (0 if is_emulated else 1)

@@ -43,7 +43,7 @@ class Reader:
         self.postgres = postgres
         self.person = postgres.person(1)
         self.subscriptions = Subscriptions(postgres.engine, Bell(), window=8)
-        self.jobs = PostgresJobs(postgres.engine, LIMITS, KINDS, runs={MESSAGE})
+        self.jobs = PostgresJobs(postgres.engine, LIMITS, KINDS, runnable_kinds={MESSAGE})
         self.steps = JobStepStore(postgres.engine, SystemClock(), KINDS)
         self.mail = MailServer.parse(f"smtp://127.0.0.1:{port}", "ppcfetch <ads@agency.example>")
 

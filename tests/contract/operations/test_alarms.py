@@ -34,7 +34,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseHolder
 from ppcfetch.queue.outcome import Dead, Done, Postpone
 from ppcfetch.queue.postgres.sweep import acquire_named_lock
-from ppcfetch.queue.redis.stream import FIELD, encode
+from ppcfetch.queue.redis.stream import PAYLOAD_FIELD, encode
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import LEASE, MOMENT, RealRig
 from tests.support.source import ROOT
@@ -111,7 +111,7 @@ def test_a_running_job_may_have_any_number_of_deliveries_and_no_message(
 ) -> None:
     """As after a long outage of the database, or when Redis has lost its data."""
     rig = commands.database
-    rig.due.take_turn(commands.start_worker(), LEASE)
+    rig.due.acquire_lock(commands.start_worker(), LEASE)
     busy, alone = rig.queued("busy.example"), rig.queued("alone.example")
     deliver(commands, busy, idle=MOMENT)
     for _ in range(MAX_DELIVERIES):
@@ -130,7 +130,7 @@ def test_jobs_that_something_publishes_again_and_again(commands: Commands) -> No
     job = commands.database.queued()
     commands.publish(job)
     for _ in range(3):
-        commands.redis.rest.xadd(STREAM, {FIELD: encode(job)})
+        commands.redis.rest.xadd(STREAM, {PAYLOAD_FIELD: encode(job)})
     look = all_causes(commands)["ledger_differs"]
 
     first, second = look(), look()
@@ -146,7 +146,7 @@ def test_a_missing_message_is_an_alarm_only_if_somebody_sweeps(commands: Command
     look()
 
     unswept = look()
-    commands.database.due.take_turn(commands.start_worker(), LEASE)
+    commands.database.due.acquire_lock(commands.start_worker(), LEASE)
     swept = look()
 
     assert unswept is None
@@ -215,7 +215,7 @@ def test_a_restart_between_two_jobs_is_no_standstill(commands: Commands) -> None
 
 
 def test_a_chore_that_fails(commands: Commands) -> None:
-    commands.database.due.note_errors({"pruned": "disk full"})
+    commands.database.due.replace_errors({"pruned": "disk full"})
 
     found = problems(commands)
 
@@ -340,7 +340,7 @@ class Watched:
             return received
 
         self.problem = problem
-        self.postgres.due.take_turn(LeaseHolder("bulk.1", "p1"), LEASE)
+        self.postgres.due.acquire_lock(LeaseHolder("bulk.1", "p1"), LEASE)
         with capture_logs() as logged:
             self.alarms(post_news).watch()
         levels = {(one["event"], one["log_level"]) for one in logged}
@@ -466,7 +466,7 @@ def test_the_site_looks_for_alarms_only_while_no_worker_does_and_in_one_process(
         )
         return [row.name for row in rig.run("DELETE FROM alarms RETURNING name")]
 
-    rig.due.take_turn(LeaseHolder("bulk.1", "p1"), LEASE)
+    rig.due.acquire_lock(LeaseHolder("bulk.1", "p1"), LEASE)
     beside_worker = look("s1")
     rig.passes(LEASE)
     alone = [look(process) for process in ("s1", "s2", "s1")]

@@ -184,7 +184,7 @@ def test_a_worker_that_was_only_silent_has_not_died(commands):
     rig.passes(LEASE)
     start(rig, "interactive.2")
     while_silent = crash_loop(commands)
-    rig.due.take_turn(silent, LEASE)
+    rig.due.acquire_lock(silent, LEASE)
 
     assert (bool(while_silent), crash_loop(commands)) == (True, None)
 

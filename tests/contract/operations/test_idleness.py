@@ -72,10 +72,10 @@ def ports(commands):
 
 
 def one_round(ports):
-    names = ("due", "publisher", "maintenance", "schedule", "queue_messages", "update_alerts")
+    names = ("publisher", "maintenance", "schedule", "queue_messages", "update_alerts")
     parts = {name: getattr(ports, name) for name in (*names, "judge_wordings", "idle_tasks")}
-    report = sweep(ports.holder, turn=timedelta(seconds=30), **parts)
-    ports.watch()
+    report = sweep(ports.holder, store=ports.sweep_store, lock_ttl=timedelta(seconds=30), **parts)
+    ports.check_alarms()
     return report
 
 
@@ -98,7 +98,7 @@ def test_a_wrong_source_is_an_alarm_on_an_idle_site(ports, postgres):
     assert "wrong_source" in skippable_alarms(postgres.engine)
     postgres.run("UPDATE facts SET value = 'real' WHERE name = 'kind of ads'")
 
-    ports.watch()
+    ports.check_alarms()
 
     assert postgres.run("SELECT name FROM alarms") == [("wrong_source",)]
 
@@ -116,7 +116,7 @@ def test_the_first_round_after_idle_ones_publishes_a_job_and_refills_redis(ports
 
 def test_stored_problems_end_on_an_idle_site(ports, postgres):
     postgres.run("INSERT INTO failed_chores (chore, error) VALUES ('alerts', 'it failed')")
-    ports.watch()
+    ports.check_alarms()
     assert postgres.run("SELECT name FROM alarms") == [("sweep_fails",)]
 
     one_round(ports)

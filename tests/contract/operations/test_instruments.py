@@ -70,7 +70,7 @@ class Scene:
         maintenance.ensure_groups()
         maintenance.restore(self.rig.due.epoch())
         for pool in Pool:
-            self.rig.due.take_turn(self.commands.start_worker(pool=pool), LEASE)
+            self.rig.due.acquire_lock(self.commands.start_worker(pool=pool), LEASE)
 
     def set_read_only(self) -> None:
         """Make new connections read-only; then no worker can say that it is alive."""

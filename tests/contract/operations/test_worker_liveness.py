@@ -58,7 +58,7 @@ def test_a_worker_with_a_sign_of_life_is_only_cut_off(commands, worker, signs):
     worker.lease(commands.database.queued())
     worker.die()
 
-    signs.leave(worker.holder.key, 10 * LEASE)
+    signs.mark_alive(worker.holder.key, 10 * LEASE)
 
     assert state(commands) == ("busy", True, 1)
     for command in (["status"], ["explain", "1"], ["doctor"]):
@@ -91,7 +91,7 @@ def test_an_idle_worker_without_sessions_is_dead_once_it_has_missed_its_poll(com
 
 
 def test_a_full_redis_calls_nobody_dead(commands, signs):
-    signs.leave(1, LEASE)
+    signs.mark_alive(1, LEASE)
     with_room = find_dead([1, 2], signs)
     commands.redis.rest.config_set("maxmemory", 1)
     try:

@@ -65,7 +65,7 @@ def test_it_finds_the_lease_of_a_dead_worker_and_leaves_it_running(postgres, hol
 @pytest.mark.usefixtures("job")
 def test_a_worker_with_a_sign_of_life_does_not_seem_dead(redis, holder, look):
     holder.die()
-    RedisSignsOfLife(redis.rest, Keys()).leave(ANNA.key, timedelta(hours=1))
+    RedisSignsOfLife(redis.rest, Keys()).mark_alive(ANNA.key, timedelta(hours=1))
 
     assert look() is None
 

@@ -185,4 +185,4 @@ def test_the_samples_have_every_key(place):
 
 
 def test_a_message_in_redis_keeps_its_keys():
-    assert (stream.FIELD, stream.encode(7)) == (b"d", b'{"v":1,"job":7}')
+    assert (stream.PAYLOAD_FIELD, stream.encode(7)) == (b"d", b'{"v":1,"job":7}')

@@ -205,7 +205,7 @@ def _new_fetch(fetch_id: int, job_id: int, request: CheckRequest, tables: FakeJo
 class FakeDue(FakeFetches):
     """The port `SweepStore`."""
 
-    def take_turn(self, holder: LeaseHolder, length: timedelta) -> bool:
+    def acquire_lock(self, holder: LeaseHolder, length: timedelta) -> bool:
         with self.call():
             if self.turn is not None:
                 other, expires = self.turn
@@ -214,11 +214,11 @@ class FakeDue(FakeFetches):
             self.turn = (holder, self.moment() + length)
             return True
 
-    def admit(self, again: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
+    def admit(self, requeued_ids: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
         with self.call():
-            return sorted({*self.let_in(), *self.ready(again)})
+            return sorted({*self.let_in(), *self.ready(requeued_ids)})
 
-    def due_without_message(
+    def list_due_jobs(
         self, after: tuple[int, int] | None, count: int
     ) -> Sequence[tuple[int, Pool]]:
         with self.call(writes=False):
@@ -235,7 +235,7 @@ class FakeDue(FakeFetches):
         """Delete nothing: no simulated run lasts for days."""
         return 0
 
-    def note_errors(self, errors: Mapping[str, str]) -> None:
+    def replace_errors(self, errors: Mapping[str, str]) -> None:
         with self.call():
             self.errors = dict(errors)
 

@@ -31,16 +31,18 @@ class FakeJobs(Tables):
         *,
         holder: LeaseHolder,
         pool: Pool,
-        suspects: bool = False,
+        accepts_suspects: bool = False,
     ) -> Mapping[int, Lease | LeaseRefusal]:
         with self.call():
-            asked = {taking.job_id: taking.request for taking in lease_requests}
+            asked = {taking.job_id: taking.lease_id for taking in lease_requests}
             return {
-                job_id: self._take(job_id, request, holder=holder, pool=pool, suspects=suspects)
+                job_id: self._take(
+                    job_id, request, holder=holder, pool=pool, accepts_suspects=accepts_suspects
+                )
                 for job_id, request in sorted(asked.items())
             }
 
-    def beat(self, leases: Sequence[Lease]) -> frozenset[int]:
+    def renew_leases(self, leases: Sequence[Lease]) -> frozenset[int]:
         with self.call():
             held = self._held(leases)
             for row in held.values():
@@ -71,7 +73,7 @@ class FakeJobs(Tables):
             rows = {job_id: self.jobs[job_id] for job_id in job_ids if job_id in self.jobs}
             return frozenset(job_id for job_id, row in rows.items() if self.is_held(row))
 
-    def absences(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
+    def sessionless_leases(self, job_ids: Collection[int]) -> Sequence[SessionlessLease]:
         with self.call(writes=False):
             return [
                 SessionlessLease(
@@ -88,11 +90,11 @@ class FakeJobs(Tables):
                 if not self._recent_recoveries(row)
             ]
 
-    def expire(self, absences: Sequence[SessionlessLease]) -> None:
+    def expire(self, leases: Sequence[SessionlessLease]) -> None:
         with self.call():
-            for absence in absences:
+            for absence in leases:
                 row = self.jobs.get(absence.job_id)
-                if row and (row.request, row.beat_at) == (absence.request, absence.beat_at):
+                if row and (row.request, row.beat_at) == (absence.lease_id, absence.beat_at):
                     self._expire(row)
 
     def expire_dropped(self, holder: LeaseHolder, held: Sequence[Lease]) -> None:
@@ -137,7 +139,7 @@ class FakeJobs(Tables):
         }
 
     def _take(
-        self, job_id: int, request: str, *, holder: LeaseHolder, pool: Pool, suspects: bool
+        self, job_id: int, request: str, *, holder: LeaseHolder, pool: Pool, accepts_suspects: bool
     ) -> Lease | LeaseRefusal:
         row = self.jobs.get(job_id)
         if row is None:
@@ -162,7 +164,7 @@ class FakeJobs(Tables):
             )
             row.admitted, row.due_at = False, self.moment() + timedelta(minutes=1)
         has_starts = row.job.starts < self.limits.max_starts
-        if why is None and has_starts and self.is_suspect(row) and not suspects:
+        if why is None and has_starts and self.is_suspect(row) and not accepts_suspects:
             why = RefusalReason.SUSPECT
         if why is not None:
             starts = row.job.starts if why is RefusalReason.SUSPECT else 0

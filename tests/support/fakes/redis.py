@@ -120,7 +120,7 @@ class FakeRedis:
 
     # SignsOfLife
 
-    def leave(self, process_key: int, length: timedelta) -> None:
+    def mark_alive(self, process_key: int, length: timedelta) -> None:
         with self.step() as state:
             if self.full:
                 raise StreamUnavailable("Redis refused: OOM")

@@ -54,7 +54,7 @@ class JobRow:
 
     def is_under(self, lease: Lease) -> bool:
         """Return whether a lease is the row's newest."""
-        return self.request == lease.request
+        return self.request == lease.lease_id
 
     def change(self, **values: object) -> None:
         """Write columns of the job."""

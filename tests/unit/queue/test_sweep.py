@@ -82,10 +82,10 @@ def test_an_unexpected_error_ends_only_its_chore() -> None:
 
     report = sweep(
         seat.ports.holder,
-        due=stage.database,
+        store=stage.database,
         publisher=stage.redis,
         maintenance=stage.redis,
-        turn=timedelta(seconds=60),
+        lock_ttl=timedelta(seconds=60),
         schedule=lambda: 1 // 0,
     )
 
@@ -100,7 +100,9 @@ def test_redis_has_the_databases_epoch_after_a_rebuild() -> None:
     stage.request()
     stage.redis.flushall()
 
-    rebuilt = rebuild_after_loss(due=stage.database, publisher=stage.redis, maintenance=stage.redis)
+    rebuilt = rebuild_after_loss(
+        store=stage.database, publisher=stage.redis, maintenance=stage.redis
+    )
 
     assert rebuilt
     assert stage.redis.epoch() == stage.database.epoch()
@@ -115,7 +117,7 @@ def test_redis_has_no_epoch_before_everything_is_published() -> None:
     publisher = SilentPublisher()
 
     with pytest.raises(DatabaseUnavailable):
-        rebuild_after_loss(due=stage.database, publisher=publisher, maintenance=stage.redis)
+        rebuild_after_loss(store=stage.database, publisher=publisher, maintenance=stage.redis)
 
     assert publisher.asked == [(1, Pool.INTERACTIVE)]
     assert stage.redis.epoch() is None

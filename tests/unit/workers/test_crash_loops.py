@@ -32,7 +32,7 @@ def test_it_gives_way_after_a_heartbeat_to_the_suspect_that_ran_longest_ago():
 
     for _ in range(4):
         stage.pass_time(stage.limits.renew)
-        assert (worker.finish(held), held.pages) == (HandBack(), 1)
+        assert (worker.finish(held), held.saved_steps) == (HandBack(), 1)
         order.append(held.lease.job.id)
         (held,) = worker.lease(3)
 

@@ -119,7 +119,9 @@ def test_a_quick_successor_gives_the_last_sign_of_life_a_second_to_expire(
 
 def successor_with_first_look(stage, *, start_seconds):
     """Return a worker that looked at the four running jobs, and then took so long to start."""
-    look = StartupScan(frozenset(stage.database.absences([1, 2, 3, 4])), stage.clock.monotonic())
+    look = StartupScan(
+        frozenset(stage.database.sessionless_leases([1, 2, 3, 4])), stage.clock.monotonic()
+    )
     stage.pass_time(start_seconds * SECOND)
     ports = replace(stage.worker().ports, startup_scan=look)
     return Seat(ports, Pool.INTERACTIVE, stage.limits, None)
@@ -248,7 +250,7 @@ def test_a_process_that_looks_absent_keeps_its_job_while_it_saves_pages():
         assert not rescuer.lease()
         stage.pass_time(SECOND)
 
-    assert held.ended
+    assert held.is_done
 
 
 def test_an_absence_before_an_outage_does_not_count_after_it():

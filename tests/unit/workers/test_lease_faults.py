@@ -58,7 +58,7 @@ def test_a_stuck_handler_is_noticed_though_its_job_was_leased_again_here() -> No
     stage.pass_lease()
 
     assert handed_back == HandBack()
-    assert list(worker.heartbeat.stuck()) == [stuck]
+    assert list(worker.heartbeat.stuck_runs()) == [stuck]
     worker.leases.drop(stuck)
     assert list(worker.leases.all()) == [newer]
 

@@ -291,8 +291,8 @@ def test_a_heartbeat_counts_from_when_it_was_sent() -> None:
     (held,) = worker.lease()
 
     class Late(FakeDatabase):
-        def beat(self, leases: Sequence[Lease]) -> frozenset[int]:
-            renewed = stage.database.beat(leases)
+        def renew_leases(self, leases: Sequence[Lease]) -> frozenset[int]:
+            renewed = stage.database.renew_leases(leases)
             stage.pass_time(timedelta(seconds=39))
             return renewed
 
@@ -345,9 +345,9 @@ def test_a_handler_that_ignores_being_told_is_noticed_a_lease_later() -> None:
     stage.database.cancel(1)
     worker.heartbeat.round(stopping=False)
 
-    early = worker.heartbeat.stuck()
+    early = worker.heartbeat.stuck_runs()
     stage.pass_lease()
-    late = worker.heartbeat.stuck()
+    late = worker.heartbeat.stuck_runs()
 
     assert (list(early), list(late)) == ([], [held])
 

@@ -141,7 +141,7 @@ def test_an_idle_worker_asks_rarely_but_before_it_takes_a_job(stage: Stage, is_i
     watcher = PauseWatcher(pauses, pool=Pool.INTERACTIVE, paused=threading.Event())
 
     watcher.watch(
-        Ticks(125), timedelta(seconds=0.5), is_idle=lambda: is_idle, while_idle=timedelta(0, 15)
+        Ticks(125), timedelta(seconds=0.5), is_idle=lambda: is_idle, idle_interval=timedelta(0, 15)
     )
     assert len(asked) == polls
 

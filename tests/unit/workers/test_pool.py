@@ -43,7 +43,9 @@ class Worker:
         name = self.stage.redis.take_name(Pool.INTERACTIVE, "process", limits.lease)
         clock = ProcessClock(self.scheduler, lambda: 0.5)
         own = replace(self.stage.ports(name, Pool.INTERACTIVE), clock=clock, **ports)  # type: ignore[arg-type]
-        pool = WorkerPool(own, WorkerConfig(Pool.INTERACTIVE, 1, limits, sweep=limits.renew), self)
+        pool = WorkerPool(
+            own, WorkerConfig(Pool.INTERACTIVE, 1, limits, sweep_interval=limits.renew), self
+        )
         self.scheduler.spawn(lambda: self.codes.append(pool.run()))
         self.scheduler.run(lambda: until(pool), limit=3600)
         return pool

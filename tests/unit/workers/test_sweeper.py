@@ -27,7 +27,7 @@ def test_an_alarm_that_is_hard_to_post_delays_no_sweep() -> None:
         looks.append(1)
         released.wait()
 
-    ports = replace(Stage().worker().ports, schedule=schedule, watch=watch)
+    ports = replace(Stage().worker().ports, schedule=schedule, check_alarms=watch)
     sweeper = Sweeper(ports, every=timedelta(milliseconds=1))
     thread = threading.Thread(target=sweeper.run, args=[stopping])
     thread.start()
@@ -80,7 +80,7 @@ def test_a_process_without_the_turn_refills_an_emptied_redis() -> None:
     stage = Stage()
     stage.request()
     ports = stage.worker().ports
-    assert ports.due.take_turn(LeaseHolder("bulk.1", "another"), timedelta(days=1))
+    assert ports.sweep_store.acquire_lock(LeaseHolder("bulk.1", "another"), timedelta(days=1))
     stops = iter([False, True])
 
     def pause(_seconds):
@@ -88,7 +88,7 @@ def test_a_process_without_the_turn_refills_an_emptied_redis() -> None:
             stage.redis.flushall()
         return stop
 
-    ports.maintenance.restore(ports.due.epoch())
+    ports.maintenance.restore(ports.sweep_store.epoch())
     with capture_logs() as logged:
         Sweeper(ports, every=timedelta(seconds=1)).run(SimpleNamespace(wait=pause))
 
@@ -108,7 +108,9 @@ def test_the_process_with_the_turn_refills_an_emptied_redis_with_one_look() -> N
             due.reset_mock()
         return stop
 
-    due = Mock(wraps=ports.due)
-    Sweeper(replace(ports, due=due), every=timedelta(seconds=1)).run(SimpleNamespace(wait=pause))
+    due = Mock(wraps=ports.sweep_store)
+    Sweeper(replace(ports, sweep_store=due), every=timedelta(seconds=1)).run(
+        SimpleNamespace(wait=pause)
+    )
 
     assert (stage.messages(), due.epoch.call_count) == (1, 1)

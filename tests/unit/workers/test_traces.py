@@ -45,7 +45,7 @@ def test_losing_the_stream_again_and_again_costs_no_start() -> None:
         stage.pass_time(stage.limits.renew)
         stage.redis.flushall()
         worker.heartbeat.round(stopping=False)
-        rebuild_after_loss(due=stage.database, publisher=stage.redis, maintenance=stage.redis)
+        rebuild_after_loss(store=stage.database, publisher=stage.redis, maintenance=stage.redis)
         stage.redis.publish([(1, Pool.INTERACTIVE)])
         assert not other.lease()
         next(run)

@@ -122,7 +122,7 @@ def test_a_job_admitted_again_before_its_old_message_was_settled_is_published(
     worker.settler.settle([(held, EndedRun(held.lease, held.delivery, outcome))])
     silent = published(stage)
 
-    worker.admitter.look()
+    worker.admitter.poll()
 
     assert silent == set()
     assert published(stage) == {held.lease.job.id}
@@ -141,7 +141,7 @@ def test_a_lease_makes_room_for_whose_turn_is_next() -> None:
 
     assert len(before) == len(held) == 2
     assert worker.woken.is_set()
-    assert worker.admitter.look() == 2
+    assert worker.admitter.poll() == 2
 
 
 def test_a_look_that_fails_is_made_good_by_the_next_one() -> None:
@@ -153,11 +153,11 @@ def test_a_look_that_fails_is_made_good_by_the_next_one() -> None:
     worker.lease(1)
     stage.database.down = True
 
-    failed = worker.admitter.look()
+    failed = worker.admitter.poll()
     stage.database.down = False
 
     assert failed == 0
-    assert worker.admitter.look() == 1
+    assert worker.admitter.poll() == 1
 
 
 def test_a_request_is_answered_although_nobody_could_be_let_in() -> None:

@@ -1,8 +1,9 @@
--- Remove a consumer that holds nothing, has been idle long enough and whose name is free:
--- removing one that holds entries would lose them.
--- Returns 1, 0 if unknown, -1 if it holds some, -2 if its name is used, -3 if active recently.
--- KEYS stream, name   ARGV consumer, idle ms
-for _, row in ipairs(unless_absent(redis.pcall('XINFO', 'CONSUMERS', KEYS[1], GROUP)) or {}) do
+-- Remove an idle consumer from the group. One with pending entries stays, or they would be lost.
+-- Returns 1 if removed, 0 if unknown, -1 if it has pending entries, -2 if a process has locked its
+-- name, and -3 if it was active recently.
+-- KEYS stream, name
+-- ARGV consumer, idle ms
+for _, row in ipairs(nil_if_missing(redis.pcall('XINFO', 'CONSUMERS', KEYS[1], GROUP)) or {}) do
   local info = {}
   for i = 1, #row, 2 do info[row[i]] = row[i + 1] end
   if info['name'] == ARGV[1] then

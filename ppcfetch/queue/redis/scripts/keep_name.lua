@@ -1,5 +1,6 @@
--- Take a free consumer name, or keep our own for another lease; returns 1, or 0 if it is another's.
--- KEYS name   ARGV process, lease ms
+-- Acquire or renew the lock on a consumer name. Returns 1, or 0 if another process holds it.
+-- KEYS name
+-- ARGV process, lease ms
 local owner = redis.call('GET', KEYS[1])
 if not owner then
   redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])

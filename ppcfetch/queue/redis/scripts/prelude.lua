@@ -1,9 +1,13 @@
--- Put before every script. Works on Redis 6.2, 7, 8 and Valkey 9.
+-- Helpers that are prepended to every script of the job queue. Works on Redis 6.2, 7, 8 and Valkey 9.
+--
+-- Each pool of workers has a stream of messages, each of which names a job. A message is "live"
+-- while it is unread or pending. The "live index" is a hash from a job's ID to its live message, as
+-- in 42 -> 'bulk|1700000000000-0'. A "token" is a message ID, a consumer and a delivery count.
 local GROUP = 'workers'
-local PAGE = 100
+local BATCH_SIZE = 100
 
--- The reply, or nil if the group or the stream is missing; other errors end the script.
-local function unless_absent(reply)
+-- Return the reply of `redis.pcall`, or nil if the group or stream is missing. Raise other errors.
+local function nil_if_missing(reply)
   if not reply.err then return reply end
   if string.find(reply.err, 'NOGROUP', 1, true) or string.find(reply.err, 'no such key', 1, true) then
     return nil
@@ -11,7 +15,7 @@ local function unless_absent(reply)
   error(reply.err)
 end
 
--- Whether id a is greater than id b. Compared as text: a Lua number has only 53 bits.
+-- Whether stream ID `a` comes after `b`. Compares text, because a Lua number has only 53 bits.
 local function is_after(a, b)
   local function is_greater(x, y) return #x > #y or (#x == #y and x > y) end
   local a_ms, a_seq = string.match(a, '^(%d+)-(%d+)$')
@@ -20,59 +24,58 @@ local function is_after(a, b)
 end
 
 -- The owner, idle time and delivery counter of a pending entry, or nil.
-local function pending(stream, id)
-  local rows = unless_absent(redis.pcall('XPENDING', stream, GROUP, id, id, 1))
+local function pending_entry(stream, id)
+  local rows = nil_if_missing(redis.pcall('XPENDING', stream, GROUP, id, id, 1))
   if not rows or not rows[1] then return nil end
   return {owner = rows[1][2], idle = rows[1][3], deliveries = rows[1][4]}
 end
 
--- Whether a token owns its pending entry. The count distinguishes a process from a successor.
+-- Whether a token owns its pending entry. The count tells apart two processes with one name.
 local function owns(stream, id, consumer, deliveries)
-  local entry = pending(stream, id)
+  local entry = pending_entry(stream, id)
   return entry ~= nil and entry.owner == consumer and entry.deliveries == tonumber(deliveries)
 end
 
 -- The fields of an entry, or nil when it was deleted or trimmed.
-local function fields(stream, id)
-  local found = redis.call('XRANGE', stream, id, id, 'COUNT', 1)
-  return found[1] and found[1][2]
+local function entry_fields(stream, id)
+  local entries = redis.call('XRANGE', stream, id, id, 'COUNT', 1)
+  return entries[1] and entries[1][2]
 end
 
--- How far the group has read: 0-0 if there is none yet. It is cached while a script runs, since
--- no script moves the group on, and many look at hundreds of entries.
-local read_up_to = {}
+-- The last ID that the group has read, or 0-0. It is cached for one run of a script, because no
+-- script reads as the group, and many scripts examine hundreds of entries.
+local last_delivered_cache = {}
 local function last_delivered(stream)
-  if read_up_to[stream] then return read_up_to[stream] end
-  read_up_to[stream] = '0-0'
-  for _, group in ipairs(unless_absent(redis.pcall('XINFO', 'GROUPS', stream)) or {}) do
+  if last_delivered_cache[stream] then return last_delivered_cache[stream] end
+  last_delivered_cache[stream] = '0-0'
+  for _, group in ipairs(nil_if_missing(redis.pcall('XINFO', 'GROUPS', stream)) or {}) do
     local info = {}
     for i = 1, #group, 2 do info[group[i]] = group[i + 1] end
-    if info['name'] == GROUP then read_up_to[stream] = info['last-delivered-id'] end
+    if info['name'] == GROUP then last_delivered_cache[stream] = info['last-delivered-id'] end
   end
-  return read_up_to[stream]
+  return last_delivered_cache[stream]
 end
 
--- Whether the entry reaches a worker: it exists, and is held or will be delivered.
+-- Whether the entry exists, and is pending or still unread.
 local function is_live(stream, id)
-  return fields(stream, id) ~= nil
-    and (pending(stream, id) ~= nil or is_after(id, last_delivered(stream)))
+  return entry_fields(stream, id) ~= nil
+    and (pending_entry(stream, id) ~= nil or is_after(id, last_delivered(stream)))
 end
 
--- Where the hash says that a job's message is: its stream and id, or nil.
-local function message_of(live, streams, job)
-  local value = redis.call('HGET', live, job)
+-- The stream and ID of a job's message according to the live index, or nil.
+local function indexed_message(index, streams, job)
+  local value = redis.call('HGET', index, job)
   if not value then return nil end
   local pool, id = string.match(value, '^(%a+)|(%d+%-%d+)$')
   return streams[pool], id
 end
 
--- Forget a job's message, unless the hash already names another one.
-local function forget(live, job, pool, id)
-  if redis.call('HGET', live, job) == pool .. '|' .. id then redis.call('HDEL', live, job) end
+-- Remove a job from the live index, unless the index already names another message.
+local function unindex(index, job, pool, id)
+  if redis.call('HGET', index, job) == pool .. '|' .. id then redis.call('HDEL', index, job) end
 end
 
--- Remove an entry from the group and the stream.
-local function remove(stream, id)
+local function ack_and_delete(stream, id)
   redis.call('XACK', stream, GROUP, id)
   redis.call('XDEL', stream, id)
 end

@@ -93,7 +93,7 @@ def test_jobs_that_are_not_admitted_wait_without_a_message(postgres: RealRig) ->
     answer = postgres.imports.ask(domains, an_import())
 
     assert 0 < len(answer.jobs) < len(domains)
-    assert len(postgres.due.due_without_message(None, 200)) == len(answer.jobs)
+    assert len(postgres.due.list_due_jobs(None, 200)) == len(answer.jobs)
 
 
 HELD = 40_000

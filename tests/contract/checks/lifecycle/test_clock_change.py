@@ -101,9 +101,9 @@ def test_jobs_and_rests_keep_their_length(postgres):
 
 def test_a_sweeper_that_has_ended_since_does_not_keep_its_turn(postgres):
     turn = timedelta(seconds=30)
-    assert postgres.due.take_turn(ANNA, turn)
-    assert not postgres.due.take_turn(BERT, turn)
+    assert postgres.due.acquire_lock(ANNA, turn)
+    assert not postgres.due.acquire_lock(BERT, turn)
 
     postgres.passes(-AHEAD)
 
-    assert postgres.due.take_turn(BERT, turn)
+    assert postgres.due.acquire_lock(BERT, turn)

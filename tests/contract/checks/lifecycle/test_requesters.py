@@ -149,9 +149,9 @@ def test_the_worker_loses_its_lease_only_if_the_fetch_ends(postgres: RealRig) ->
     lease = postgres.lease(asked.jobs[0][0])
 
     postgres.requesters.withdraw(asked.check.id, ANN)
-    assert postgres.jobs.beat([lease])
+    assert postgres.jobs.renew_leases([lease])
 
     postgres.requesters.withdraw(asked.check.id, BEN)
     job = postgres.row(lease.job.id)
     assert (job.state, job.fence) == (JobState.CANCELLED, lease.fence + 1)
-    assert postgres.jobs.beat([lease]) == frozenset()
+    assert postgres.jobs.renew_leases([lease]) == frozenset()

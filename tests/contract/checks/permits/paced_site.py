@@ -232,7 +232,7 @@ class PacedSite(Scheduler):
         shared = self.caller if self.mix.egresses == 1 else None
         never, caller = Signal(self), shared or Signal(self)
         consumer = JobRunner(handlers, self.clock, never, never, settings.budget_of(pool), 8)
-        jobs = PostgresJobs(engine, settings.limits, KINDS, runs=set(handlers))
+        jobs = PostgresJobs(engine, settings.limits, KINDS, runnable_kinds=set(handlers))
         for _ in range(THREADS):
             self.spawn(partial(self._slot, pool, jobs, consumer, caller))
         wake_next = partial(gate.wake_next, self)
@@ -247,20 +247,22 @@ class PacedSite(Scheduler):
             lease = jobs.take_lease([request], holder=ANNA, pool=pool)[job_id]
             if not isinstance(lease, Lease):
                 continue
-            admit_and_publish(due=self.postgres.due, publisher=self)
+            admit_and_publish(store=self.postgres.due, publisher=self)
             limits = self.settings.limits
-            held = ActiveLease(lease, None, limits=limits, now=self.clock.monotonic, asked=self.now)
+            held = ActiveLease(
+                lease, None, limits=limits, now=self.clock.monotonic, requested_at=self.now
+            )
             outcome = consumer.run(held)
             jobs.settle([(held.lease, outcome)])
             if isinstance(outcome, WaitForPermit):
                 caller.set()
             else:
-                admit_and_publish(due=self.postgres.due, publisher=self)
+                admit_and_publish(store=self.postgres.due, publisher=self)
 
     def _sweep(self):
         while True:
             self.sleep(self.settings.sweep_seconds)
-            admit_and_publish(due=self.postgres.due, publisher=self)
+            admit_and_publish(store=self.postgres.due, publisher=self)
 
     # The people
 
@@ -310,7 +312,7 @@ class PacedSite(Scheduler):
             with postgres.engine.begin() as connection:
                 for ask in asks:
                     request_suggestions(connection, ask.name, user_id=person)
-            admit_and_publish(due=postgres.due, publisher=self)
+            admit_and_publish(store=postgres.due, publisher=self)
 
     def _were_seen(self, asks):
         """Store the totals that earlier checks would have left."""

@@ -160,7 +160,9 @@ class Installation:
         self.worker = RealRig(as_login(postgres.url, "workers"))
         self.engine = self.worker.engine
         self.redis_url, self.receiver = redis_url, receiver
-        self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runs={CHECK_JOB, MESSAGE, DETAILS})
+        self.jobs = PostgresJobs(
+            self.engine, LIMITS, KINDS, runnable_kinds={CHECK_JOB, MESSAGE, DETAILS}
+        )
         finish = partial(finish_check, previews=2, with_countries=False)
         self.pages = PostgresPages(self.engine, finish)
 

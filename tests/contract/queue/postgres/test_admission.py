@@ -59,7 +59,7 @@ def test_no_more_jobs_are_admitted_than_fit_the_window(database: Rig) -> None:
 
     assert len(admitted) == 3
     assert database.due.admit() == []
-    assert ids(database.due.due_without_message(None, 10)) == admitted
+    assert ids(database.due.list_due_jobs(None, 10)) == admitted
 
 
 def test_a_single_job_does_not_wait_for_the_many_of_another_requester(database: Rig) -> None:
@@ -114,7 +114,7 @@ def test_a_job_that_is_handed_back_keeps_its_turn(database: Rig) -> None:
     database.jobs.settle([(take(database, first), HandBack())])
 
     assert database.due.admit() == []
-    assert first in ids(database.due.due_without_message(None, 10))
+    assert first in ids(database.due.list_due_jobs(None, 10))
 
 
 def test_the_worker_that_put_a_job_back_learns_if_another_has_admitted_it(database: Rig) -> None:

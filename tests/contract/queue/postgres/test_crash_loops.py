@@ -10,18 +10,18 @@ from ppcfetch.queue.ports import LeaseRequest
 from tests.contract.database_rig import ANNA, LEASE, MOMENT
 
 
-def take(database, job, request=None, *, suspects=False):
+def take(database, job, request=None, *, accepts_suspects=False):
     asked = [LeaseRequest(job, request or uuid4().hex)]
-    return database.jobs.take_lease(asked, holder=ANNA, pool=Pool.INTERACTIVE, suspects=suspects)[
-        job
-    ]
+    return database.jobs.take_lease(
+        asked, holder=ANNA, pool=Pool.INTERACTIVE, accepts_suspects=accepts_suspects
+    )[job]
 
 
 def crash(database, *jobs, times=1):
     """Let a worker save a page of each job and vanish."""
     for _ in range(times):
         for job in jobs:
-            database.write(take(database, job, suspects=True))
+            database.write(take(database, job, accepts_suspects=True))
         database.passes(LEASE + MOMENT)
 
 
@@ -33,8 +33,11 @@ def test_the_second_recovery_makes_a_suspect_and_a_repeated_request_is_no_second
     database.passes(LEASE + MOMENT)
 
     assert (first.crashes_often, repeated.crashes_often) == (False, False)
-    assert take(database, job).why is RefusalReason.SUSPECT
-    assert [take(database, job, "again", suspects=True).crashes_often for _ in "12"] == [True, True]
+    assert take(database, job).reason is RefusalReason.SUSPECT
+    assert [take(database, job, "again", accepts_suspects=True).crashes_often for _ in "12"] == [
+        True,
+        True,
+    ]
 
 
 def test_recoveries_that_are_an_hour_apart_make_no_suspect(database):
@@ -48,12 +51,12 @@ def test_recoveries_that_are_an_hour_apart_make_no_suspect(database):
 def test_a_queued_suspect_is_cleared_after_ten_leases(database):
     job = database.queued()
     crash(database, job, times=2)
-    database.jobs.settle([(take(database, job, suspects=True), HandBack())])
+    database.jobs.settle([(take(database, job, accepts_suspects=True), HandBack())])
     database.passes(8 * LEASE)
     refusal = take(database, job)
     database.passes(2 * LEASE + MOMENT)
 
-    assert refusal.why is RefusalReason.SUSPECT
+    assert refusal.reason is RefusalReason.SUSPECT
     assert not take(database, job).crashes_often
 
 
@@ -69,7 +72,7 @@ def test_a_queued_suspect_keeps_no_other_job_out_of_the_stream(database):
     database.let_in(window=1)
     job = database.queued("a.example")
     crash(database, job, times=2)
-    database.jobs.settle([(take(database, job, suspects=True), HandBack())])
+    database.jobs.settle([(take(database, job, accepts_suspects=True), HandBack())])
 
     admitted = [len(database.ask(f"{name}.example").jobs) for name in "bc"]
 

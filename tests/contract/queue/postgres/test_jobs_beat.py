@@ -21,9 +21,9 @@ def test_a_heartbeat_returns_the_leases_that_are_still_held(database: Rig) -> No
     stale, new = stale_and_new(database)
     other = database.lease(database.queued("other.example"))
 
-    assert database.jobs.beat([stale, other]) == {other.job.id}
-    assert database.jobs.beat([new]) == {new.job.id}
-    assert database.jobs.beat([]) == frozenset()
+    assert database.jobs.renew_leases([stale, other]) == {other.job.id}
+    assert database.jobs.renew_leases([new]) == {new.job.id}
+    assert database.jobs.renew_leases([]) == frozenset()
 
 
 def test_running_and_beaten_within_a_lease_is_vetoed_and_nothing_else(database: Rig) -> None:
@@ -83,13 +83,13 @@ def test_a_fail_over_that_lost_commits_gives_no_fence_twice(postgres: RealRig) -
     postgres.run("UPDATE jobs SET state = 'queued', fence = 0, request = NULL, starts = 0")
     second = postgres.lease(job_id, BERT)
 
-    held = postgres.jobs.beat([first])
+    held = postgres.jobs.renew_leases([first])
     with pytest.raises(LeaseLost):
         postgres.write(first, [an_ad(1)])
     settled = postgres.jobs.settle([(first, Done())])
     postgres.jobs.refund_starts([first])
 
     assert (held, settled) == (frozenset(), frozenset())
-    assert postgres.jobs.beat([second]) == {job_id}
+    assert postgres.jobs.renew_leases([second]) == {job_id}
     assert postgres.write(second, [an_ad(2)]).new == 1
     assert postgres.row(job_id).state is JobState.RUNNING

@@ -114,7 +114,7 @@ class Story:
 
     def _beat(self) -> Call:
         leases = self._some_leases()
-        return lambda rig: rig.jobs.beat(leases)
+        return lambda rig: rig.jobs.renew_leases(leases)
 
     def _give_back(self) -> Call:
         leases = self._some_leases()
@@ -134,9 +134,9 @@ class Story:
     def _sweep(self) -> Call:
         holder = self.dice.choice(HOLDERS)
         return lambda rig: (
-            rig.due.take_turn(holder, STEP * 2),
+            rig.due.acquire_lock(holder, STEP * 2),
             rig.due.admit(self.jobs),
-            rig.due.due_without_message(None, 100),
+            rig.due.list_due_jobs(None, 100),
         )
 
     def _pass_time(self) -> Call:

@@ -35,7 +35,7 @@ def test_of_two_concurrent_requests_for_a_lease_one_succeeds(
         )
 
         leases = [answer for answer in answers if isinstance(answer, Lease)]
-        refusals = [answer.why for answer in answers if isinstance(answer, NotLeased)]
+        refusals = [answer.reason for answer in answers if isinstance(answer, NotLeased)]
         assert (len(leases), refusals) == (1, [RefusalReason.HELD])
         assert postgres.row(job_id).fence == 1
 
@@ -97,8 +97,8 @@ def test_a_locked_row_does_not_delay_the_heartbeats_of_other_jobs(postgres: Real
     with postgres.engine.begin() as connection:
         cancel = "UPDATE jobs SET state = 'cancelled', fence = fence + 1 WHERE id = :id"
         connection.execute(text(cancel), {"id": locked.job.id})
-        while_locked = postgres.jobs.beat([locked, other])
-    afterwards = postgres.jobs.beat([locked, other])
+        while_locked = postgres.jobs.renew_leases([locked, other])
+    afterwards = postgres.jobs.renew_leases([locked, other])
 
     assert while_locked == {locked.job.id, other.job.id}
     assert afterwards == postgres.jobs.actively_held([other.job.id]) == {other.job.id}
@@ -206,7 +206,7 @@ def one_worker(postgres: RealRig, holder: LeaseHolder, job_ids: list[int], *, se
         answers = postgres.jobs.take_lease(lease_requests, holder=holder, pool=Pool.INTERACTIVE)
         leases = [answer for answer in answers.values() if isinstance(answer, Lease)]
         dice.shuffle(leases)
-        postgres.jobs.beat(leases)
+        postgres.jobs.renew_leases(leases)
         for lease in leases[:1]:
             with suppress(LeaseLost):
                 postgres.write(lease, [an_ad(dice.randrange(9))], last=dice.random() < 0.2)
@@ -223,5 +223,5 @@ def one_person(postgres: RealRig, fetch_ids: list[int]) -> None:
 
 def one_sweeper(postgres: RealRig) -> None:
     for _ in range(15):
-        postgres.due.due_without_message(None, 5)
+        postgres.due.list_due_jobs(None, 5)
         postgres.due.prune()

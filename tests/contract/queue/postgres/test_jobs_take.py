@@ -82,7 +82,7 @@ def test_a_beat_keeps_the_job_for_another_lease(database: Rig) -> None:
     job_id = database.queued()
     lease = database.lease(job_id)
     database.passes(LEASE - MOMENT)
-    database.jobs.beat([lease])
+    database.jobs.renew_leases([lease])
     database.passes(LEASE - MOMENT)
 
     answer = database.take(job_id, BERT)

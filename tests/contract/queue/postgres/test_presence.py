@@ -41,12 +41,12 @@ class Process:
         self.rig, self.holder = rig, holder
         self.engine = make_engine(url or rig.url, application="worker", pool_size=2, lease=LEASE)
         hold_presence_lock(self.engine, holder.process, LEASE)
-        self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runs={CHECK_JOB})
+        self.jobs = PostgresJobs(self.engine, LIMITS, KINDS, runnable_kinds={CHECK_JOB})
 
     def lease(self, job_id):
         asked = [LeaseRequest(job_id, f"{self.holder.process} {self.rig.row(job_id).fence}")]
         answers = self.jobs.take_lease(
-            asked, holder=self.holder, pool=Pool.INTERACTIVE, suspects=True
+            asked, holder=self.holder, pool=Pool.INTERACTIVE, accepts_suspects=True
         )
         return answers[job_id]
 
@@ -73,7 +73,7 @@ def start(postgres):
 
 
 def absences(rig, *job_ids):
-    return PostgresPresence(rig.engine, LIMITS).absences(job_ids)
+    return PostgresPresence(rig.engine, LIMITS).sessionless_leases(job_ids)
 
 
 def expire(rig, found):
@@ -99,7 +99,7 @@ def test_a_lease_is_absent_once_the_last_session_of_its_process_has_ended(postgr
     assert [found.is_expired for found in absences(postgres, job)] == [True]
     assert postgres.jobs.actively_held([job, other]) == {other}
     assert bert.lease(job).recovered_from == ANNA.consumer
-    assert postgres.jobs.beat([lease]) == frozenset()
+    assert postgres.jobs.renew_leases([lease]) == frozenset()
 
 
 def test_a_page_since_the_absence_was_seen_keeps_the_lease(postgres, start):
@@ -167,17 +167,17 @@ def test_the_lease_of_a_job_that_sends_something_never_ends_early(postgres, star
     anna, job = start(), postgres.queued()
     anna.lease(job)
     anna.die()
-    presence = PostgresPresence(postgres.engine, LIMITS, sending={CHECK_JOB})
+    presence = PostgresPresence(postgres.engine, LIMITS, sending_kinds={CHECK_JOB})
 
     presence.expire_dropped(ANNA, [])
 
-    assert (presence.absences([job]), postgres.jobs.actively_held([job])) == ([], {job})
+    assert (presence.sessionless_leases([job]), postgres.jobs.actively_held([job])) == ([], {job})
 
 
 def test_a_process_ends_only_the_leases_that_it_took_and_does_not_hold(postgres, start):
     anna, namesake = start(ANNA), start(LeaseHolder(ANNA.consumer, "namesake"))
     jobs = kept, dropped, superseded, others = [postgres.queued(f"{n}.example") for n in "abcd"]
-    held = [anna.lease(kept), replace(anna.lease(superseded), request="lost in a failover")]
+    held = [anna.lease(kept), replace(anna.lease(superseded), lease_id="lost in a failover")]
     anna.lease(dropped)
     namesake.lease(others)
 
@@ -228,7 +228,7 @@ def test_a_restart_is_no_evidence_until_the_worker_has_been_back(start, fault):
 
         wait_until(is_back, describe="the server answers again")
         after_restart = absences(rig, job)
-        anna.jobs.beat([lease])
+        anna.jobs.renew_leases([lease])
         anna.die()
 
         assert (after_restart, len(absences(rig, job))) == ([], 1)

@@ -30,15 +30,15 @@ def ask_many(database: Rig, count: int, reason: CheckReason) -> list[int]:
 
 
 def test_a_sweeper_that_sleeps_loses_the_turn_by_the_database_clock(database: Rig) -> None:
-    database.due.take_turn(ANNA, TURN)
+    database.due.acquire_lock(ANNA, TURN)
     database.passes(TURN - MOMENT)
-    early = database.due.take_turn(BERT, TURN)
+    early = database.due.acquire_lock(BERT, TURN)
     database.passes(MOMENT)
 
-    late = database.due.take_turn(BERT, TURN)
+    late = database.due.acquire_lock(BERT, TURN)
 
     assert (early, late) == (False, True)
-    assert not database.due.take_turn(ANNA, TURN)
+    assert not database.due.acquire_lock(ANNA, TURN)
 
 
 def test_due_jobs_come_in_batches_interactive_and_oldest_first(database: Rig) -> None:
@@ -46,10 +46,10 @@ def test_due_jobs_come_in_batches_interactive_and_oldest_first(database: Rig) ->
     interactive = ask_many(database, 4, CheckReason.PERSON)
 
     batches = [
-        database.due.due_without_message(None, 3),
-        database.due.due_without_message((0, interactive[2]), 3),
-        database.due.due_without_message((1, bulk[1]), 3),
-        database.due.due_without_message((1, bulk[2]), 3),
+        database.due.list_due_jobs(None, 3),
+        database.due.list_due_jobs((0, interactive[2]), 3),
+        database.due.list_due_jobs((1, bulk[1]), 3),
+        database.due.list_due_jobs((1, bulk[2]), 3),
     ]
 
     ids = [[job_id for job_id, _ in batch] for batch in batches]
@@ -60,12 +60,12 @@ def test_a_job_needs_no_message_before_it_is_due(database: Rig) -> None:
     job_id = database.queued()
     database.jobs.settle([(database.lease(job_id), RetryLater(LEASE, "later"))])
 
-    early = [*database.due.admit(), *database.due.due_without_message(None, 10)]
+    early = [*database.due.admit(), *database.due.list_due_jobs(None, 10)]
     database.passes(LEASE)
     database.due.admit()
 
     assert early == []
-    assert database.due.due_without_message(None, 10) == [(job_id, Pool.INTERACTIVE)]
+    assert database.due.list_due_jobs(None, 10) == [(job_id, Pool.INTERACTIVE)]
 
 
 @pytest.mark.parametrize(
@@ -79,11 +79,11 @@ def test_a_running_job_without_heartbeat_for_a_lease_is_published(
     database.lease(job_id, pool=pool)
     database.passes(LEASE - MOMENT)
 
-    early = database.due.due_without_message(None, 10)
+    early = database.due.list_due_jobs(None, 10)
     database.passes(MOMENT)
 
     assert early == []
-    assert database.due.due_without_message(None, 10) == [(job_id, pool)]
+    assert database.due.list_due_jobs(None, 10) == [(job_id, pool)]
 
 
 def test_an_error_is_stored_until_its_chore_succeeds(postgres: RealRig) -> None:
@@ -96,11 +96,11 @@ def test_an_error_is_stored_until_its_chore_succeeds(postgres: RealRig) -> None:
         assert isinstance(moment, datetime)
         return moment
 
-    postgres.due.note_errors({"published": "no answer", "pruned": "disk full"})
+    postgres.due.replace_errors({"published": "no answer", "pruned": "disk full"})
     first, began = stored(), since()
-    postgres.due.note_errors({"published": "connection refused"})
+    postgres.due.replace_errors({"published": "connection refused"})
     second, still = stored(), since()
-    postgres.due.note_errors({})
+    postgres.due.replace_errors({})
 
     assert first == [("pruned", "disk full"), ("published", "no answer")]
     assert second == [("published", "connection refused")]
@@ -129,10 +129,10 @@ def test_a_lapsed_job_is_published_although_admission_fails(
         )
         report = sweep(
             ANNA,
-            due=PostgresSweepStore(impatient, LIMITS),
+            store=PostgresSweepStore(impatient, LIMITS),
             publisher=RedisPublisher(redis.rest, Keys()),
             maintenance=RedisStreamMaintenance(redis.rest, Keys()),
-            turn=TURN,
+            lock_ttl=TURN,
         )
     failed = postgres.run("SELECT chore FROM failed_chores")
     messages = live_messages(redis.rest, Keys(), Pool.INTERACTIVE)

@@ -9,7 +9,12 @@ from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.rate_limit.shared import RedisRateLimiter
 from ppcfetch.errors import ArchiveThrottled
 from ppcfetch.infrastructure.clock import SystemClock
-from ppcfetch.queue.redis.stream import MAX_BATCH, MAX_RAW_BYTES, MAX_REASON_LENGTH, live_messages
+from ppcfetch.queue.redis.stream import (
+    MAX_RAW_BYTES,
+    MAX_REASON_LENGTH,
+    SCRIPT_BATCH_SIZE,
+    live_messages,
+)
 from tests.contract.queue.redis.stream_rig import BULK, INTERACTIVE, NOW, RealRig, Rig
 
 LETTER_OF_ANOTHER: dict[Any, Any] = {
@@ -123,7 +128,7 @@ def test_live_messages_are_those_that_wait_and_those_that_somebody_holds(real: R
 
 
 def test_live_messages_are_listed_to_the_end(real: RealRig) -> None:
-    jobs = range(1, 2 * MAX_BATCH + 2)
+    jobs = range(1, 2 * SCRIPT_BATCH_SIZE + 2)
     real.maintenance.ensure_groups()
     real.publisher.publish([(job, INTERACTIVE) for job in jobs])
     real.deliveries("a").receive(700, NOW)
