@@ -227,7 +227,7 @@ def test_only_a_takeover_names_the_last_holder_also_after_a_lost_reply(database)
 
     def take_twice(holder):
         asked = [LeaseRequest(job_id, holder.consumer)]
-        options = {"holder": holder, "pool": Pool.INTERACTIVE, "suspects": True}
+        options = {"holder": holder, "pool": Pool.INTERACTIVE, "accepts_suspects": True}
         return [database.jobs.take_lease(asked, **options)[job_id].recovered_from for _ in "12"]
 
     assert take_twice(ANNA) == [None, None]
