@@ -20,7 +20,9 @@ from ppcfetch.settings.parsing import (
     mail_addresses,
 )
 
+_DEFAULT_DATA_DIR = "var"
 _THOUSANDS_PATTERN = re.compile(r"[1-9]\d{0,2}\.\d{3}")
+_THOUSANDS_SEPARATOR_PATTERN = re.compile(r"[.,' _](?=\d{3}\b)")  # as in "1.000" or "1 000"
 _SECOND_URL_PATTERN = re.compile(r"[,;\s](?:https?://|mailto:)")
 _RETENTION_SETTINGS = frozenset({"keep_fetches_days", "keep_jobs_days", "pictures_mb"})
 """Too small a value for these settings deletes data."""
@@ -34,12 +36,12 @@ _OPEN_VALUES = {
 
 @dataclass(frozen=True, slots=True)
 class LikelyMistake:
-    """A likely mistake in a setting. `sentence` is the warning, and never contains a secret."""
+    """A likely mistake in the setting `name`. The `message` never contains a secret."""
 
     name: str
-    meant: str | None
+    intended: str | None
     """The value that was probably intended; None if the actual value is harmless in any case."""
-    sentence: str
+    message: str
     is_unknown: bool = False
     """Whether this is a valid assignment to a misspelt name, which is reported separately."""
 
@@ -51,45 +53,70 @@ def find_likely_mistakes(
 
     `known` holds the names of all settings.
     """
-    last_lines = {line.name: line for line in lines if line.is_read}
+    last_assignments = {line.name: line for line in lines if line.is_read}
     for line in lines:
-        yield from _find_line_mistakes(line, last_lines, environment, known)
-    effective_values = {name: line.value for name, line in last_lines.items()} | {**environment}
-    for name, value in effective_values.items():
-        problem = _find_value_problem(name, value) if name in known else None
-        if problem:
-            intended, warning = problem
-            is_in_file = name in last_lines and last_lines[name].value == value
-            location = f"{last_lines[name].place}: " if is_in_file else ""
-            yield LikelyMistake(name, intended, f"{location}PPCFETCH_{name.upper()} {warning}")
+        if line.name in known:
+            yield from _check_line(line, last_assignments, environment)
+        else:
+            yield from _check_spelling(line, known)
+    file_values = {name: line.value for name, line in last_assignments.items()}
+    for name, value in {**file_values, **environment}.items():
+        if name in known:
+            label = f"PPCFETCH_{name.upper()}"
+            if file_values.get(name) == value:
+                label = f"{last_assignments[name].location}: {label}"
+            yield from _check_value(name, value, label)
 
 
-def _find_line_mistakes(
-    line: SettingLine,
-    last_lines: Mapping[str, SettingLine],
-    environment: Mapping[str, str],
-    known: Collection[str],
+def _check_spelling(line: SettingLine, known: Collection[str]) -> Iterator[LikelyMistake]:
+    for name in get_close_matches(line.name, known, n=1, cutoff=0.85):
+        message = f"{line.location}: did you mean PPCFETCH_{name.upper()}=…?"
+        yield LikelyMistake(name, line.value, message, is_unknown=line.is_read)
+
+
+def _check_line(
+    line: SettingLine, last_assignments: Mapping[str, SettingLine], environment: Mapping[str, str]
 ) -> Iterator[LikelyMistake]:
-    """Yield a mistake if a line is misspelt, ignored, replaced later, or flagged by the parser."""
-    if line.name not in known:
-        for name in get_close_matches(line.name, known, n=1, cutoff=0.85):
-            hint = f"{line.place}: did you mean PPCFETCH_{name.upper()}=…?"
-            yield LikelyMistake(name, line.value, hint, is_unknown=line.is_read)
-        return
-    label = f"{line.place}: PPCFETCH_{line.name.upper()}"
+    """Yield a mistake if a line is ignored, replaced by a later line, or flagged by the parser."""
+    label = f"{line.location}: PPCFETCH_{line.name.upper()}"
     if not line.is_read:
         advice = f"write PPCFETCH_{line.name.upper()}=value on a line of its own"
-        warning = f"{label} is not read: {advice}, with paired quotes"
-        yield LikelyMistake(line.name, line.value, warning)
+        message = f"{label} is not read: {advice}, with paired quotes"
+        yield LikelyMistake(line.name, line.value, message)
         return
-    final = last_lines[line.name]
+    final = last_assignments[line.name]
     takes_effect = line is final and environment.get(line.name, line.value) == line.value
     if line.value and line.value != final.value:
+        # A later value is probably deliberate, but a later empty assignment is not.
         intended = None if final.value else line.value
-        warning = f"{label} is replaced by {final.place}: keep one line"
-        yield LikelyMistake(line.name, intended, warning)
-    elif line.doubt and takes_effect:
-        yield LikelyMistake(line.name, line.unexpanded, f"{label} {line.doubt}")
+        message = f"{label} is replaced by {final.location}: keep one line"
+        yield LikelyMistake(line.name, intended, message)
+    elif line.warning and takes_effect:
+        yield LikelyMistake(line.name, line.unexpanded, f"{label} {line.warning}")
+
+
+def _check_value(name: str, value: str, label: str) -> Iterator[LikelyMistake]:
+    """Yield a mistake if a setting's effective value is suspicious. `label` begins the message."""
+    if name == "data_dir":
+        folder, expanded = data_folder(Path(value)), expand_folder(Path(value))
+        if folder != expanded:
+            advice = f"To use {expanded}, stop ppcfetch and move that folder there"
+            message = f"{label} stays {folder.absolute()}, which holds data. {advice}"
+            yield LikelyMistake(name, None, message)
+        elif not _is_expanded(folder):
+            yield LikelyMistake(name, value, f"{label} names an unknown user or variable")
+    elif _THOUSANDS_PATTERN.fullmatch(value):
+        integer = value.replace(".", "")
+        problem = f"is read as the small number {float(value):g}: for thousands, write {integer}"
+        yield LikelyMistake(name, integer, f"{label} {problem}")
+    elif _is_unexpected_list(name, value):
+        yield LikelyMistake(name, None, f"{label} takes one value, not a list")
+
+
+def _is_unexpected_list(name: str, value: str) -> bool:
+    if name == "mail_from":
+        return len(mail_addresses(value)) > 1
+    return name != "proxies" and bool(_SECOND_URL_PATTERN.search(value))
 
 
 def describe_harm(
@@ -99,58 +126,36 @@ def describe_harm(
 
     `is_real` says whether the configured source may have real ads rather than emulated ones.
     """
-    if mistake.meant is None:
+    name, intended = mistake.name, mistake.intended
+    if intended is None:
         return None
-    actual = settings[mistake.name]
-    if mistake.name in _OPEN_VALUES:
-        # An unset value is None; `web.config.decide_access` says what it means.
-        is_open_if_unset = not is_real or (mistake.name == "readers" and settings["public"])
-        is_open = (
-            is_open_if_unset
-            if actual is None
-            else str(actual).lower() in _OPEN_VALUES[mistake.name]
-        )
-        wants_open = mistake.meant.lower() in _OPEN_VALUES[mistake.name]
-        return "The site would be open to strangers." if is_open and not wants_open else None
-    if mistake.name in _RETENTION_SETTINGS:
-        # Remove thousands separators, as in "1.000" or "1 000".
-        digits = re.sub(r"[.,' _](?=\d{3}\b)", "", mistake.meant)
-        wants_more = not digits.isdecimal() or int(digits) > actual
-        return "Data would be deleted too early." if wants_more else None
-    if mistake.name in {"data_dir", "database_url"}:
-        folder = settings["data_dir"]
-        # The operator meant to name existing data, but the mistake leaves ppcfetch with an empty
-        # folder: the default `var`, or a path with an unexpanded variable.
-        is_unset = (
-            str(actual) in {"None", "var"} or not _is_expanded(folder) or "${" in mistake.meant
-        )
-        is_empty = settings["database_url"] is None and not is_in_use(folder)
-        if is_unset and is_empty and mistake.meant.removeprefix("./") != "var":
-            return f"An empty site would start in {folder}."
+    if name in _OPEN_VALUES:
+        wants_open = intended.lower() in _OPEN_VALUES[name]
+        if _opens_site(name, settings, is_real=is_real) and not wants_open:
+            return "The site would be open to strangers."
+    if name in _RETENTION_SETTINGS:
+        digits = _THOUSANDS_SEPARATOR_PATTERN.sub("", intended)
+        if not digits.isdecimal() or int(digits) > settings[name]:
+            return "Data would be deleted too early."
+    if name in {"data_dir", "database_url"} and _starts_empty_by_mistake(name, intended, settings):
+        return f"An empty site would start in {settings['data_dir']}."
     return None
 
 
-def _find_value_problem(name: str, value: str) -> tuple[str | None, str] | None:
-    """Return (intended value or None, warning) for a suspicious value, else None."""
-    if name == "data_dir":
-        folder, intended = data_folder(Path(value)), expand_folder(Path(value))
-        if folder != intended:
-            return None, (
-                f"stays {folder.absolute()}, which holds data. To use {intended}, stop ppcfetch"
-                " and move that folder there"
-            )
-        return None if _is_expanded(folder) else (value, "names an unknown user or variable")
-    if _THOUSANDS_PATTERN.fullmatch(value):
-        integer = value.replace(".", "")
-        return (
-            integer,
-            f"is read as the small number {float(value):g}: for thousands, write {integer}",
-        )
-    if name == "mail_from":
-        is_list = len(mail_addresses(value)) > 1
-    else:
-        is_list = bool(_SECOND_URL_PATTERN.search(value))
-    return (None, "takes one value, not a list") if is_list and name != "proxies" else None
+def _opens_site(name: str, settings: Mapping[str, Any], *, is_real: bool) -> bool:
+    if settings[name] is None:  # These defaults mirror `web.config.decide_access`.
+        return not is_real or (name == "readers" and bool(settings["public"]))
+    return str(settings[name]).lower() in _OPEN_VALUES[name]
+
+
+def _starts_empty_by_mistake(name: str, intended: str, settings: Mapping[str, Any]) -> bool:
+    """Return whether the operator meant to name existing data, but would get an empty folder."""
+    folder = settings["data_dir"]
+    has_default = str(settings[name]) in {"None", _DEFAULT_DATA_DIR}
+    has_unset_variable = not _is_expanded(folder) or "${" in intended
+    wants_default = intended.removeprefix("./") == _DEFAULT_DATA_DIR
+    is_empty = settings["database_url"] is None and not is_in_use(folder)
+    return is_empty and (has_default or has_unset_variable) and not wants_default
 
 
 def _is_expanded(folder: Path) -> bool:

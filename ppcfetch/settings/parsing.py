@@ -21,6 +21,7 @@ from dotenv.variables import Variable, parse_variables
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.settings.server_settings import (
     COMMENT,
+    LINE_BREAK,
     EnvFileEntry,
     UnreadableSettings,
     read_entries,
@@ -30,35 +31,38 @@ from ppcfetch.settings.server_settings import (
 ENV_FILE = Path(".env")
 
 _LIBRARY_VARIABLES = ("SSL_CERT_FILE", "TESSDATA_PREFIX")
-"""Paths that are no settings of ours, but that a settings file may give for OpenSSL and OCR."""
+"""These variables belong to OpenSSL and the OCR engine, but a settings file may set them too."""
 _QUOTES = "\"'`“”„\u2018’«» \t"
 _SETTING_NAME_PATTERN = re.compile(r"PPCFETCH_(\w+)", re.IGNORECASE | re.ASCII)
 _PREFIX = r"(?<![\w$/{])PPC[_-]?FETCH[_ .-]+"
-"""Matches the prefix in any spelling, but not inside a path or a `$VARIABLE`."""
+"""Matches `PPCFETCH_` and variants such as `ppc-fetch.`, but not inside a path or a `$VARIABLE`."""
 _NO_PREFIX = r"^\s*(?=(?:readers|registration|only_country)\s*[:=])"
 """Three critical settings are recognised even without the prefix."""
 _NAME = r"([a-z][\w-]*)"
 _VALUE_AHEAD = r"(?=[\"']?(?:\s*[:=]|\s|$)[\s:=]*(.*))"
+"""Captures the rest of the line without consuming it, since it may mention another setting."""
 _MENTION_PATTERN = re.compile(
     f"(?:{_PREFIX}|{_NO_PREFIX}){_NAME}{_VALUE_AHEAD}", re.IGNORECASE | re.ASCII
 )
 """Captures a setting's name and value even in the wrong syntax, such as `ppcfetch.port: 80`."""
+_EMAIL_PATTERN = re.compile(r'[^\s,;<>"\[\]]+@[^\s,;<>"\[\]]+')
 _HOST_PATTERN = re.compile(r"(?:https?://)?(\[[\da-fA-F:]+\][:\d]*|[\w.:*-]+)(?:/[^\s,;]*)?")
+"""Captures a host name or a bracketed IPv6 address, with its port but without scheme and path."""
 
 
 @dataclass(frozen=True, slots=True)
 class SettingLine:
     """A line of a settings file that assigns or mentions a setting."""
 
-    place: str
-    """The location for messages, such as ".env, line 3"."""
+    location: str
+    """The file and line for messages, such as ".env, line 3"."""
     name: str
     """The setting's name in lower case and without the prefix, such as `data_dir`."""
     value: str
     is_read: bool
     """False if the line has no effect, as with a colon in place of the equals sign."""
-    doubt: str = ""
-    """A warning about the value, such as "names a variable that is not set"; empty if none."""
+    warning: str = ""
+    """A problem with the value, such as "names a variable that is not set"; empty if none."""
     unexpanded: str | None = None
     """The value as typed, if a variable in it is not set and was left out."""
 
@@ -81,10 +85,12 @@ def _open_env_file(file: Path) -> StringIO:
 def entries_of(file: Path, *, is_server_file: bool) -> list[EnvFileEntry]:
     """Return the lines of a `.env` or of a server's file. Raises: ConfigurationError, OSError."""
     try:
-        if is_server_file:
-            return read_entries(file)
+        return read_entries(file) if is_server_file else _read_dotenv_entries(file)
     except UnreadableSettings as error:
         raise ConfigurationError(str(error)) from None
+
+
+def _read_dotenv_entries(file: Path) -> list[EnvFileEntry]:
     entries = []
     for binding in parse_stream(_open_env_file(file)):
         # dotenv includes preceding blank lines in a binding; give them a separate entry.
@@ -101,10 +107,12 @@ def read_lines(file: Path, *, is_server_file: bool = False) -> list[SettingLine]
     """Return every mention of a setting outside comments. Raises: ConfigurationError."""
     if not _is_readable(file):
         return []
-    lines, variables = [], dict(os.environ)
+    lines: list[SettingLine] = []
+    variables = dict(os.environ)
     for entry in entries_of(file, is_server_file=is_server_file):
         if is_server_file:
-            value, warning, unexpanded = entry.value, _shell_syntax_warning(entry.unquoted), None
+            value, unexpanded = entry.value, None
+            warning = _shell_syntax_warning(entry.unquoted)
         else:
             value, unexpanded = _expand_variables(entry.value, variables)
             warning = "names a variable that is not set" if unexpanded else ""
@@ -113,11 +121,11 @@ def read_lines(file: Path, *, is_server_file: bool = False) -> list[SettingLine]
         if setting := _SETTING_NAME_PATTERN.fullmatch(entry.name):
             location, name = f"{file}, line {entry.line}", setting[1].lower()
             assignment = SettingLine(
-                location, name, value, is_read=True, doubt=warning, unexpanded=unexpanded
+                location, name, value, is_read=True, warning=warning, unexpanded=unexpanded
             )
-            # The first mention is the assignment itself.
-            mentions[:1] = [assignment]
-        lines += mentions
+            lines += [assignment, *mentions[1:]]  # The first mention is the assignment itself.
+        else:
+            lines += mentions
     return lines
 
 
@@ -139,18 +147,19 @@ def _is_readable(file: Path) -> bool:
 
 
 def _find_mentions(file: Path, entry: EnvFileEntry) -> Iterator[SettingLine]:
-    for number, text in enumerate(re.split(r"\r\n?|\n", entry.text), entry.line):
+    for number, text in enumerate(LINE_BREAK.split(entry.text), entry.line):
         for name, raw_value in _MENTION_PATTERN.findall(COMMENT.sub("", text)):
             setting, value = name.lower().replace("-", "_"), raw_value.strip(f"{_QUOTES},;")
             yield SettingLine(f"{file}, line {number}", setting, value, is_read=False)
 
 
 def _expand_variables(raw_value: str, variables: dict[str, str]) -> tuple[str, str | None]:
-    """Expand each `${NAME}`; return (result, `raw_value` if a variable is unset else None)."""
+    """Return the value with each `${NAME}` expanded, and its `SettingLine.unexpanded`."""
     parts = list(parse_variables(raw_value))
     required = {part.name for part in parts if isinstance(part, Variable) and part.default is None}
     value = "".join(part.resolve(variables) for part in parts)
-    return value, raw_value if required - variables.keys() else None
+    is_complete = required <= variables.keys()
+    return value, (None if is_complete else raw_value)
 
 
 def _shell_syntax_warning(unquoted: str) -> str:
@@ -182,7 +191,7 @@ def is_in_use(folder: Path) -> bool:
 
 def mail_addresses(typed: str) -> list[str]:
     """Split a list of e-mail addresses; text with fewer than two stays a single item."""
-    addresses = [*dict.fromkeys(re.findall(r'[^\s,;<>"\[\]]+@[^\s,;<>"\[\]]+', typed))]
+    addresses = list(dict.fromkeys(_EMAIL_PATTERN.findall(typed)))  # without duplicates
     return addresses if len(addresses) > 1 else [typed]
 
 

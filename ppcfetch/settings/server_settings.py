@@ -23,15 +23,17 @@ from pathlib import Path
 from typing import NamedTuple
 
 COMMENT = re.compile(r"(?:^|[\s\ufeff])#.*|^\s*(?:;|//|rem\s).*", re.IGNORECASE)
+"""Matches from a `#` that begins a word, or a whole line that begins with `;`, `//` or `rem`."""
+LINE_BREAK = re.compile(r"\r\n?|\n")
 
 _QUOTED_PATTERN = re.compile(r"""(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*""", re.DOTALL)
-_BLANK = r"[ \t\xa0\u200b\ufeff]"
+_BLANK = r"[ \t\xa0\u200b\ufeff]"  # also no-break space, zero-width space, byte order mark
 # In `export A="b c"d`, the group `left` is `export A`, `quoted` is `"b c"`, and `bare` is `d`.
 _LEFT_SIDE = rf"(?P<left>{_BLANK}*(?P<export>export{_BLANK}+)?(?P<name>[A-Za-z_]\w*){_BLANK}*)"
 _VALUE = rf"(?P<quoted>(?:{_QUOTED_PATTERN.pattern})*)(?P<bare>(?:[^\\\r\n]|\\.?)*)"
 _ASSIGNMENT = rf"{_LEFT_SIDE}=[ \t]*{_VALUE}"
 _OTHER_LINE = r"[^\r\n]*"
-_LINE_END = r"(?:\r\n?|\n|\Z)"
+_LINE_END = rf"(?:{LINE_BREAK.pattern}|\Z)"
 _ENTRY_PATTERN = re.compile(f"(?:{_ASSIGNMENT}|{_OTHER_LINE}){_LINE_END}", re.ASCII | re.DOTALL)
 # Matches a later setting that an open quote or a trailing backslash has pulled into a value.
 _RUNAWAY_VALUE_PATTERN = re.compile(r"[\r\n]\s*(?:export\s+)?PPCFETCH_\w+\s*=", re.IGNORECASE)
@@ -62,9 +64,10 @@ def read_text(file: Path) -> str:
     """
     content = file.read_bytes()
     # A byte order mark of UTF-8 stays in the text, because it makes systemd drop the first line.
-    text = content.decode(json.detect_encoding(content).removesuffix("-sig"), "replace")
-    for number, line in enumerate(re.split(r"\r\n?|\n", text), 1):
-        if "\ufffd" in COMMENT.sub("", line):
+    encoding = json.detect_encoding(content).removesuffix("-sig")
+    text = content.decode(encoding, errors="replace")
+    for number, line in enumerate(LINE_BREAK.split(text), 1):
+        if "\N{REPLACEMENT CHARACTER}" in COMMENT.sub("", line):
             raise UnreadableSettings(f"{file} is not UTF-8 in line {number}: save it as UTF-8")
     return text
 
@@ -72,14 +75,15 @@ def read_text(file: Path) -> str:
 def read_entries(file: Path) -> list[EnvFileEntry]:
     """Return all lines of a file. Raises: UnreadableSettings, OSError."""
     entries = list(_parse_entries(read_text(file), file))
-    # Changing the secret key would sign all users out, so prefer the key that systemd reads.
     keys = [entry for entry in entries if entry.name == _SECRET_KEY_NAME]
-    if any(key.value and not key.is_dropped_by_systemd for key in keys):
-        ignored = [key for key in keys if key.is_dropped_by_systemd]
-        return [
-            EnvFileEntry(entry.line, entry.text) if entry in ignored else entry for entry in entries
-        ]
-    return entries
+    systemd_finds_key = any(key.value and not key.is_dropped_by_systemd for key in keys)
+    if not systemd_finds_key:
+        return entries
+    # Changing the secret key would sign all users out, so ignore the keys that systemd drops.
+    ignored = [key for key in keys if key.is_dropped_by_systemd]
+    return [
+        EnvFileEntry(entry.line, entry.text) if entry in ignored else entry for entry in entries
+    ]
 
 
 def with_lines(entries: Sequence[EnvFileEntry], lines: Mapping[str, str]) -> str:
@@ -99,50 +103,59 @@ def with_lines(entries: Sequence[EnvFileEntry], lines: Mapping[str, str]) -> str
 
 
 def _parse_entries(text: str, file: Path) -> Iterator[EnvFileEntry]:
-    line, follows_backslash = 1, False
+    line, continues_comment = 1, False
     for match in _ENTRY_PATTERN.finditer(text):
-        name, unquoted = match["name"] or "", match["bare"] or ""
-        if "\0" in match[0]:
-            raise UnreadableSettings(f"{file}, line {line}: this is not text: save it as UTF-8")
-        if unquoted.startswith(("'", '"')) or _RUNAWAY_VALUE_PATTERN.search(match[0]):
-            raise UnreadableSettings(
-                f"{file}, line {line}: the value of {name} runs into the next lines: close its"
-                " quotes, or remove the backslash at its end"
-            )
-        is_setting = name.upper().startswith("PPCFETCH_")
-        if match["export"]:  # The line was written for a shell, where a comment may follow.
-            # A comment needs a blank before its #, so the preceding character is included briefly.
-            unquoted = re.sub(r"(?<=[ \t])#.*", "", text[match.start("bare") - 1] + unquoted)[1:]
-            if not is_setting and "$" in match["quoted"] + unquoted:
-                name = ""  # Taken literally, `export PATH=$PATH:/opt` would do harm.
-        if name:
-            # systemd accepts only spaces and tabs around the name, so no `export`, for example.
-            is_dropped = follows_backslash or match["left"].strip(" \t") != name
-            value = _unescape_value(match["quoted"], unquoted)
-            yield EnvFileEntry(
-                line, match[0], name.upper() if is_setting else name, value, unquoted, is_dropped
-            )
-        else:
-            yield EnvFileEntry(line, match[0])
-        # Before version 254, systemd continues a comment after a backslash.
-        follows_backslash = bool(re.fullmatch(r"\s*[#;].*\\\n", match[0]))
-        line += len(re.findall(r"\r\n?|\n", match[0]))
+        _reject_malformed(match, location=f"{file}, line {line}")
+        yield _build_entry(match, line, continues_comment=continues_comment)
+        # Before version 254, systemd continues a comment that ends with a backslash.
+        continues_comment = bool(re.fullmatch(r"\s*[#;].*\\\n", match[0]))
+        line += len(LINE_BREAK.findall(match[0]))
+
+
+def _reject_malformed(match: re.Match[str], *, location: str) -> None:
+    if "\0" in match[0]:
+        raise UnreadableSettings(f"{location}: this is not text: save it as UTF-8")
+    has_open_quote = (match["bare"] or "").startswith(("'", '"'))
+    if has_open_quote or _RUNAWAY_VALUE_PATTERN.search(match[0]):
+        raise UnreadableSettings(
+            f"{location}: the value of {match['name'] or ''} runs into the next lines: close its"
+            " quotes, or remove the backslash at its end"
+        )
+
+
+def _build_entry(match: re.Match[str], line: int, *, continues_comment: bool) -> EnvFileEntry:
+    text, name, quoted, unquoted = match.group(0, "name", "quoted", "bare")
+    if not name:
+        return EnvFileEntry(line, text)
+    is_setting = name.upper().startswith("PPCFETCH_")
+    if match["export"]:
+        # The line was written for a shell, where a `#` after a blank begins a comment. That blank
+        # may come just before the unquoted part, as in `export A="b" # comment`.
+        preceding = match.string[match.start("bare") - 1]
+        unquoted = re.sub(r"(?<=[ \t])#.*", "", preceding + unquoted).removeprefix(preceding)
+        if not is_setting and "$" in quoted + unquoted:
+            return EnvFileEntry(line, text)  # A literal `export PATH=$PATH:/opt` would do harm.
+    # systemd accepts only spaces and tabs around the name, so no `export`, for example.
+    is_dropped = continues_comment or match["left"].strip(" \t") != name
+    variable = name.upper() if is_setting else name
+    value = _unescape_value(quoted, unquoted)
+    return EnvFileEntry(line, text, variable, value, unquoted, is_dropped_by_systemd=is_dropped)
 
 
 def _unescape_value(quoted: str, unquoted: str) -> str:
     """Join the quoted and unquoted parts of a value, removing quotes and escapes like systemd."""
-    # Single quotes keep everything. In double quotes, a backslash escapes only " \ ` $ and a line
-    # break. Outside quotes it escapes any character, and trailing blanks are dropped.
-    parts = [
-        single or re.sub(r'\\(?:(["\\`$])|\n)', r"\1", double)
-        for single, double in _QUOTED_PATTERN.findall(quoted)
-    ]
-    return "".join(parts) + re.sub(r"\\(?:[\r\n]|(.?))|[ \t]+\Z", r"\1", unquoted)
+    value = ""
+    for single_quoted, double_quoted in _QUOTED_PATTERN.findall(quoted):
+        # Only in double quotes does a backslash escape anything: " \ ` $ and a line break.
+        value += single_quoted or re.sub(r'\\(?:(["\\`$])|\n)', r"\1", double_quoted)
+    # Outside quotes, a backslash escapes any character, and trailing blanks are dropped.
+    return value + re.sub(r"\\(?:[\r\n]|(.?))|[ \t]+\Z", r"\1", unquoted)
 
 
 def _files_to_read(files: Sequence[str]) -> list[Path]:
     """Return the first file, which is required, and the overrides that exist."""
-    return [Path(files[0]), *filter(Path.exists, map(Path, files[1:]))]
+    overrides = [Path(file) for file in files[1:] if Path(file).exists()]
+    return [Path(files[0]), *overrides]
 
 
 def _read_variables(files: Sequence[str]) -> dict[str, str]:
@@ -173,19 +186,18 @@ def _write_privately(file: Path, text: str) -> None:
 def _main(arguments: list[str]) -> None:
     match arguments:
         case ["run", *words]:
-            end = words.index("--")
-            os.execve(words[end + 1], words[end + 1 :], os.environ | _read_variables(words[:end]))  # noqa: S606 - the caller's own command
+            separator = words.index("--")
+            files, command = words[:separator], words[separator + 1 :]
+            os.execve(command[0], command, os.environ | _read_variables(files))  # noqa: S606 - the caller's own command
         case ["write", target, *files]:
-            lines = (
-                _format_assignment(name, value) for name, value in _read_variables(files).items()
-            )
+            variables = _read_variables(files)
+            lines = [_format_assignment(name, value) for name, value in variables.items()]
             _write_privately(Path(target), "".join(lines))
         case ["get", file, name]:
             sys.stdout.write(_read_variables([file]).get(name, ""))
         case ["set", file, name]:
-            text = with_lines(
-                read_entries(Path(file)), {name: _format_assignment(name, sys.stdin.read())}
-            )
+            entries = read_entries(Path(file))
+            text = with_lines(entries, {name: _format_assignment(name, sys.stdin.read())})
             _write_privately(Path(file).resolve(), text)
         case ["dropped", *files]:
             sys.stdout.writelines(

@@ -91,7 +91,7 @@ def find_source(settings: Settings) -> Source:
         if not is_emulator:
             return replace(GOOGLE, address=address, only_country=settings.only_country)
         name = EMULATOR.name
-    invented = SOURCES[name].is_invented or bool(settings.source and settings.says_invented)
+    invented = SOURCES[name].is_invented or bool(settings.source and settings.declares_emulated_ads)
     # An emulator or local server also serves the ads' previews; otherwise Google's hosts do.
     preview_url = address if invented or is_loopback(host or "") else None
     return replace(

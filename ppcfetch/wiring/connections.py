@@ -114,7 +114,7 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
     control_domain = DomainName.parse(settings.archive_control_domain)
     make_client = partial(
         _client_factory(settings, archive, pay),
-        proxies=settings.ways,
+        proxies=settings.parsed_proxies,
         control=control_domain,
         control_history=control_history,
         only_country=settings.only_country,

@@ -53,7 +53,7 @@ def build_pace_limits(settings: Settings) -> PaceLimits:
     if settings.block_rest_minutes is not None:
         cooldown = timedelta(minutes=settings.block_rest_minutes)
     # "Cautious" means that the archive may be Google's own and no rate is configured.
-    elif settings.is_cautious or (settings.source_address and not is_invented(settings)):
+    elif settings.uses_cautious_rate or (settings.source_address and not is_invented(settings)):
         cooldown = FIRST_BLOCK_COOLDOWN
     picture_rate = settings.pictures_per_second
     rates = {
@@ -187,6 +187,6 @@ def _bucket_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRul
         rules = replace(rules, burst=PICTURE_BURST)
         is_default = settings.previews_per_second is None
         return replace(rules, reserve=0.93, starts_full=True) if is_default else rules
-    if settings.is_cautious:
+    if settings.uses_cautious_rate:
         return replace(rules, burst=SEARCH_BURST, reserve=0.75, starts_full=True)
     return replace(rules, starts_full=(limits.rates[lane] or 0) >= FULL_BUCKET_RATE)

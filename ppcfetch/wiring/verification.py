@@ -168,7 +168,7 @@ def open_session(
             open_client(stack, settings, source.address, limiter, connect=journal.connect),
             stack.enter_context(
                 PreviewClient(
-                    source.preview_address, proxies=settings.ways, connect=journal.connect
+                    source.preview_address, proxies=settings.parsed_proxies, connect=journal.connect
                 )
             ),
             domain,

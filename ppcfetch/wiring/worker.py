@@ -295,7 +295,7 @@ def _preview_access(tools: Tools, limiters: Limiters) -> PreviewAccess:
     failures = HostFailures(tools.database, tools.clock)
     client = PreviewClient(
         source.preview_address and tools.addresses.archive,
-        proxies=settings.ways,
+        proxies=settings.parsed_proxies,
         connect=tools.connect,
         on_extra=limiters[Lane.PICTURES].charge,
         pictures=PictureCache(tools.database).get,
