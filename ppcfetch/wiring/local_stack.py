@@ -31,8 +31,8 @@ from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.local_servers.running import Addresses
 from ppcfetch.infrastructure.local_servers.server import EmbeddedServer
 from ppcfetch.infrastructure.local_servers.supervisor import (
-    FIRST_PAUSE_SECONDS,
-    MAX_PAUSE_SECONDS,
+    MAX_BACKOFF_SECONDS,
+    MIN_BACKOFF_SECONDS,
     Program,
     Supervisor,
 )
@@ -166,7 +166,7 @@ class LocalStack:
             try:
                 self._start_server(server)
             except ConfigurationError as error:
-                delay = min(max(delay * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
+                delay = min(max(delay * 2, MIN_BACKOFF_SECONDS), MAX_BACKOFF_SECONDS)
                 self._retries[server] = time.monotonic() + delay, delay
                 log = structlog.get_logger()
                 log.warning("server.not_started", name=server.name, error=str(error))
@@ -187,7 +187,7 @@ class LocalStack:
                 self._start_transcriber()
                 return
             # Meanwhile, restart any subprocess that has exited.
-            self._supervisor.look()
+            self._supervisor.poll()
             waited = time.monotonic() - started_at
             if waited > READY_SECONDS:
                 raise ConfigurationError(
@@ -242,7 +242,7 @@ class LocalStack:
 
     def _start_program(self, name: str, *arguments: str, module: str = "ppcfetch") -> None:
         """Start a supervised subprocess, which on Linux is forked to share the imported code."""
-        self._supervisor.start(replace(self._program(name, module, *arguments), shares_code=True))
+        self._supervisor.start(replace(self._program(name, module, *arguments), may_fork=True))
 
     def _program(self, name: str, module: str, *arguments: str) -> Program:
         environment = {

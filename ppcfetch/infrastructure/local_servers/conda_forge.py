@@ -23,7 +23,7 @@ FOLDER = Path(sys.prefix, "conda").resolve()
 POSTGRES = f"postgresql-{POSTGRES_MAJOR}"
 VALKEY = "valkey-server-9"
 _TIMEOUT_SECONDS = 120.0
-_CREATE = "micromamba create --yes --override-channels --channel conda-forge --prefix"
+_CREATE_COMMAND = "micromamba create --yes --override-channels --channel conda-forge --prefix"
 
 
 def find_bin_dir(package: str, folder: Path = FOLDER) -> Path | None:
@@ -55,7 +55,7 @@ def fetch_servers(
                 except (OSError, subprocess.SubprocessError) as error:
                     log.write(f"{error}\n")
                     log_file.rename(failure_file)
-                    _say(
+                    _print_line(
                         f"conda-forge did not deliver {package}, so wheels are used instead until"
                         f" you delete {failure_file}, which says why."
                     )
@@ -73,13 +73,13 @@ def _locked(folder: Path) -> Iterator[None]:
 def _install(
     package: str, folder: Path, *, log: IO[str] | None = None, seconds: float | None = None
 ) -> None:
-    _say(f"Installing {package} from conda-forge ...")
+    _print_line(f"Installing {package} from conda-forge ...")
     prefix, stamp = folder / package, folder / f"{package}.stamp"
     stamp.unlink(missing_ok=True)
     shutil.rmtree(prefix, ignore_errors=True)
     name, _, version = package.rpartition("-")
     subprocess.run(
-        [*_CREATE.split(), str(prefix), f"{name}={version}"],
+        [*_CREATE_COMMAND.split(), str(prefix), f"{name}={version}"],
         stdin=subprocess.DEVNULL,
         stdout=log,
         stderr=log,
@@ -89,7 +89,7 @@ def _install(
     stamp.write_text(str(prefix), encoding="utf-8")
 
 
-def _say(line: str) -> None:
+def _print_line(line: str) -> None:
     print(line, flush=True)  # noqa: T201 - a part of make's output
 
 

@@ -33,6 +33,13 @@ _PROBE_SECONDS = 1.0
 _BUILTIN_LOCALE_SINCE = 17
 _STATUS_LINE = 7  # of postmaster.pid: "starting", "ready", "stopping"
 
+_INITDB_OPTIONS = (
+    f"--username={USER}",
+    "--auth=scram-sha-256",
+    "--encoding=UTF8",
+    "--data-checksums",
+    "--no-instructions",
+)
 _SETTINGS = {
     "unix_socket_permissions": "0700",
     "shared_buffers": "128MB",
@@ -55,11 +62,12 @@ _NOT_DURABLE = {"fsync": "off", "full_page_writes": "off", "synchronous_commit":
 class EmbeddedPostgres(EmbeddedServer):
     """PostgreSQL with its data in one folder. The superuser ``ppcfetch`` has a password.
 
+    The folder contains ``data``, ``password``, ``server.log``, ``lock`` and ``socket``.
+
     When we are root, the server runs as ``postgres`` or ``nobody``. If that user cannot reach the
-    folder or the wheel, ``system_user`` puts data and programs elsewhere. The folder contains
-    ``data`` (or ``place``, which says where the data is), ``password``, ``server.log``, ``lock``
-    and ``socket``. ``durable=False`` is for tests: the data survives a killed server, but not a
-    crashed machine.
+    folder or the wheel, the module ``system_user`` puts the data and the programs elsewhere.
+
+    ``durable=False`` is for tests: the data survives a killed server, but not a crashed machine.
 
     A new data folder is initialised by the first ``installed`` server that succeeds, else by the
     wheel's. Existing data only runs on its own major version.
@@ -75,7 +83,6 @@ class EmbeddedPostgres(EmbeddedServer):
         installed: Sequence[Installed] = (),
         process_table: Path = PROCESS_TABLE,
     ) -> None:
-        """Store the options; ``start`` does the work."""
         super().__init__(folder)
         self._durable = durable
         self._process_table = process_table
@@ -122,20 +129,22 @@ class EmbeddedPostgres(EmbeddedServer):
             data_root = system_user.create_data_root(self.folder, account)
         self._lock_folder(data_root)
         self._data = data_root / "data"
-        bin_dir = self._open_data(account) if self._data.exists() else self._create_data(account)
-        self._socket = files.socket_folder(self.folder, uid=account.uid)
-        return self._build_launch(bin_dir / "postgres", account, self._socket)
+        bin_dir = (
+            self._open_existing_data(account) if self._data.exists() else self._create_data(account)
+        )
+        self._socket_dir = files.socket_folder(self.folder, uid=account.uid)
+        return self._build_launch(bin_dir / "postgres", account, self._socket_dir)
 
     def _run(self, launch: LaunchSpec) -> None:
         """Start the server unless another one may be using its data."""
-        socket_file = (self._socket or self.folder) / _SOCKET_NAME
-        # Only with a working /proc has `start` been able to search for leftover processes.
-        has_searched = (launch.process_table / "self" / "cwd").is_symlink()
+        socket_file = (self._socket_dir or self.folder) / _SOCKET_NAME
+        # `start` has already searched for leftover processes, but only if /proc works.
+        has_searched_proc = (launch.process_table / "self" / "cwd").is_symlink()
         try:
-            with sole_server(self._data, socket_file, has_searched=has_searched) as lock:
+            with sole_server(self._data, socket_file, has_searched_proc=has_searched_proc) as lock:
                 super()._run(replace(launch, inherited=(lock,)))
         except DataInUse:
-            self._socket = None  # Otherwise `stop` would delete the other server's socket.
+            self._socket_dir = None  # Otherwise `stop` would delete the other server's socket.
             raise
         ignore_libpq_variables(self.url)
 
@@ -145,9 +154,8 @@ class EmbeddedPostgres(EmbeddedServer):
         for server in self._installed:
             # On failure, such as a missing locale or permission, try the next. The log says why.
             with contextlib.suppress(ConfigurationError):
-                self._init_atomically(
-                    server.program.with_name("initdb"), server.version[0], account
-                )
+                initdb = server.program.with_name("initdb")
+                self._init_atomically(initdb, server.version[0], account)
                 return server.program.parent
         if self._installed and not wheels.has_wheel(wheels.POSTGRES_PACKAGE):
             raise self._initdb_error()
@@ -155,7 +163,7 @@ class EmbeddedPostgres(EmbeddedServer):
         self._init_atomically(bin_dir / "initdb", int(wheels.POSTGRES_MAJOR), account)
         return bin_dir
 
-    def _open_data(self, account: SystemUser) -> Path:
+    def _open_existing_data(self, account: SystemUser) -> Path:
         """Load the password, and return the `bin` folder that matches the data's version."""
         password = files.read(self.folder / "password")
         if password is None:
@@ -185,28 +193,16 @@ class EmbeddedPostgres(EmbeddedServer):
         try:
             for path in (staging, pwfile):
                 os.chown(path, account.uid, account.gid)
-            command = [
-                str(initdb),
-                "-D",
-                str(staging),
-                f"--pwfile={pwfile}",
-                *_locale_options(major),
-            ]
-            self._initdb(command, staging, account)
+            command = [str(initdb), "-D", str(staging), f"--pwfile={pwfile}"]
+            command += [*_locale_options(major), *_INITDB_OPTIONS]
+            if not self._durable:
+                command.append("--no-sync")
+            self._run_initdb(command, staging, account)
         finally:
             pwfile.unlink(missing_ok=True)
         staging.rename(self._data)
 
-    def _initdb(self, command: list[str], staging: Path, account: SystemUser) -> None:
-        command += [
-            f"--username={USER}",
-            "--auth=scram-sha-256",
-            "--encoding=UTF8",
-            "--data-checksums",
-            "--no-instructions",
-        ]
-        if not self._durable:
-            command.append("--no-sync")
+    def _run_initdb(self, command: list[str], staging: Path, account: SystemUser) -> None:
         log = self._open_log()
         try:
             exit_code = spawn(LaunchSpec(command, staging, account, signal.SIGTERM), log=log).wait()
@@ -237,7 +233,7 @@ class EmbeddedPostgres(EmbeddedServer):
             process_table=self._process_table,
         )
 
-    def _ready(self, pid: int) -> bool:
+    def _is_ready(self, pid: int) -> bool:
         lines = (files.read(self._data / "postmaster.pid") or "").splitlines()
         if len(lines) <= _STATUS_LINE or lines[0] != str(pid):
             return False
@@ -250,21 +246,20 @@ class EmbeddedPostgres(EmbeddedServer):
         """
         with socket.socket(socket.AF_UNIX) as probe, contextlib.suppress(OSError):
             probe.settimeout(_PROBE_SECONDS)
-            probe.connect(str((self._socket or self.folder) / _SOCKET_NAME))
+            probe.connect(str((self._socket_dir or self.folder) / _SOCKET_NAME))
             probe.sendall(_SSL_REQUEST)
             return probe.recv(1) in {b"N", b"S"}  # Its "no" or "yes" to SSL.
         return False
 
-    def _address(self, socket: Path) -> str:
-        query = f"host={quote(str(socket), safe='/')}&port={_SOCKET_PORT}"
+    def _build_url(self, socket_dir: Path) -> str:
+        query = f"host={quote(str(socket_dir), safe='/')}&port={_SOCKET_PORT}"
         return f"postgresql+psycopg://{USER}:{self._password}@/postgres?{query}"
 
 
 def _wheel_bin_dir(account: SystemUser) -> Path:
     wheel = wheels.postgres_wheel()
-    return wheels.postgres_programs(
-        system_user.programs(wheel, wheels.postgres_parts(wheel), account)
-    )
+    reachable_wheel = system_user.reachable_wheel(wheel, wheels.postgres_parts(wheel), account)
+    return wheels.postgres_bin_dir(reachable_wheel)
 
 
 def _locale_options(major: int) -> list[str]:

@@ -1,12 +1,12 @@
 """Remove the lock files of a crashed PostgreSQL, but only on proof that no server uses its data.
 
-After a crash, the process ID in those files may be garbled or another program's, and PostgreSQL
-then refuses to start. Two servers on one folder would destroy it.
+After a crash, the process ID in those files may be garbled or belong to another program, and
+PostgreSQL then refuses to start. But two servers on one data folder would destroy the data.
 
-The proof is a kernel lock on ``server.lock``. A server that we start inherits it, as do all its
-processes, so it is free only when the last of them has ended. That needs neither ``/proc`` nor
-shared memory, which a log-out may delete. A server that somebody else started has no such lock:
-only ``/proc`` can prove that it has ended. The file ``started`` identifies our own last server.
+Every process of a server that we start inherits a kernel lock on ``server.lock``, so a free lock
+proves that they have all ended. This needs neither ``/proc`` nor shared memory, which a log-out may
+delete. A server that somebody else started holds no such lock, so only ``/proc`` can prove that it
+has ended. To tell the two cases apart, the file ``started`` identifies our own last server.
 """
 
 import fcntl
@@ -31,22 +31,22 @@ class DataInUse(ConfigurationError):
 
 
 @contextmanager
-def sole_server(data: Path, socket_file: Path, *, has_searched: bool) -> Iterator[int]:
+def sole_server(data: Path, socket_file: Path, *, has_searched_proc: bool) -> Iterator[int]:
     """Remove stale lock files, and yield the descriptor that the new server must inherit.
 
-    `has_searched` means that the caller searched ``/proc`` and found no process using the data.
+    `has_searched_proc` means that the caller found no process in ``/proc`` that uses the data.
     Raises: DataInUse.
     """
     pid_file, started_file = data / "postmaster.pid", data.with_name("started")
     lock = os.open(data.with_name("server.lock"), os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
     try:
-        is_free = _acquire(lock) and not _accepts_connections(socket_file)
+        is_free = _acquire_lock(lock) and not _accepts_connections(socket_file)
         pid, identity = _read_pid_file(pid_file)
         if not is_free:
             processes = f"process {pid} and its children" if pid else "its processes"
             raise DataInUse(f"an earlier PostgreSQL still uses {data}: stop {processes}")
         # The PID file is stale if /proc shows no server, or if it is garbled or from our last run.
-        if has_searched or pid is None or identity == files.read(started_file):
+        if has_searched_proc or pid is None or identity == files.read(started_file):
             pid_file.unlink(missing_ok=True)
         elif _process_exists(pid):
             raise DataInUse(
@@ -55,7 +55,8 @@ def sole_server(data: Path, socket_file: Path, *, has_searched: bool) -> Iterato
             )
         Path(f"{socket_file}.lock").unlink(missing_ok=True)
         yield lock
-        files.write(started_file, _read_pid_file(pid_file)[1])
+        _, new_identity = _read_pid_file(pid_file)
+        files.write(started_file, new_identity)
     finally:
         os.close(lock)
 
@@ -64,10 +65,11 @@ def _read_pid_file(pid_file: Path) -> tuple[int | None, str]:
     """Return the PID (None if missing or garbled), and a text that identifies this server run."""
     lines = (files.read(pid_file) or "").split("\n")
     number = lines[0].removeprefix("-")  # It is negative in single-user mode.
-    return int(number) if number.isdecimal() else None, " ".join(lines[_IDENTITY_LINES])
+    pid = int(number) if number.isdecimal() else None
+    return pid, " ".join(lines[_IDENTITY_LINES])
 
 
-def _acquire(lock: int) -> bool:
+def _acquire_lock(lock: int) -> bool:
     deadline = time.monotonic() + _LOCK_TIMEOUT_SECONDS
     while True:
         with suppress(BlockingIOError):

@@ -72,7 +72,7 @@ def start_child(
     call it from a thread that lives long enough, such as the main thread.
     """
     # The launcher script switches user (-1 keeps ours), sets the death signal, and execs `command`.
-    user, group = (account.uid, account.gid) if account and account.switch else (-1, -1)
+    user, group = (account.uid, account.gid) if account and account.needs_switch else (-1, -1)
     launcher_args = [os.getpid(), user, group, int(death_signal)]
     return subprocess.Popen(
         [sys.executable, "-I", "-S", launcher.__file__, *map(str, launcher_args), *command],
@@ -109,17 +109,18 @@ def reap_leftovers(launch: LaunchSpec) -> None:
     while holding the folder's lock, which ensures that no server in use is among them.
     """
     for signum, timeout in ((signal.SIGCONT, _GRACEFUL_SECONDS), (signal.SIGKILL, _FORCED_SECONDS)):
-        for pid in survivors(launch):
+        for pid in _find_server_pids(launch):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pid, signum)
         if _wait_until_gone(launch, timeout):
             return
+    pids = _find_server_pids(launch)
     raise ConfigurationError(
-        f"processes {survivors(launch)} in {launch.working_dir} do not end: stop them manually"
+        f"processes {pids} in {launch.working_dir} do not end: stop them manually"
     )
 
 
-def survivors(launch: LaunchSpec) -> list[int]:
+def _find_server_pids(launch: LaunchSpec) -> list[int]:
     """Return the PIDs of the processes with the server's executable, user and working folder.
 
     The list is empty on systems without ``/proc``, where only the server's own checks remain.
@@ -146,7 +147,7 @@ def _is_server_process(entry: Path, *, program: str, cwd: Path, uid: int) -> boo
 
 def _wait_until_gone(launch: LaunchSpec, timeout: float) -> bool:
     deadline = time.monotonic() + timeout
-    while survivors(launch):
+    while _find_server_pids(launch):
         if time.monotonic() > deadline:
             return False
         time.sleep(_POLL_SECONDS)

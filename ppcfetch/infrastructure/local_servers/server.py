@@ -9,7 +9,6 @@ import subprocess
 import time
 from abc import ABC, abstractmethod
 from pathlib import Path
-from types import TracebackType
 from typing import ClassVar, Self
 
 from ppcfetch.errors import ConfigurationError
@@ -25,8 +24,8 @@ PROGRAM_FILE = "program"
 """The name of the file, in a server's folder, that holds the path of the executable last used."""
 _POLL_SECONDS = 0.02
 _STARTUP_SECONDS = 120.0  # after a crash, a server first replays its log
-_MAX_QUOTE_LENGTH = 300
-_MIN_FREE_BYTES = 2**24  # PostgreSQL writes its log in files of this size
+_MAX_REASON_LENGTH = 300
+_MIN_FREE_BYTES = 16 * 1024 * 1024  # PostgreSQL writes its write-ahead log in files of this size
 _DISK_FULL_ADVICE = "the disk is full: make room"
 # PostgreSQL's fatal errors, except "the database system is starting up" and the like, with which it
 # merely turns a client away.
@@ -34,9 +33,7 @@ _FATAL_ERROR = re.compile("(FATAL|PANIC):  (?!the database system is )")
 
 
 class EmbeddedServer(ABC):
-    """A server that keeps its data in one folder and exits when this process does.
-
-    It only listens on a private socket.
+    """A server with one data folder and a private Unix socket, which exits with this process.
 
     Start it from a thread that lives as long as the server should (see `start_child`). If the
     server dies, ``start`` brings it back with the same data and address. ``start`` raises
@@ -46,12 +43,11 @@ class EmbeddedServer(ABC):
     name: ClassVar[str]
 
     def __init__(self, folder: Path) -> None:
-        """Store the folder; ``start`` does the work."""
         self.folder = folder.resolve()
         self._locks: dict[Path, int] = {}
         self._process: subprocess.Popen[bytes] | None = None
         self._launch: LaunchSpec | None = None
-        self._socket: Path | None = None
+        self._socket_dir: Path | None = None
         self._password = ""
         self._log_offset = 0
         self.loss: str | None = None
@@ -85,9 +81,9 @@ class EmbeddedServer(ABC):
             stop_process(self._process, self._launch)
             reap_leftovers(self._launch)
         self._process = None
-        # Without the lock, folder and sockets already belong to another process.
-        if self._locks and self._socket is not None:
-            files.remove_socket_folder(self._socket)
+        # Unless we hold the folder's lock, the socket may belong to another process.
+        if self._locks and self._socket_dir is not None:
+            files.remove_socket_folder(self._socket_dir)
         for lock in self._locks.values():
             os.close(lock)
         self._locks.clear()
@@ -103,7 +99,7 @@ class EmbeddedServer(ABC):
 
     def answers(self) -> bool:
         """Return whether the server answers requests now."""
-        return self._process is not None and self.alive() and self._ready(self._process.pid)
+        return self._process is not None and self.alive() and self._is_ready(self._process.pid)
 
     @property
     def pid(self) -> int:
@@ -122,9 +118,9 @@ class EmbeddedServer(ABC):
     @property
     def url(self) -> str:
         """The connection URL, including the password. It stays the same after a restart."""
-        if self._socket is None:
+        if self._socket_dir is None:
             raise ConfigurationError(f"{self.name} in {self.folder} has not been started")
-        return self._address(self._socket)
+        return self._build_url(self._socket_dir)
 
     @property
     def log(self) -> Path:
@@ -135,12 +131,7 @@ class EmbeddedServer(ABC):
         self.start()
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_exc_info: object) -> None:
         self.stop()
 
     @abstractmethod
@@ -148,12 +139,12 @@ class EmbeddedServer(ABC):
         """Prepare the folder and return what to run."""
 
     @abstractmethod
-    def _ready(self, pid: int) -> bool:
+    def _is_ready(self, pid: int) -> bool:
         """Return whether the server with this process ID answers requests now."""
 
     @abstractmethod
-    def _address(self, socket: Path) -> str:
-        """Return the connection URL, given the folder of the server's socket."""
+    def _build_url(self, socket_dir: Path) -> str:
+        """Return the connection URL."""
 
     def _lock_folder(self, folder: Path) -> None:
         if folder not in self._locks:
@@ -173,7 +164,7 @@ class EmbeddedServer(ABC):
         finally:
             os.close(log)
         deadline = time.monotonic() + _STARTUP_SECONDS
-        while not self._ready(self._process.pid):
+        while not self._is_ready(self._process.pid):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 # `wait` times out while the server is alive, and returns only if it has exited.
                 self._process.wait(_POLL_SECONDS)
@@ -189,5 +180,6 @@ class EmbeddedServer(ABC):
             return f"{_DISK_FULL_ADVICE} in {self.folder}"
         messages = self.log.read_bytes()[self._log_offset :].decode(errors="replace")
         lines = messages.strip().splitlines()
-        lines = [line for line in lines if _FATAL_ERROR.search(line)] or lines
-        return f"{lines[-1][:_MAX_QUOTE_LENGTH] if lines else 'no message'} (see {self.log})"
+        fatal_lines = [line for line in lines if _FATAL_ERROR.search(line)]
+        candidates = fatal_lines or lines or ["no message"]
+        return f"{candidates[-1][:_MAX_REASON_LENGTH]} (see {self.log})"

@@ -26,8 +26,8 @@ from ppcfetch.infrastructure.local_servers.process import start_child
 
 POLL_SECONDS = 0.2
 _OUTPUT_POLL_SECONDS = 0.05
-FIRST_PAUSE_SECONDS = 0.5
-MAX_PAUSE_SECONDS = 30.0
+MIN_BACKOFF_SECONDS = 0.5
+MAX_BACKOFF_SECONDS = 30.0
 STABLE_UPTIME_SECONDS = 60.0
 """A program that has run for this long counts as stable, which resets its backoff."""
 MAX_LOG_BYTES = 20_000_000
@@ -43,8 +43,8 @@ class Program:
     command: Sequence[str]
     settings: Mapping[str, str]
     log: Path
-    shares_code: bool = False
-    """The command is `python -m …`, and may run in a fork that shares what we have imported."""
+    may_fork: bool = False
+    """Whether this `python -m …` command may run in a fork, to share our imported modules."""
 
 
 @dataclass(slots=True)
@@ -53,13 +53,12 @@ class Child:
 
     program: Program
     process: subprocess.Popen[bytes] | Forked | None = None
-    started: float = 0.0
+    started_at: float = 0.0
     restart_delay: float = 0.0
     """The latest delay; 0 if the program has never died."""
     restart_at: float = 0.0
     """When to restart the program, while `process` is None."""
     log_checked_at: float = 0.0
-    """When the log's size was last checked."""
 
 
 class Supervisor:
@@ -94,7 +93,8 @@ class Supervisor:
         lines: list[str] = []
         with _open_log(program) as log, program.log.open(encoding="utf-8", errors="replace") as out:
             out.seek(0, os.SEEK_END)
-            process, code = _spawn(program, log), None
+            process = _spawn(program, log)
+            code = None
             while code is None:
                 if self.stopping.wait(_OUTPUT_POLL_SECONDS):
                     process.send_signal(signal.SIGKILL)
@@ -104,41 +104,38 @@ class Supervisor:
                     if is_shown or line.startswith(notices):
                         self._print_line(line)
         if code and not self.stopping.is_set():
-            failure = ConfigurationError if code == EXIT_CONFIGURATION else PpcFetchError
-            raise failure(
-                ": ".join([f"the {program.name} failed (see {program.log})", *lines[-1:]])
-            )
+            error_class = ConfigurationError if code == EXIT_CONFIGURATION else PpcFetchError
+            message = f"the {program.name} failed (see {program.log})"
+            raise error_class(f"{message}: {lines[-1]}" if lines else message)
         return lines
 
-    def watch(self, also: Callable[[], None]) -> None:
-        """Restart programs that die, until `stopping` is set; call `also` in each round.
+    def watch(self, on_poll: Callable[[], None]) -> None:
+        """Restart programs that die, until `stopping` is set; call `on_poll` before each poll.
 
         Raises: ConfigurationError if a program reports at its first start that it cannot work.
         """
         while not self.stopping.wait(POLL_SECONDS):
-            also()
-            self.look()
+            on_poll()
+            self.poll()
 
-    def look(self) -> None:
+    def poll(self) -> None:
         """Poll each program once, and restart those whose restart delay has passed."""
         for child in self._children:
             self._supervise(child)
 
     def stop(self) -> None:
         """Stop all programs, the last one started first, and kill those that take too long."""
-        running = [child for child in reversed(self._children) if child.process is not None]
-        for child in running:
-            _send_signal(child, signal.SIGTERM)
+        running = [(child, child.process) for child in reversed(self._children) if child.process]
+        for _child, process in running:
+            _send_signal(process, signal.SIGTERM)
         deadline = time.monotonic() + self._grace_seconds
-        for child in running:
-            if child.process is None:
-                continue
+        for child, process in running:
             try:
-                child.process.wait(max(0.0, deadline - time.monotonic()))
+                process.wait(max(0.0, deadline - time.monotonic()))
             except subprocess.TimeoutExpired:
                 structlog.get_logger().warning("program.killed", name=child.program.name)
-                _send_signal(child, signal.SIGKILL)
-                child.process.wait()
+                _send_signal(process, signal.SIGKILL)
+                process.wait()
             child.process = None
 
     def _supervise(self, child: Child) -> None:
@@ -149,8 +146,11 @@ class Supervisor:
         code = child.process.poll()
         if code is None:
             _rotate_log_if_due(child)
-            return
-        uptime = time.monotonic() - child.started
+        else:
+            self._handle_exit(child, code)
+
+    def _handle_exit(self, child: Child, code: int) -> None:
+        uptime = time.monotonic() - child.started_at
         was_stable = uptime >= STABLE_UPTIME_SECONDS
         is_first_death = child.restart_delay == 0.0
         # A configuration error soon after the first start is fatal: restarting would not help.
@@ -183,7 +183,7 @@ class Supervisor:
         program = child.program
         with _open_log(program) as log:
             child.process = _spawn(program, log)
-        child.started = time.monotonic()
+        child.started_at = time.monotonic()
         structlog.get_logger().info("program.started", name=program.name, pid=child.process.pid)
 
 
@@ -194,7 +194,7 @@ def _open_log(program: Program) -> IO[bytes]:
 
 
 def _spawn(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes] | Forked:
-    if program.shares_code and sys.platform == "linux":
+    if program.may_fork and sys.platform == "linux":
         # `[2:]` skips `python -m`.
         return Forked(program.command[2:], log=log, settings=program.settings)
     environment = {**os.environ, **program.settings}
@@ -203,16 +203,15 @@ def _spawn(program: Program, log: IO[bytes]) -> subprocess.Popen[bytes] | Forked
     )
 
 
-def _send_signal(child: Child, number: signal.Signals) -> None:
-    if child.process is not None:
-        with contextlib.suppress(ProcessLookupError):
-            child.process.send_signal(number)
+def _send_signal(process: subprocess.Popen[bytes] | Forked, number: signal.Signals) -> None:
+    with contextlib.suppress(ProcessLookupError):
+        process.send_signal(number)
 
 
 def _schedule_restart(child: Child, *, reset_backoff: bool) -> None:
     """Schedule a restart after twice the previous delay, or the minimum with `reset_backoff`."""
-    doubled = min(max(child.restart_delay * 2, FIRST_PAUSE_SECONDS), MAX_PAUSE_SECONDS)
-    child.restart_delay = FIRST_PAUSE_SECONDS if reset_backoff else doubled
+    doubled = min(max(child.restart_delay * 2, MIN_BACKOFF_SECONDS), MAX_BACKOFF_SECONDS)
+    child.restart_delay = MIN_BACKOFF_SECONDS if reset_backoff else doubled
     child.restart_at = time.monotonic() + child.restart_delay
 
 

@@ -32,16 +32,17 @@ _NON_ROOT_USERS = ("postgres", "nobody")
 
 @dataclass(frozen=True, slots=True)
 class SystemUser:
-    """A system user. `switch` means that a child process must switch to it from our own user."""
+    """The user and group as which a server runs."""
 
     uid: int
     gid: int
-    switch: bool
+    needs_switch: bool
+    """Whether a child process must switch to this user from our own."""
 
 
 def own_account() -> SystemUser:
     """Return the user of this process."""
-    return SystemUser(uid=os.geteuid(), gid=os.getegid(), switch=False)
+    return SystemUser(uid=os.geteuid(), gid=os.getegid(), needs_switch=False)
 
 
 def new_account() -> SystemUser:
@@ -53,7 +54,7 @@ def new_account() -> SystemUser:
             entry = pwd.getpwnam(name)
         except KeyError:
             continue
-        return SystemUser(uid=entry.pw_uid, gid=entry.pw_gid, switch=True)
+        return SystemUser(uid=entry.pw_uid, gid=entry.pw_gid, needs_switch=True)
     raise ConfigurationError(
         "PostgreSQL does not run as root and there is no user "
         f"{' or '.join(_NON_ROOT_USERS)}: start as an ordinary user or set PPCFETCH_DATABASE_URL"
@@ -70,7 +71,7 @@ def account_of(data: Path) -> SystemUser:
         )
     if status.st_uid == 0:
         raise ConfigurationError(f"{data} belongs to root, which PostgreSQL does not run as")
-    return SystemUser(status.st_uid, status.st_gid, switch=os.geteuid() == 0)
+    return SystemUser(status.st_uid, status.st_gid, needs_switch=os.geteuid() == 0)
 
 
 def reachable(path: Path, account: SystemUser) -> bool:
@@ -78,7 +79,7 @@ def reachable(path: Path, account: SystemUser) -> bool:
 
     A subprocess tests this as that user, because mode bits do not reflect ACLs or mount options.
     """
-    if not account.switch:
+    if not account.needs_switch:
         return True
     command = ["/bin/sh", "-c", 'test -x "$1"', "sh", str(path)]
     try:
@@ -124,7 +125,7 @@ def create_data_root(folder: Path, account: SystemUser) -> Path:
     return data_root
 
 
-def programs(wheel: Path, parts: Iterable[Path], account: SystemUser) -> Path:
+def reachable_wheel(wheel: Path, parts: Iterable[Path], account: SystemUser) -> Path:
     """Return the folder `wheel` if the user can reach its `parts`, else a reachable copy."""
     parts = list(parts)
     if all(reachable(wheel / part, account) for part in parts):
@@ -157,7 +158,8 @@ def _find_fallback_dir(account: SystemUser) -> Path:
             continue
         status = fallback.lstat()
         is_ours = stat.S_ISDIR(status.st_mode) and status.st_uid == os.geteuid()
-        if is_ours and not status.st_mode & 0o022 and reachable(fallback, account):
+        others_can_write = status.st_mode & (stat.S_IWGRP | stat.S_IWOTH)
+        if is_ours and not others_can_write and reachable(fallback, account):
             return fallback
     raise ConfigurationError(
         "PostgreSQL's own user cannot enter the data folder, nor a folder of root among "

@@ -37,7 +37,6 @@ class EmbeddedValkey(EmbeddedServer):
     def __init__(
         self, folder: Path, *, binary: Path | None = None, installed: Sequence[Installed] = ()
     ) -> None:
-        """Store the options; ``start`` does the work."""
         super().__init__(folder)
         self._binary = binary
         self._installed = [server.program for server in installed]
@@ -56,9 +55,9 @@ class EmbeddedValkey(EmbeddedServer):
         data = self.folder / "data"
         data.mkdir(mode=0o700, exist_ok=True)
         self._password = files.password(self.folder)
-        self._socket = files.socket_folder(self.folder, uid=account.uid)
+        self._socket_dir = files.socket_folder(self.folder, uid=account.uid)
         # The password is in a file because every user can read the arguments of a process.
-        files.write(self.folder / "valkey.conf", self._config_text(data, self._socket))
+        files.write(self.folder / "valkey.conf", self._config_text(data, self._socket_dir))
         command = [str(program), str(self.folder / "valkey.conf")]
         return LaunchSpec(command, data, account, signal.SIGTERM)
 
@@ -90,7 +89,7 @@ class EmbeddedValkey(EmbeddedServer):
         if (self.folder / "data").exists():
             last_program = files.read(self.folder / PROGRAM_FILE)
             if last_program is None and wheels.has_wheel(wheels.VALKEY_PACKAGE):
-                return wheels.valkey_program()  # It wrote the data folders that have no record.
+                return wheels.valkey_program()  # Data without that file comes from the wheel.
             if last_program is not None and os.access(last_program, os.X_OK):
                 return Path(last_program)
         return self._installed[0] if self._installed else None
@@ -109,19 +108,19 @@ class EmbeddedValkey(EmbeddedServer):
         ]
         return "".join(f"{line}\n" for line in lines)
 
-    def _ready(self, pid: int) -> bool:  # noqa: ARG002 - no other server uses this socket
+    def _is_ready(self, pid: int) -> bool:  # noqa: ARG002 - no other server uses this socket
         request = f"AUTH {self._password}\r\nPING\r\n".encode()
         response = b""
         with socket.socket(socket.AF_UNIX) as probe, contextlib.suppress(OSError):
             probe.settimeout(_PROBE_SECONDS)
-            probe.connect(str((self._socket or self.folder) / "valkey.sock"))
+            probe.connect(str((self._socket_dir or self.folder) / "valkey.sock"))
             probe.sendall(request)
             while response.count(b"\r\n") < 2 and (chunk := probe.recv(256)):  # noqa: PLR2004
                 response += chunk
         return response == b"+OK\r\n+PONG\r\n"
 
-    def _address(self, socket: Path) -> str:
-        return f"unix://:{self._password}@{socket / 'valkey.sock'}?db=0"
+    def _build_url(self, socket_dir: Path) -> str:
+        return f"unix://:{self._password}@{socket_dir / 'valkey.sock'}?db=0"
 
 
 def _quote_path(path: Path) -> str:

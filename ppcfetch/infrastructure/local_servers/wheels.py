@@ -60,7 +60,7 @@ def postgres_parts(wheel: Path) -> list[Path]:
     return parts + [part for part in libraries if (wheel / part).exists()]
 
 
-def postgres_programs(wheel: Path) -> Path:
+def postgres_bin_dir(wheel: Path) -> Path:
     """Return the folder with ``initdb`` and ``postgres`` in a wheel or a copy of it."""
     return wheel / POSTGRES_PACKAGE / f"pginstall{POSTGRES_MAJOR}" / "bin"
 

@@ -48,8 +48,10 @@ def postgres_program(name: str) -> Path:
         return server.program.resolve().with_name(name)
     wheel = wheels.postgres_wheel()
     if name not in _CLIENTS:
-        wheel = system_user.programs(wheel, wheels.postgres_parts(wheel), system_user.new_account())
-    return wheels.postgres_programs(wheel) / name
+        wheel = system_user.reachable_wheel(
+            wheel, wheels.postgres_parts(wheel), system_user.new_account()
+        )
+    return wheels.postgres_bin_dir(wheel) / name
 
 
 class ChosenPostgres(EmbeddedPostgres):

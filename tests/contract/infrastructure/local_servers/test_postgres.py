@@ -158,7 +158,7 @@ def test_programs_in_a_private_folder_run_from_a_copy_that_only_root_can_change(
 @pytest.mark.proof
 def test_an_ordinary_user_needs_no_rights(closed: Path) -> None:
     nobody = pwd.getpwnam("nobody")
-    account = SystemUser(nobody.pw_uid, nobody.pw_gid, switch=True)
+    account = SystemUser(nobody.pw_uid, nobody.pw_gid, needs_switch=True)
     pythons = [Path(sys.executable), Path(shutil.which("python3", path=os.defpath) or "/")]
     python = next((p for p in pythons if p.is_file() and reachable(p, account)), None)
     require("a Python that the user nobody can run", found=python)

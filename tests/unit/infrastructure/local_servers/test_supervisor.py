@@ -32,7 +32,7 @@ def test_the_log_of_a_program_that_never_ends_stays_bounded(tmp_path: Path) -> N
     pid = int(program.log.read_text())
     os.truncate(program.log, MAX_LOG_BYTES + 1)
 
-    supervisor.look()
+    supervisor.poll()
     length = program.log.stat().st_size
     os.kill(pid, signal.SIGUSR1)
     wait_until(lambda: program.log.read_bytes() != b"", describe="it has written more")
@@ -63,7 +63,7 @@ def look_until(supervisor: Supervisor, has_happened: Callable[[], bool]) -> None
     """Let the supervisor check its programs until something has happened."""
 
     def looked() -> bool:
-        supervisor.look()
+        supervisor.poll()
         return has_happened()
 
     wait_until(looked, describe="the supervisor has seen it")
