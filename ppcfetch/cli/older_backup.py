@@ -16,7 +16,7 @@ from typing import IO
 
 from ppcfetch.cli.files import holds_data
 from ppcfetch.errors import PpcFetchError
-from ppcfetch.infrastructure.database.backup import HEADER_START, WRITE_BYTES, epoch_in_header
+from ppcfetch.infrastructure.database.backup import BLOCK_BYTES, HEADER_START, epoch_in_header
 
 _GZIP_START = b"\x1f\x8b"
 _NO_BACKUP = "this file is not a backup of ppcfetch, and stays as it is: choose another name"
@@ -65,8 +65,8 @@ def _read_epoch(file: IO[bytes]) -> str | None:
     file.seek(0)
     try:
         with gzip.GzipFile(fileobj=file) as lines:
-            header = lines.readline(WRITE_BYTES)
-            while lines.read(WRITE_BYTES):  # gzip compares its checksum at the end.
+            header = lines.readline(BLOCK_BYTES)
+            while lines.read(BLOCK_BYTES):  # gzip compares its checksum at the end.
                 pass
     except (gzip.BadGzipFile, EOFError, zlib.error):
         return None

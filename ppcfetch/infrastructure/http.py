@@ -31,10 +31,11 @@ MAX_CONNECT_SECONDS = 10
 """The connect timeout where there may be a fallback: another proxy or another IP address."""
 KEEP_ALIVE_SECONDS = 60
 MAX_PORT = 65_535
-NAME_LOOKUPS = 64
-"""The limit of concurrent DNS lookups. A cancelled lookup keeps its thread until it times out."""
+MAX_DNS_LOOKUPS = 64
+"""The limit of concurrent lookups. A cancelled lookup keeps its thread until it times out."""
 
 _POLL_SECONDS = 0.25
+_LOOP_LOCK = threading.Lock()
 
 T = TypeVar("T")
 
@@ -45,7 +46,7 @@ logging.getLogger("httpcore").setLevel(logging.WARNING)
 
 
 class RequestFailed(Exception):
-    """No complete response came. The message contains neither path nor credentials."""
+    """No complete response arrived. The message contains neither path nor credentials."""
 
     def __init__(self, reason: str, *, connected: bool = False, timed_out: bool = False) -> None:
         super().__init__(reason)
@@ -134,21 +135,25 @@ class HttpClient:
         except (OSError, ValueError, httpx.InvalidURL) as error:
             raise _translate_error(error, connected=False) from None
         while True:
-            # If there is another address to try, leave half of the remaining time for that.
-            connect_timeout = (deadline - anyio.current_time()) / min(len(addresses), 2)
-            if self._is_proxied or len(addresses) > 1:
-                connect_timeout = min(connect_timeout, MAX_CONNECT_SECONDS)
-            attempt = _Attempt(self._transport, deadline, connect_seconds=connect_timeout)
+            connect_seconds = self._connect_timeout(deadline, has_next_address=len(addresses) > 1)
+            attempt = _Attempt(self._transport, deadline, connect_seconds=connect_seconds)
             try:
                 return await attempt.run(request, addresses[0])
             except RequestFailed as failure:
                 # After a stale keep-alive connection, retry the same address. Otherwise try the
                 # next, unless the request may already have reached the server.
-                if attempt.met_closed_connection and not failure.timed_out:
+                if attempt.failed_on_reused_connection and not failure.timed_out:
                     continue
                 del addresses[0]
                 if failure.connected or not addresses:
                     raise
+
+    def _connect_timeout(self, deadline: float, *, has_next_address: bool) -> float:
+        """Return the seconds allowed for connecting, which leave time for any fallback."""
+        remaining = deadline - anyio.current_time()
+        if has_next_address:
+            return min(remaining / 2, MAX_CONNECT_SECONDS)
+        return min(remaining, MAX_CONNECT_SECONDS) if self._is_proxied else remaining
 
 
 def send(request: HttpRequest, *, within: timedelta) -> Response:
@@ -168,26 +173,26 @@ class _Attempt:
     ) -> None:
         self._transport = transport
         self._deadline = deadline
-        self._scope = anyio.CancelScope(deadline=anyio.current_time() + connect_seconds)
-        self._new_stream: Any = None
+        self._cancel_scope = anyio.CancelScope(deadline=anyio.current_time() + connect_seconds)
+        self._new_connection: Any = None
         self._connected = self._has_response = False
 
     @property
-    def met_closed_connection(self) -> bool:
-        """Whether the attempt failed on a reused connection, which a server may have closed."""
-        return self._connected and self._new_stream is None and not self._has_response
+    def failed_on_reused_connection(self) -> bool:
+        """Whether a kept-alive connection gave no response, as when the server has closed it."""
+        return self._connected and self._new_connection is None and not self._has_response
 
     async def run(self, request: HttpRequest, address: str | None) -> Response:
         # At its deadline the cancel scope exits without an exception, which leaves this cause.
         cause: Exception = TimeoutError()
         try:
-            with self._scope:
+            with self._cancel_scope:
                 return await self._exchange(request, address)
         except (httpx.TransportError, httpx.InvalidURL, SOCKSError, OSError, ValueError) as error:
             cause = error
-        if self._new_stream is not None:  # httpx leaves it open if a handshake does not end
+        if self._new_connection is not None:  # httpx leaves it open if a handshake does not end
             with suppress(OSError):
-                await self._new_stream.aclose()
+                await self._new_connection.aclose()
         raise _translate_error(cause, connected=self._connected)
 
     async def _exchange(self, request: HttpRequest, address: str | None) -> Response:
@@ -210,11 +215,11 @@ class _Attempt:
     async def _on_trace(self, event: str, info: Mapping[str, Any]) -> None:
         """Record a new socket; once connected, replace the connect timeout by the deadline."""
         if event.endswith(".connect_tcp.complete"):
-            self._new_stream = info["return_value"]
+            self._new_connection = info["return_value"]
         # We are connected once our own headers go out. CONNECT only opens a proxy's tunnel.
         if event == "http11.send_request_headers.started" and info["request"].method != b"CONNECT":
             self._connected = True
-            self._scope.deadline = self._deadline
+            self._cancel_scope.deadline = self._deadline
 
 
 class _Proxy(httpx.Proxy):
@@ -240,9 +245,10 @@ async def _allowed_addresses(request: HttpRequest) -> list[str | None]:
     )
     # Deduplicate in order, without IPv6 zones such as `%eth0`.
     addresses = dict.fromkeys(ip_address(sockaddr[0].partition("%")[0]) for *_, sockaddr in records)
-    if allowed := [str(address) for address in addresses if request.allow(address)]:
-        return [*allowed]
-    raise AddressRefused("its address is not allowed")
+    allowed: list[str | None] = [str(address) for address in addresses if request.allow(address)]
+    if not allowed:
+        raise AddressRefused("its address is not allowed")
+    return allowed
 
 
 def _build_request(request: HttpRequest, address: str | None) -> httpx.Request:
@@ -255,7 +261,8 @@ def _build_request(request: HttpRequest, address: str | None) -> httpx.Request:
     if url.userinfo:
         prepared = next(httpx.BasicAuth(url.username, url.password).auth_flow(prepared))
     if address is not None:
-        # A second lookup could give another address. Host and certificate keep the name.
+        # Connect to the approved IP address, because a second lookup could give another one.
+        # The Host header and the certificate check still use the host name.
         prepared.url = url.copy_with(host=address)
         prepared.extensions["sni_hostname"] = url.raw_host.decode()
     return prepared
@@ -296,13 +303,10 @@ def _run_on_loop(
     return future.result()
 
 
-_LOOP_LOCK = threading.Lock()
-
-
 @cache
 def _event_loop(_pid: int) -> asyncio.AbstractEventLoop:
     """Start the background loop. It is cached by PID, as its thread does not survive a fork."""
     loop = asyncio.new_event_loop()
-    loop.set_default_executor(ThreadPoolExecutor(NAME_LOOKUPS, "name-lookup"))
+    loop.set_default_executor(ThreadPoolExecutor(MAX_DNS_LOOKUPS, "name-lookup"))
     threading.Thread(target=loop.run_forever, name="http", daemon=True).start()
     return loop

@@ -8,6 +8,7 @@ import threading
 from collections.abc import Iterator, MutableMapping
 from contextlib import contextmanager
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any, TextIO
 
 import structlog
@@ -27,7 +28,7 @@ _ATOMIC_BYTES = 4096
 class _Batch(threading.local):
     """This thread's buffered text for each stream inside `batched_logs`; otherwise None."""
 
-    texts: "dict[_SafeStream, str] | None" = None
+    buffers: "dict[_SafeStream, str] | None" = None
 
 
 _batch = _Batch()
@@ -41,7 +42,7 @@ def configure(
     The `context` fields are added to every event. Libraries' warnings get the same format.
     """
     output: Any = _SafeStream(stream or sys.stderr)
-    enrich = _make_processor(context)
+    enrich = partial(_enrich, context)
     structlog.configure(
         processors=[enrich, _render_json],
         wrapper_class=structlog.make_filtering_bound_logger(level),
@@ -49,15 +50,11 @@ def configure(
         cache_logger_on_first_use=False,
     )
     handler = logging.StreamHandler(output)
-    handler.setFormatter(
-        structlog.stdlib.ProcessorFormatter(
-            foreign_pre_chain=[enrich],
-            processors=[
-                structlog.stdlib.ProcessorFormatter.remove_processors_meta,
-                _render_json,
-            ],
-        )
+    formatter = structlog.stdlib.ProcessorFormatter(
+        foreign_pre_chain=[enrich],
+        processors=[structlog.stdlib.ProcessorFormatter.remove_processors_meta, _render_json],
     )
+    handler.setFormatter(formatter)
     root = logging.getLogger()
     root.handlers = [handler]
     root.setLevel(max(level, logging.WARNING))
@@ -69,12 +66,13 @@ def batched_logs() -> Iterator[None]:
 
     Blocks must not be nested.
     """
-    _batch.texts = texts = dict[_SafeStream, str]()
+    buffers: dict[_SafeStream, str] = {}
+    _batch.buffers = buffers
     try:
         yield
     finally:
-        _batch.texts = None
-        for stream, text in texts.items():
+        _batch.buffers = None
+        for stream, text in buffers.items():
             stream.write(text)
 
 
@@ -87,7 +85,8 @@ class _SafeStream:
 
     def write(self, text: str) -> None:
         """Write and flush the text, or buffer it inside `batched_logs`."""
-        if (buffers := _batch.texts) is not None:
+        buffers = _batch.buffers
+        if buffers is not None:
             buffered = buffers.get(self, "")
             if not buffered or len(buffered) + len(text) <= _ATOMIC_BYTES:
                 buffers[self] = buffered + text
@@ -108,26 +107,20 @@ class _SafeStream:
         """Do nothing, because `write` flushes."""
 
 
-def _make_processor(context: dict[str, object]) -> Any:
-    """Return a structlog processor that adds context, level and time, and redacts values.
-
-    A chain of separate processors would be twice as slow.
-    """
-
-    def enrich(
-        logger: Any, method: str, event: MutableMapping[str, Any]
-    ) -> MutableMapping[str, Any]:
-        event = structlog.contextvars.merge_contextvars(logger, method, {**context, **event})
-        event = structlog.stdlib.add_log_level(logger, method, event)
-        event["ts"] = datetime.now(UTC).isoformat().replace("+00:00", "Z")
-        if "exc_info" in event:
-            event = structlog.processors.format_exc_info(logger, method, event)
-        for name, value in event.items():
-            if isinstance(value, str) and (len(value) > MAX_VALUE_LENGTH or "/" in value):
-                event[name] = _redact_and_truncate(value)
-        return event
-
-    return enrich
+def _enrich(
+    context: dict[str, object], logger: Any, method: str, event: MutableMapping[str, Any]
+) -> MutableMapping[str, Any]:
+    """Add context, level and time, and redact values. Separate processors are twice as slow."""
+    event = structlog.contextvars.merge_contextvars(logger, method, {**context, **event})
+    event = structlog.stdlib.add_log_level(logger, method, event)
+    event["ts"] = datetime.now(UTC).isoformat().replace("+00:00", "Z")
+    if "exc_info" in event:
+        event = structlog.processors.format_exc_info(logger, method, event)
+    for name, value in event.items():
+        # Only URLs and paths can hold the secrets that we redact, and both contain a slash.
+        if isinstance(value, str) and (len(value) > MAX_VALUE_LENGTH or "/" in value):
+            event[name] = _redact_and_truncate(value)
+    return event
 
 
 def _render_json(_logger: object, _method: str, event: MutableMapping[str, Any]) -> str:

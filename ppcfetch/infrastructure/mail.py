@@ -2,6 +2,9 @@
 
 A password is only sent over TLS, or to this machine. Certificates are checked, except that of a
 server on this machine that needs no password: a stock Postfix or Exim signs its own.
+
+When the server refuses a mail, its reply decides the exception: "550 5.1.1 User unknown" blames the
+recipient and is final, while "554 5.7.1 Relay access denied" blames our setup and allows a retry.
 """
 
 import os
@@ -41,7 +44,7 @@ MAX_ADDRESS_LENGTH = 254
 MAX_SUBJECT_LENGTH = 200
 MAX_REPLY_LENGTH = 200
 MAX_HEADER_LENGTH = 998
-PERMANENT = 500
+_FIRST_PERMANENT_CODE = 500
 """SMTP reply codes from this one upwards are permanent failures (RFC 5321)."""
 
 _LOCAL_PART_PATTERN = re.compile(r'[^\s@"<>(),:;\\\[\]]+')
@@ -51,16 +54,17 @@ _EMAIL_OR_URL_PATTERN = re.compile(r"\S+@\S+|https?://\S+")
 # The next patterns search a reply such as "550 5.1.1 User unknown". `\A... ` skips its basic code
 # (550) to reach the enhanced status code (5.1.1).
 _SENDER_FAULTS = (
-    r"\A53[0458] ",
+    r"\A53[0458] ",  # authentication is required, or has failed
     # The status codes of RFC 3463 for the sender's address, a quota, and security. Servers give
     # 5.7.1 for any reason.
     r"\A... 5\.(?:1\.[78]|4\.5|2\.25\d|7\.(?!1 )\d+) ",
-    r"storedrv\.submission",
+    r"storedrv\.submission",  # Microsoft 365 refuses our submission
     r"relay(?:ing| access)? (?:denied|not)|to relay",
     r"authenticat",
-    r"\bsender\b|\bfrom.? (?:addr|head)",
+    r"\bsender\b|\bfrom.? (?:addr|head)",  # "From: address", "from header"
     r"(?:not |un)verified|\b(?:spf|dkim|dmarc)\b",
     r"(?:send|sending|daily|hourly) (?:limit|quota)",
+    # "your account is not ...", "SMTP user doesn't ..."
     r"\b(?:your(?: \w+)?|sending|smtp|api) (?:user|account) (?:is |was |does ?)?n[o']t",
 )
 _SENDER_FAULT_PATTERN = re.compile("|".join(_SENDER_FAULTS), re.IGNORECASE)
@@ -70,32 +74,30 @@ _UNKNOWN_USER_PATTERN = re.compile(
     re.IGNORECASE,
 )
 """Matches "user unknown", which some servers report with the status code of a policy refusal."""
-# In a refusal by policy, or one that speaks of sending, the account may be the site's.
-_RECIPIENTS_ACCOUNT = r"\A(?!... 5\.7\.|.*sending).*\b(?:user|account)"
+# "User" or "account", except in a reply about policy (5.7.x) or sending, where it may mean ours.
+_RECIPIENT_ACCOUNT = r"\A(?!... 5\.7\.|.*sending).*\b(?:user|account)"
 _NOT_FOUND = r"(?:(?:is |was )?not found|does(?: not|n't) exist)"
 _RECIPIENT_FAULTS = (
-    r"\A... #?[45]\.(?:1\.(?:[1236]|10)|2\.[12])\b",
-    r"\A550 5\.4\.1 recipient",
+    r"\A... #?[45]\.(?:1\.(?:[1236]|10)|2\.[12])\b",  # bad address; disabled or full mailbox
+    r"\A550 5\.4\.1 recipient",  # Microsoft 365's reply for an unknown address
     r"unroute?able address",
     r"(?:no such|unknown|invalid) (?:person|mailbox|recipient)",
     r"(?:mailbox|recipient|user) (?:is )?over ?quota|mailbox quota",
     r"(?:mailbox(?: for user)?|recipient) (?:is )?(?:full|busy|disabled)",
-    rf"(?:mailbox|recipient|{_RECIPIENTS_ACCOUNT}) +{_NOT_FOUND}",
+    rf"(?:mailbox|recipient|{_RECIPIENT_ACCOUNT}) +{_NOT_FOUND}",
     r"\bS2017062302\b",  # Outlook.com's code for an unknown mailbox
 )
 _RECIPIENT_FAULT_PATTERN = re.compile("|".join(_RECIPIENT_FAULTS), re.IGNORECASE)
-"""The status codes and the usual words for a wrong address, and for a closed or full mailbox.
-
-"Mailbox unavailable" is not among them, since it is the text of RFC 5321 for any 550.
-"""
+"""Matches a wrong address, or a closed or full mailbox. It omits "mailbox unavailable", which is
+the standard text for any 550."""
 _SENDER_ACCOUNT_PATTERN = re.compile(
     r"\A554 access denied|your account|sending|quota|credits|(?<!size )limit"
     r"|(?:not |un)authori[sz]ed",
     re.IGNORECASE,
 )
 """These words mean our account at a mail service, unless the reply blames the recipient."""
-_MAILBOX_BUSY = 450
-_ADVICE = {
+_MAILBOX_BUSY_CODE = 450
+_ADVICE_BY_REPLY = {
     r"\b5\.(?:2\.252|7\.60)\b|SendAsDenied": (
         "Set PPCFETCH_MAIL_FROM to the mailbox that signs in, or give that one the Send As right."
     ),
@@ -120,7 +122,7 @@ _ADVICE = {
 """Advice for the operator, by a regex that matches the mail server's reply."""
 _GREETING_SECONDS = 2
 _RELAY_PORT = 25
-"""On this port, servers delay their greeting and block clients that speak first."""
+"""We never probe this port for TLS: its servers greet late, and block clients that speak first."""
 
 
 class MailboxUnavailable(MessageNotSent):
@@ -196,12 +198,8 @@ def parse_address(text: str) -> Address:
     name, spec = parseaddr(text) if text.isprintable() else ("", "")
     local, _at, domain = spec.rpartition("@")
     domain = ascii_domain(domain) if len(spec) <= MAX_ADDRESS_LENGTH else ""
-    # Mail programs would decode =?…?= into another address.
-    if (
-        not _DOMAIN_PATTERN.fullmatch(domain)
-        or not _LOCAL_PART_PATTERN.fullmatch(local)
-        or "=?" in local
-    ):
+    is_well_formed = _DOMAIN_PATTERN.fullmatch(domain) and _LOCAL_PART_PATTERN.fullmatch(local)
+    if not is_well_formed or "=?" in local:  # Mail programs decode =?…?= into another address.
         raise ValueError("is not an e-mail address such as ads@shop.example")
     return Address(name, local, domain)
 
@@ -220,10 +218,10 @@ def can_send_to(server: MailServer, address: str) -> bool:
         return True
     try:
         with closing(_SmtpSession(server, PROBE_DEADLINE)) as session:
-            session.introduce()
+            session.handshake()
             return session.has_extn("smtputf8")
     except (smtplib.SMTPException, OSError, UnicodeError):
-        return True
+        return True  # The server cannot be asked now, so do not reject the address.
 
 
 def render(template: str, **values: object) -> str:
@@ -253,24 +251,24 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
     to, message = _compose(server, mail)
     try:
         with closing(_SmtpSession(server, within)) as session:
-            session.introduce()
+            session.handshake()
             session.deliver(to, message)
-            with suppress(smtplib.SMTPException, OSError):  # it has been accepted
+            with suppress(smtplib.SMTPException, OSError):  # The mail is already accepted.
                 session.quit()
-    except smtplib.SMTPRecipientsRefused as refused:
-        code, reply = next(iter(refused.recipients.values()))
+    except smtplib.SMTPRecipientsRefused as error:
+        code, reply = next(iter(error.recipients.values()))
         raise _refusal(server, code, reply, may_be_final=True) from None
-    except smtplib.SMTPDataError as refused:
-        raise _refusal(server, refused.smtp_code, refused.smtp_error, may_be_final=True) from None
-    except smtplib.SMTPResponseException as refused:  # our login or sender is misconfigured
-        raise _refusal(server, refused.smtp_code, refused.smtp_error, may_be_final=False) from None
+    except smtplib.SMTPDataError as error:
+        raise _refusal(server, error.smtp_code, error.smtp_error, may_be_final=True) from None
+    except smtplib.SMTPResponseException as error:  # our login or sender is misconfigured
+        raise _refusal(server, error.smtp_code, error.smtp_error, may_be_final=False) from None
     except ConfigurationError as error:  # The mail can go once the operator has corrected it.
         raise MessageNotSent(str(error)) from None
     except ssl.SSLCertVerificationError as cause:
         raise MessageNotSent(
             f"the certificate of the mail server {server.host} is not valid: {cause.verify_message}"
         ) from None
-    except (smtplib.SMTPException, OSError, UnicodeError) as error:  # the last for odd host names
+    except (smtplib.SMTPException, OSError, UnicodeError) as error:  # Unicode: a bad host name
         reason = str(error) or type(error).__name__
         raise MessageNotSent(f"the mail server {server.host} failed: {reason}") from None
 
@@ -280,9 +278,10 @@ def _refusal(
 ) -> MessageRefused | MessageNotSent:
     """Return the exception for an SMTP error. Unless `may_be_final`, it always allows a retry."""
     text = reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
-    response = f"{code} {' '.join(text.replace(chr(0), ' ').split())}"
+    one_line = " ".join(text.replace("\0", " ").split())
+    response = f"{code} {one_line}"
     problem = f"the mail server {server.host} refused it: {response[:MAX_REPLY_LENGTH]}"
-    for pattern, advice in _ADVICE.items():
+    for pattern, advice in _ADVICE_BY_REPLY.items():
         if re.search(pattern, response):
             return MessageNotSent(f"{problem.rstrip('.')}. {advice}")
     error_class = _classify_refusal(code, response) if may_be_final else MessageNotSent
@@ -294,27 +293,28 @@ def _classify_refusal(code: int, reply: str) -> type[MessageRefused | MessageNot
 
     The recipient is blamed only if the reply's text says so, never by its basic code alone.
     """
-    text = _EMAIL_OR_URL_PATTERN.sub("", reply)
+    text = _EMAIL_OR_URL_PATTERN.sub("", reply)  # An address may contain any of our keywords.
+    is_permanent = code >= _FIRST_PERMANENT_CODE
     blames_sender = _SENDER_FAULT_PATTERN.search(text)
     blames_recipient = _RECIPIENT_FAULT_PATTERN.search(text) and not blames_sender
     if blames_recipient or _UNKNOWN_USER_PATTERN.search(text):
-        return MessageRefused if code >= PERMANENT else MailboxUnavailable
+        return MessageRefused if is_permanent else MailboxUnavailable
     if blames_sender or _SENDER_ACCOUNT_PATTERN.search(text):
         return MessageNotSent
-    return UnexplainedRefusal if code >= PERMANENT or code == _MAILBOX_BUSY else MessageNotSent
+    return UnexplainedRefusal if is_permanent or code == _MAILBOX_BUSY_CODE else MessageNotSent
 
 
-class _Policy(EmailPolicy):
+class _HeaderPolicy(EmailPolicy):
     """Avoids folding `List-*` headers, which would encode their URLs and break them."""
 
     def fold(self, name: str, value: Any) -> str:
-        folded: str = super(_Policy, self._for_header(name)).fold(name, value)
+        folded: str = super(_HeaderPolicy, self._for_header(name)).fold(name, value)
         return folded
 
     def fold_binary(self, name: str, value: Any) -> bytes:
-        return super(_Policy, self._for_header(name)).fold_binary(name, value)
+        return super(_HeaderPolicy, self._for_header(name)).fold_binary(name, value)
 
-    def _for_header(self, name: str) -> "_Policy":
+    def _for_header(self, name: str) -> "_HeaderPolicy":
         if name in {"From", "To"}:  # Addresses cannot be encoded; they are sent with SMTPUTF8.
             return self.clone(utf8=True)
         has_links = name.lower().startswith("list-")
@@ -322,11 +322,11 @@ class _Policy(EmailPolicy):
 
 
 def _compose(server: MailServer, mail: Mail) -> tuple[str, bytes]:
-    """Return the recipient, and the message in seven bits apart from its addresses.
+    """Return the recipient's address and the encoded message, which is ASCII except in addresses.
 
-    Line ends in a subject become spaces, elsewhere they are refused.
+    Line breaks in the subject become spaces. In any other header, they raise MessageRefused.
     """
-    policy = _Policy(linesep=SMTP.linesep, cte_type="7bit", refold_source="none")
+    policy = _HeaderPolicy(linesep=SMTP.linesep, cte_type="7bit", refold_source="none")
     message = EmailMessage(policy)
     try:
         to = parse_address(mail.to)
@@ -340,8 +340,8 @@ def _compose(server: MailServer, mail: Mail) -> tuple[str, bytes]:
     message.set_content(mail.text)
     if mail.html is not None:
         message.add_alternative(mail.html, subtype="html")
-    # Assigning would decode =?…?= in untrusted text, line ends included.
     subject = " ".join(mail.subject.split())[:MAX_SUBJECT_LENGTH]
+    # Ordinary assignment would decode =?…?= in untrusted text, which may hide line breaks.
     message.set_raw("From", _format_mailbox(server.sender))
     message.set_raw("To", _format_mailbox(to))
     message.set_raw("Subject", subject if _is_plain(subject) else _encode_header(subject))
@@ -382,7 +382,8 @@ class _SmtpSession(smtplib.SMTP):
 
     def _tls_context(self) -> ssl.SSLContext:
         server = self._server
-        if _is_loopback(server.host) and not (server.user or server.certificates):
+        may_be_self_signed = _is_loopback(server.host) and not (server.user or server.certificates)
+        if may_be_self_signed:
             context = ssl.create_default_context()
             context.check_hostname = False
             context.verify_mode = ssl.CERT_NONE
@@ -390,18 +391,19 @@ class _SmtpSession(smtplib.SMTP):
         return client_context(server.certificates, os.environ.get("SSL_CERT_FILE"))
 
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
+        """Override smtplib's hook for connecting, to start the deadline and detect a wrong URL."""
         sock = _connect(host, port, timeout)
-        self._raw_socket = sock.dup()  # TLS will replace the socket, but not the connection
+        self._raw_socket = sock.dup()  # for `_hang_up`; TLS will replace `sock`
         self._deadline_timer.start()
         if self._server.tls:
-            return self._with_tls(sock)
+            return self._wrap_in_tls(sock)
         # A server that sends no greeting may be waiting for a TLS handshake.
-        if port != _RELAY_PORT and _is_silent(sock) and self._begins_with_tls():
+        if port != _RELAY_PORT and _sends_no_greeting(sock) and self._begins_with_tls():
             sock.close()
             raise smtplib.SMTPException(f"port {port} begins with TLS: use smtps://, not smtp://")
         return sock
 
-    def _with_tls(self, sock: socket.socket) -> socket.socket:
+    def _wrap_in_tls(self, sock: socket.socket) -> socket.socket:
         try:
             return self._tls_context().wrap_socket(sock, server_hostname=self._server.host)
         except ssl.SSLError as error:
@@ -416,21 +418,21 @@ class _SmtpSession(smtplib.SMTP):
         address = (self._server.host, self._server.port)
         try:
             with socket.create_connection(address, _GREETING_SECONDS) as sock:
-                self._with_tls(sock).close()
+                self._wrap_in_tls(sock).close()
         except OSError as error:
             return isinstance(error, ssl.SSLCertVerificationError)
         return True
 
-    def introduce(self) -> None:
+    def handshake(self) -> None:
         """Switch to TLS if it is offered, and sign in."""
         self.ehlo_or_helo_if_needed()
-        is_safe = self._server.tls or _is_loopback(self._server.host)
+        may_send_password = self._server.tls or _is_loopback(self._server.host)
         if not self._server.tls and self.has_extn("starttls"):
             self.starttls(context=self._tls_context())
             self.ehlo_or_helo_if_needed()
-            is_safe = True
+            may_send_password = True
         if self._server.user:
-            if not is_safe:
+            if not may_send_password:
                 raise smtplib.SMTPNotSupportedError(
                     "it offers no TLS, and a password is not sent without"
                 )
@@ -454,7 +456,7 @@ class _SmtpSession(smtplib.SMTP):
 
     def _hang_up(self) -> None:
         if self._raw_socket is not None:
-            with suppress(OSError):  # it may have just ended
+            with suppress(OSError):  # The connection may have just ended.
                 self._raw_socket.shutdown(socket.SHUT_RDWR)
 
 
@@ -471,7 +473,7 @@ def _connect(host: str, port: int, timeout: float) -> socket.socket:
     )
 
 
-def _is_silent(connection: socket.socket) -> bool:
+def _sends_no_greeting(connection: socket.socket) -> bool:
     with selectors.DefaultSelector() as selector:
         selector.register(connection, selectors.EVENT_READ)
         return not selector.select(_GREETING_SECONDS)

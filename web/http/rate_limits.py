@@ -233,7 +233,7 @@ def _build_limiter(app: Flask, storage: str) -> Limiter:
         # A limiter that waits for a dead store would cause an outage itself.
         timeout = timedelta(milliseconds=200)
         pool = make_pool(
-            storage.replace("redis+unix:", "unix:"), answer=timeout, connecting=timeout
+            storage.replace("redis+unix:", "unix:"), timeout=timeout, connect_timeout=timeout
         )
         # The pool has the real address. The bare URL only selects the Redis backend.
         storage, options = "redis://", {"connection_pool": pool, "key_prefix": LIMITER_KEY_PREFIX}

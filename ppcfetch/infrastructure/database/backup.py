@@ -33,13 +33,13 @@ from ppcfetch.infrastructure.database.engine import maintenance_engine, translat
 from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES
 from ppcfetch.infrastructure.database.restored import AuditWriter, record_restore
 
-FORMAT = 1
+_FORMAT_VERSION = 1
 HEADER_START = b'{"ppcfetch_backup":'
-END = b"\\.\n"
+_END_OF_TABLE = b"\\.\n"
 BACKUP_GZIP_LEVEL = 1
 """This gzip level gives files a tenth larger than the best level, but is several times as fast."""
-WRITE_BYTES = 1 << 18
-DAMAGED = "the backup is incomplete or damaged: use another one"
+BLOCK_BYTES = 256 * 1024
+_DAMAGED = "the backup is incomplete or damaged: use another one"
 _NOT_GZIP = (
     "this is not a gzip file, as every backup of ppcfetch is: if a backup was unpacked, use the"
     " original, because only that has a checksum"
@@ -48,8 +48,11 @@ _NOT_GZIP = (
 _COLUMN_PATTERN = re.compile(r'(?:"[^"]*")+|[^, ]+')
 """Matches one name in a column list quoted by `quote_ident`, such as `id, "position"`."""
 
-# One row per ordinary or partitioned table ('r', 'p'), with its columns for COPY. Omits system,
-# dropped and generated columns, and tables that belong to an extension (`deptype` 'e').
+# In the catalog queries below, `relkind` is 'r' for a table, 'p' for a partitioned table, 'f' for a
+# foreign table, 'v' or 'm' for a view, and 'S' for a sequence. `deptype` 'e' marks the objects of
+# extensions, which we ignore: even a new hosted database has some.
+
+# One row per table in the current schema, with all but its system, dropped and generated columns.
 _SELECT_TABLES = text("""
 SELECT c.relname AS name, quote_ident(c.relname) AS quoted,
     has_table_privilege(c.oid, 'SELECT') AS readable,
@@ -92,10 +95,9 @@ WHERE relnamespace = quote_ident(current_schema())::regnamespace AND relkind IN 
     AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
 ORDER BY relname LIMIT 1
 """)
-"""Ignores objects of extensions, because a new hosted database already has some."""
 _SELECT_CURRENT_SCHEMA = text("SELECT quote_ident(current_schema())")
 # Our tables that the current schema lacks, as `other.ads` if the search path finds them elsewhere.
-_SELECT_ABSENT_TABLES = text("""
+_SELECT_MISSING_TABLES = text("""
 SELECT concat_ws('.', CAST(relnamespace AS regnamespace), name)
 FROM unnest(CAST(:ours AS text[])) AS name LEFT JOIN pg_class ON oid = to_regclass(name)
 WHERE relnamespace IS DISTINCT FROM quote_ident(current_schema())::regnamespace
@@ -107,13 +109,13 @@ ORDER BY name
 """).bindparams(ours=[*TABLE_PRIVILEGES])
 _TURN_OFF_ROW_SECURITY = text("SET LOCAL row_security = off")
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
+# The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis.
 _SELECT_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
 _RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
-"""The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis."""
+# The workers that ran during the backup are gone, and must count as neither alive nor crashed.
 _FORGET_RUNNING_WORKERS = text("""
 WITH registrations AS (DELETE FROM workers) DELETE FROM worker_runs WHERE died_at IS NULL
 """)
-"""The workers that ran during the backup are gone, and must count as neither alive nor crashed."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -145,19 +147,15 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
         tables, left_out = _partition_tables(connection.execute(_SELECT_TABLES).all(), revision)
         left_out += tuple(connection.scalars(_SELECT_OTHER_RELATIONS))
         epoch = connection.scalar(_SELECT_EPOCH)
-        rows = 0
+        metadata = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
         with _compressing(file) as write:
-            metadata = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
-            write(_json_line({"ppcfetch_backup": FORMAT, **metadata, "epoch": epoch}))
-            for table in tables:
-                write(_json_line({"table": table.name, "columns": table.columns}))
-                rows += _copy_out(connection, f"SELECT {table.columns} FROM {table.quoted}", write)  # noqa: S608 -- quoted by the server
-                write(END)
+            write(_json_line({"ppcfetch_backup": _FORMAT_VERSION, **metadata, "epoch": epoch}))
+            rows = sum(_write_table(connection, table, write) for table in tables)
             # Read sequences last: they advance during the copy, and must not be behind any row.
             sequences = {
-                row.name: row.value
-                for row in connection.execute(_SELECT_SEQUENCES)
-                if row.value is not None and row.of_table not in left_out
+                sequence.name: sequence.value
+                for sequence in connection.execute(_SELECT_SEQUENCES)
+                if sequence.value is not None and sequence.of_table not in left_out
             }
             write(_json_line({"sequences": sequences, "rows": rows}))
     return Backup(**metadata, epoch=epoch, rows=rows, left_out=left_out)
@@ -174,17 +172,9 @@ def restore(
     the file is not a backup, is damaged, or is from a newer release.
     """
     with _connect(url) as connection:
-        relation = connection.scalar(_SELECT_ANY_RELATION)
-        # Our tables may be further along the search path.
-        if relation is None and migrate.revision_of(connection):
-            relation = f"{migrate.schema_of(connection)}.page_log"
-        if relation is not None:
-            raise ConfigurationError(
-                f"the database is not empty, it has the table {relation}:"
-                " restore into a new database, or into an empty PPCFETCH_DATA_DIR"
-            )
+        _require_empty_database(connection)
         with _open_backup(file) as lines:
-            header = _parse_header(lines.readline(WRITE_BYTES))
+            header = _parse_header(lines.readline(BLOCK_BYTES))
             migrate.upgrade_within(connection, to=header.revision)
             rows, left_out = _copy_all(connection, lines)
         connection.execute(_RENEW_EPOCH)
@@ -199,10 +189,10 @@ def restore(
 def verify(file: IO[bytes]) -> Backup:
     """Read a backup to its end and check its checksum and its number of rows, without a database.
 
-    Raises: PpcFetchError if the file is no backup, damaged or of a newer release.
+    Raises: PpcFetchError if the file is not a backup, is damaged, or is from a newer release.
     """
     with _open_backup(file) as lines:
-        header = _parse_header(lines.readline(WRITE_BYTES))
+        header = _parse_header(lines.readline(BLOCK_BYTES))
         rows, _ = _read_tables(lines, lambda _, blocks: _count_rows(blocks))
     return replace(header, rows=rows)
 
@@ -210,6 +200,18 @@ def verify(file: IO[bytes]) -> Backup:
 def epoch_in_header(line: bytes) -> str | None:
     """Return the epoch in a backup's first line, even if a newer release wrote the backup."""
     return _parse_object(line).get("epoch")
+
+
+def _require_empty_database(connection: Connection) -> None:
+    relation = connection.scalar(_SELECT_ANY_RELATION)
+    if relation is None and migrate.revision_of(connection):
+        # Our tables are further along the search path. Name one that every revision has.
+        relation = f"{migrate.schema_of(connection)}.page_log"
+    if relation is not None:
+        raise ConfigurationError(
+            f"the database is not empty, it has the table {relation}:"
+            " restore into a new database, or into an empty PPCFETCH_DATA_DIR"
+        )
 
 
 def _require_all_tables(connection: Connection, revision: str) -> None:
@@ -223,10 +225,10 @@ def _require_all_tables(connection: Connection, revision: str) -> None:
         )
     if revision != migrate.head():
         return  # Another release's schema may rightly lack tables that this release knows.
-    absent = connection.scalars(_SELECT_ABSENT_TABLES).all()
-    if absent:
+    missing = connection.scalars(_SELECT_MISSING_TABLES).all()
+    if missing:
         raise ConfigurationError(
-            f"a backup would copy only the schema {ours}, and would lack {', '.join(absent)}:"
+            f"a backup would copy only the schema {ours}, and would lack {', '.join(missing)}:"
             f" move them back with ALTER TABLE ... SET SCHEMA {ours}, or restore an older backup"
             " if they were dropped"
         )
@@ -237,8 +239,8 @@ def _partition_tables(
 ) -> tuple[list[Row[Any]], tuple[str, ...]]:
     """Return the tables to copy, and the names of the others.
 
-    The schema of another release may have tables that this one does not know, so there we copy all
-    that we may read, and the restore decides.
+    If the schema belongs to another release, we cannot tell which tables are ours. Then every
+    readable table is copied, and the restore skips those that it does not know.
     """
     is_current = revision == migrate.head()
     included = [
@@ -294,14 +296,15 @@ def _open_backup(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
             try:
                 yield lines
             except (PpcFetchError, exc.DBAPIError):
-                while lines.read(WRITE_BYTES):  # The checksum may reveal corruption.
+                # Read to the end: if gzip's checksum fails, corruption is the real cause.
+                while lines.read(BLOCK_BYTES):
                     pass
                 raise
     except gzip.BadGzipFile:
         # `mtime` is set once a valid gzip header has been read.
-        raise PpcFetchError(_NOT_GZIP if lines.mtime is None else DAMAGED) from None
+        raise PpcFetchError(_NOT_GZIP if lines.mtime is None else _DAMAGED) from None
     except (EOFError, zlib.error, exc.DataError, exc.IntegrityError):
-        raise PpcFetchError(DAMAGED) from None
+        raise PpcFetchError(_DAMAGED) from None
 
 
 def _parse_header(line: bytes) -> Backup:
@@ -310,17 +313,17 @@ def _parse_header(line: bytes) -> Backup:
     if "ppcfetch_backup" not in metadata:
         raise PpcFetchError("this is not a backup of ppcfetch")
     if not metadata.keys() >= {"release", "revision", "made_at"}:
-        raise PpcFetchError(DAMAGED)
-    head = Backup(
+        raise PpcFetchError(_DAMAGED)
+    header = Backup(
         metadata["release"], metadata["revision"], metadata["made_at"], metadata.get("epoch")
     )
-    if metadata["ppcfetch_backup"] != FORMAT or head.revision not in migrate.revisions():
+    if metadata["ppcfetch_backup"] != _FORMAT_VERSION or header.revision not in migrate.revisions():
         raise PpcFetchError(
-            f"the backup was made by a newer release, {head.release} with schema {head.revision}:"
-            " restore it with that one"
+            f"the backup was made by a newer release, {header.release} with schema"
+            f" {header.revision}: restore it with that one"
         )
-    _parse_made_at(head)  # This only validates the time.
-    return head
+    _parse_made_at(header)  # This only validates the time.
+    return header
 
 
 def _parse_made_at(backup: Backup) -> datetime:
@@ -328,16 +331,20 @@ def _parse_made_at(backup: Backup) -> datetime:
     try:
         return datetime.fromisoformat(backup.made_at).astimezone(UTC)
     except (TypeError, ValueError):
-        raise PpcFetchError(DAMAGED) from None
+        raise PpcFetchError(_DAMAGED) from None
 
 
-def _copy_out(connection: Connection, query: str, write: Callable[[bytes], object]) -> int:
-    """Write the rows of a query; return how many."""
+def _write_table(connection: Connection, table: Row[Any], write: Callable[[bytes], object]) -> int:
+    """Write one table's section of a backup, and return its number of rows."""
+    write(_json_line({"table": table.name, "columns": table.columns}))
+    query = f"SELECT {table.columns} FROM {table.quoted}"  # noqa: S608 -- quoted by the server
     with driver(connection) as raw, raw.cursor() as cursor:
-        with cursor.copy(f"COPY ({query}) TO STDOUT".encode()) as rows:
-            for chunk in rows:
+        with cursor.copy(f"COPY ({query}) TO STDOUT".encode()) as chunks:
+            for chunk in chunks:
                 write(bytes(chunk))
-        return cursor.rowcount
+        rows = cursor.rowcount
+    write(_END_OF_TABLE)
+    return rows
 
 
 def _copy_all(connection: Connection, lines: gzip.GzipFile) -> tuple[int, tuple[str, ...]]:
@@ -396,7 +403,7 @@ def _read_tables(
     """Call `load_table` for each table. Return the sum of its row counts, and the sequences."""
     rows = 0
     while True:
-        section = _parse_object(lines.readline(WRITE_BYTES))
+        section = _parse_object(lines.readline(BLOCK_BYTES))
         if "table" not in section:  # This should be the last line.
             break
         rows += load_table(section, _read_blocks(lines))
@@ -404,14 +411,14 @@ def _read_tables(
     has_trailing_data = bool(lines.read(1))
     is_complete = section.get("rows") == rows and isinstance(section.get("sequences"), dict)
     if has_trailing_data or not is_complete:
-        raise PpcFetchError(DAMAGED)
-    if not rows:  # Some existing backups have copied the wrong schema.
+        raise PpcFetchError(_DAMAGED)
+    if not rows:  # Earlier releases could back up the wrong schema.
         raise PpcFetchError("the backup holds no data: use another one")
     return rows, section["sequences"]
 
 
 def _copy_in(connection: Connection, target: str, blocks: Iterator[bytes]) -> int:
-    """Store rows in a table's columns; return how many."""
+    """Copy rows into a `target` such as `ads (id, domain)`, and return their number."""
     with driver(connection) as raw, raw.cursor() as cursor:
         with cursor.copy(f"COPY {target} FROM STDIN".encode()) as copy:
             for block in blocks:
@@ -429,19 +436,19 @@ def _select_fields(block: bytes, indexes: Sequence[int]) -> bytes:
     try:
         return b"".join(b"\t".join(row[index] for index in indexes) + b"\n" for row in rows)
     except IndexError:
-        raise PpcFetchError(DAMAGED) from None
+        raise PpcFetchError(_DAMAGED) from None
 
 
 def _read_blocks(lines: gzip.GzipFile) -> Iterator[bytes]:
-    """Yield the rows of one table, in blocks of about `WRITE_BYTES`."""
+    """Yield the rows of one table, in blocks of about `BLOCK_BYTES`."""
     block: list[bytes] = []
     size = 0
-    while (line := lines.readline()) != END:
+    while (line := lines.readline()) != _END_OF_TABLE:
         if not line:
             raise EOFError
         block.append(line)
         size += len(line)
-        if size >= WRITE_BYTES:
+        if size >= BLOCK_BYTES:
             yield b"".join(block)
             block, size = [], 0
     yield b"".join(block)

@@ -36,8 +36,8 @@ _SERVER_FULL_MESSAGES = (
     "no more connections",
     "client connections exceeded",
 )
-"""The errors of a PostgreSQL or PgBouncer with too many clients. Connection errors have no
-SQLSTATE, which is why `ppcfetch doctor` asks for English server messages."""
+"""How PostgreSQL and PgBouncer say that they have too many clients. Connection errors have no
+SQLSTATE, so we match their text, and `ppcfetch doctor` asks for English server messages."""
 
 _SELECT_PID_AND_START = b"SELECT pg_backend_pid(), extract(epoch FROM pg_postmaster_start_time())"
 # True if the server has not restarted, and our session is active or was so within ten seconds.
@@ -61,7 +61,7 @@ SELECT least(
 ) FROM pg_stat_activity WHERE datid IS NOT NULL
 """
 
-_failed_at: dict[tuple[str, str], float] = {}
+_host_failed_at: dict[tuple[str, str], float] = {}
 """When each (host, port) last failed. All pools share it: trying a frozen host costs seconds."""
 _pending_waits: dict[int, tuple[float, str]] = {}
 """The start time and host of each wait for a response, by the connection's `id()`."""
@@ -83,7 +83,7 @@ class GuardedConnection(psycopg.Connection[Any]):
     channels: frozenset[str] = frozenset()
     """The channels on which this connection has run LISTEN."""
     _transaction_settings_sql = b""
-    _server_started: object = None
+    _server_started_at: object = None
     _parameters: Mapping[str, Any]
 
     @classmethod
@@ -95,9 +95,9 @@ class GuardedConnection(psycopg.Connection[Any]):
         try:
             connection._configure(settings)  # noqa: SLF001 - our own class
         except psycopg.Error as error:
-            is_refused = connection.closed or isinstance(error, psycopg.OperationalError)
+            is_connection_failure = connection.closed or isinstance(error, psycopg.OperationalError)
             connection.close()
-            if is_refused and error.sqlstate:
+            if is_connection_failure and error.sqlstate:
                 # A pooler may log in only for our first statement, and pass the refusal on with
                 # its SQLSTATE. Raise it without one, like every other failure to connect.
                 reason = f"{error.diag.severity}: {error.diag.message_primary} ({error.sqlstate})"
@@ -131,7 +131,7 @@ class GuardedConnection(psycopg.Connection[Any]):
         try:
             return super().wait(self._with_deadline(gen, wait_state), *args, **options)
         except NoAnswer:
-            _failed_at[self._host] = monotonic()
+            _host_failed_at[self._host] = monotonic()
             self.pgconn.finish()
             raise
         finally:
@@ -161,7 +161,7 @@ class GuardedConnection(psycopg.Connection[Any]):
         if connected_host in hosts:
             # Hosts are tried in order, so all before the connected one have failed.
             failed_hosts = hosts[: hosts.index(connected_host)]
-            _failed_at.update(dict.fromkeys(failed_hosts, monotonic()))
+            _host_failed_at.update(dict.fromkeys(failed_hosts, monotonic()))
         return connection
 
     @property
@@ -170,7 +170,7 @@ class GuardedConnection(psycopg.Connection[Any]):
 
     def _configure(self, settings: Mapping[str, str]) -> None:
         """Apply the settings, or behind a pooler save their SQL for each transaction."""
-        ((session_pid, self._server_started),) = self.execute(_SELECT_PID_AND_START)
+        session_pid, self._server_started_at = self.execute(_SELECT_PID_AND_START).fetchall()[0]
         # A pooler reports a made-up process ID in its handshake.
         self.is_pooled = session_pid != self.info.backend_pid
         to_apply = dict(settings)
@@ -193,14 +193,15 @@ class GuardedConnection(psycopg.Connection[Any]):
     def _short_timeout(self) -> Iterator[None]:
         previous, self.max_silence = self.max_silence, SHORT_TIMEOUT_SECONDS
         self.autocommit = True
-        yield  # After an error the pool discards the connection.
+        yield  # No `finally` is needed: after an error, the pool discards the connection.
         self.autocommit = False
         self.max_silence = previous
 
     def _with_deadline(self, steps: PQGen[Result], wait_state: Any) -> PQGen[Result]:
         """Wrap psycopg's I/O generator to raise NoAnswer after `max_silence`.
 
-        While nothing arrives, psycopg sends in a false `ready` several times a second.
+        psycopg resumes this generator several times a second, and passes whether the socket is
+        `ready`. The timeout counts from the first of consecutive resumptions that are not ready.
         """
         silent_since = None
         try:
@@ -212,7 +213,8 @@ class GuardedConnection(psycopg.Connection[Any]):
                     silent_since = monotonic()
                     _pending_waits[id(self)] = silent_since, ":".join(self._host)
                 elif monotonic() - silent_since > self.max_silence:
-                    if not (self.waits_while_active and self._is_backend_active()):
+                    is_still_working = self.waits_while_active and self._is_backend_active()
+                    if not is_still_working:
                         host = ":".join(self._host)
                         raise NoAnswer(f"{host} was silent for {self.max_silence:g} s")
                     silent_since = None
@@ -221,9 +223,9 @@ class GuardedConnection(psycopg.Connection[Any]):
             return stop.value  # type: ignore[no-any-return]
 
     def _is_backend_active(self) -> bool:
-        """Check on our session through a second connection. A full server counts as active."""
+        """Ask a second connection if our session is still active. A full server counts as yes."""
         parameters = {
-            "started": self._server_started,
+            "started": self._server_started_at,
             "pid": self.info.backend_pid,
             "is_pooled": self.is_pooled,
         }
@@ -235,13 +237,13 @@ class GuardedConnection(psycopg.Connection[Any]):
 
 
 def _hosts_to_try(parameters: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Return each (host, port), the most recently failed last; none if they cannot be reordered."""
+    """Return each (host, port), ordered by its last failure; [] if there is nothing to reorder."""
     names = str(parameters.get("host", "")).split(",")
     ports = str(parameters.get("port", "")).split(",")
     if len(names) == 1 or len(names) != len(ports) or "hostaddr" in parameters:
         return []
     hosts = [(name, port or "5432") for name, port in zip(names, ports, strict=True)]
-    return sorted(hosts, key=lambda host: _failed_at.get(host, 0))
+    return sorted(hosts, key=lambda host: _host_failed_at.get(host, 0))
 
 
 def longest_wait() -> str:

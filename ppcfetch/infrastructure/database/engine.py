@@ -4,7 +4,6 @@
 their queries in `translate_db_errors`, so that an outage raises `DatabaseUnavailable`.
 """
 
-import math
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -41,14 +40,13 @@ __all__ = [
 
 DRIVER = "postgresql+psycopg"
 _POOL_TIMEOUT = timedelta(seconds=5)
-_READERS_GROWTH_DELAY = 0.25
-"""Seconds to wait before adding a connection, which must plan every statement again and costs the
-server 10 MiB."""
+_READ_ONLY_GROWTH_DELAY = 0.25
+"""In seconds. A new connection must plan every statement again, and costs the server 10 MiB."""
 _MAINTENANCE_TIMEOUT = timedelta(seconds=15)
 _MIN_LOCK_TIMEOUT = timedelta(seconds=1)
 _MIN_STATEMENT_TIMEOUT = timedelta(seconds=2)
 
-_READER_SETTINGS = {"default_transaction_read_only": "on"}
+_READ_ONLY_SETTINGS = {"default_transaction_read_only": "on"}
 _COMMON_SETTINGS = {
     "array_nulls": "on",
     "bytea_output": "hex",
@@ -80,22 +78,22 @@ _HOST_PATTERN = re.compile(r"(?:\[(?P<ipv6>[^]]+)]|(?P<name>[^:]+))(?::(?P<port>
 _HOST_ERROR_PATTERN = re.compile(
     r"^- host: '(.*?)', port: '?(\d+)'?, hostaddr: \S+: (?:.*failed: )?(.*)", re.MULTILINE
 )
-"""A line of the driver's error after it has tried several hosts."""
+"""Captures host, port and reason from each line of the driver's error about several hosts."""
 _PING_AFTER_SECONDS = 1.0
-_USED_AT = "used_at"
+_USED_AT_KEY = "used_at"
 _SETTINGS_KEY = "ppcfetch_settings"
-"""The execution option that holds what each connection of an engine sets at its start."""
+"""The name of the execution option that holds the PostgreSQL settings of an engine's sessions."""
 _SELECT_SETTINGS = text("""
 SELECT lower(name) AS name, setting FROM pg_settings WHERE lower(name) = ANY(:names)
 """)
 
 _UNAVAILABLE_CLASSES = frozenset({"08", "53", "57", "58"})
 """SQLSTATE classes: connection, resources, intervention (timeout or shutdown), system error."""
-_DISK_FULL = "53100"
+_DISK_FULL_STATE = "53100"
 NO_ROOM = "the database has no room"
 """The error message for a full disk begins with this text."""
-_READ_ONLY = "25006"
-_POOL_GAVE_UP = "This connection is closed"
+_READ_ONLY_STATE = "25006"
+_RECONNECT_FAILED_MESSAGE = "This connection is closed"
 """SQLAlchemy's only sign that both a connection and its replacement have failed their ping."""
 _ADVICE_BY_STATE = {
     "42501": "our user may not do this: {}; ppcfetch db grant lets a login do it",
@@ -105,7 +103,7 @@ _ADVICE_BY_STATE = {
 """What to do about a missing privilege, table or column, by SQLSTATE."""
 _UNAVAILABLE_STATES = frozenset(
     {
-        _READ_ONLY,  # as a standby is until it is promoted
+        _READ_ONLY_STATE,  # as a standby is until it is promoted
         "25P03",  # idle for too long in a transaction
         "25P04",  # transaction timeout
         "40001",  # serialisation failure
@@ -125,7 +123,7 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
     one_plan: bool = False,
     idle_seconds: float = IDLE_SECONDS,
     ping: bool = True,
-    growth_delay: float = _READERS_GROWTH_DELAY,
+    growth_delay: float = _READ_ONLY_GROWTH_DELAY,
 ) -> Engine:
     """Return a pooled engine with timeouts on every wait. It connects on first use.
 
@@ -143,32 +141,33 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
     """
     parsed_url = parse_database_url(url)
     # JIT compilation, which some distributions enable, takes longer than any of our statements.
-    options = {**_COMMON_SETTINGS, "jit": "off", **_timeouts(lease)}
+    settings = {**_COMMON_SETTINGS, "jit": "off", **_timeout_settings(lease)}
     if one_plan:
-        options["plan_cache_mode"] = "force_generic_plan"
+        settings["plan_cache_mode"] = "force_generic_plan"
     if read_only:
-        options |= _READER_SETTINGS
+        settings |= _READ_ONLY_SETTINGS
+    pool_timeout = _POOL_TIMEOUT if lease is None else min(_POOL_TIMEOUT, lease / 4)
     engine = create_engine(
         parsed_url,
         connect_args=_connect_args(application),
-        execution_options={_SETTINGS_KEY: options},
+        execution_options={_SETTINGS_KEY: settings},
         hide_parameters=True,
         isolation_level="REPEATABLE READ" if read_only else "READ COMMITTED",
         poolclass=ElasticPool,
         pool_size=pool_size,
-        pool_timeout=_pool_timeout(lease).total_seconds(),
+        pool_timeout=pool_timeout.total_seconds(),
         idle_seconds=idle_seconds,
         growth_delay=growth_delay if read_only else 0,
     )
     # The client waits a little longer than the server, so that the server's timeout fires first.
-    statement_timeout = timedelta(milliseconds=int(options["statement_timeout"]))
+    statement_timeout = timedelta(milliseconds=int(settings["statement_timeout"]))
     client_timeout = statement_timeout + timedelta(seconds=SHORT_TIMEOUT_SECONDS)
-    _use_guarded_connections(engine, options, client_timeout, is_reading=read_only)
+    _use_guarded_connections(engine, settings, client_timeout, read_only=read_only)
     if ping:
         event.listen(engine, "checkin", _record_use)
     event.listen(engine, "checkout", _ping_if_idle)
     if not read_only:
-        replace_read_only_sessions(engine, after=_pool_timeout(lease))
+        replace_read_only_sessions(engine, after=pool_timeout)
     return engine
 
 
@@ -192,11 +191,11 @@ def maintenance_engine(url: str, *, silence: timedelta = _MAINTENANCE_TIMEOUT) -
 def is_read_only(engine: Engine) -> bool:
     """Return whether the engine was made with `read_only`, so each transaction is a snapshot."""
     settings: Mapping[str, str] = engine.get_execution_options().get(_SETTINGS_KEY, {})
-    return _READER_SETTINGS.items() <= settings.items()
+    return _READ_ONLY_SETTINGS.items() <= settings.items()
 
 
 def settings_not_in_force(connection: Connection) -> tuple[str, ...]:
-    """Return the names of settings of `make_engine` that are not in force."""
+    """Return the names of the settings that `make_engine` requested but the session lacks."""
     expected: dict[str, str] = connection.get_execution_options().get(_SETTINGS_KEY, {})
     rows = connection.execute(_SELECT_SETTINGS, {"names": list(expected)})
     actual = {row.name: row.setting for row in rows}
@@ -243,7 +242,7 @@ def translate_db_errors() -> Iterator[None]:
         cause = longest_wait()
         raise DatabaseUnavailable(f"{message}: {cause}" if cause else message) from error
     except exc.InvalidRequestError as error:
-        if error.args != (_POOL_GAVE_UP,):
+        if error.args != (_RECONNECT_FAILED_MESSAGE,):
             raise
         raise DatabaseUnavailable("the database ends each new connection") from error
     except exc.DBAPIError as error:
@@ -252,9 +251,9 @@ def translate_db_errors() -> Iterator[None]:
             raise DatabaseUnfit(_ADVICE_BY_STATE[state].format(_error_text(error))) from error
         if not _means_unavailable(error):
             raise
-        if state == _DISK_FULL:
+        if state == _DISK_FULL_STATE:
             raise DatabaseFull(f"{NO_ROOM}: {_error_text(error)}") from error
-        if state == _READ_ONLY:
+        if state == _READ_ONLY_STATE:
             raise DatabaseUnavailable("the database is read-only and refuses writes") from error
         raise DatabaseUnavailable(f"the database gave no answer: {_error_text(error)}") from error
 
@@ -282,14 +281,14 @@ def _use_guarded_connections(
     settings: Mapping[str, str],
     timeout: timedelta,
     *,
-    is_reading: bool = False,
+    read_only: bool = False,
     waits_while_active: bool = False,
 ) -> None:
     """Make the engine open connections that give up after `timeout` without a response.
 
     With `waits_while_active`, they keep waiting as long as the server is seen to be working.
     """
-    connection_class = ReadingConnection if is_reading else GuardedConnection
+    connection_class = ReadingConnection if read_only else GuardedConnection
 
     def connect(
         _dialect: object, _record: object, _args: object, parameters: dict[str, Any]
@@ -315,13 +314,12 @@ def _connect_args(application: str) -> dict[str, Any]:
     }
 
 
-def _pool_timeout(lease: timedelta | None) -> timedelta:
-    return _POOL_TIMEOUT if lease is None else min(_POOL_TIMEOUT, lease / 4)
-
-
-def _timeouts(lease: timedelta | None) -> dict[str, str]:
+def _timeout_settings(lease: timedelta | None) -> dict[str, str]:
+    """Return the server's timeouts: 30, 15 and 40 seconds for a lease of one minute."""
     if lease is None:
-        statement, lock, idle = timedelta(seconds=15), timedelta(seconds=5), timedelta(minutes=1)
+        statement = timedelta(seconds=15)
+        lock = timedelta(seconds=5)
+        idle = timedelta(minutes=1)
     else:
         statement = max(lease / 2, _MIN_STATEMENT_TIMEOUT)
         lock = max(lease / 4, _MIN_LOCK_TIMEOUT)
@@ -338,7 +336,7 @@ def _milliseconds(length: timedelta) -> str:
 
 
 def _record_use(_connection: object, record: ConnectionPoolEntry) -> None:
-    record.info[_USED_AT] = monotonic()
+    record.info[_USED_AT_KEY] = monotonic()
 
 
 def _ping_if_idle(
@@ -350,8 +348,9 @@ def _ping_if_idle(
     unread data, which the server sends before it closes a connection.
     """
     # Without a recorded use (a new connection, or `ping=False`), it counts as recently used.
-    is_fresh = monotonic() - record.info.get(_USED_AT, math.inf) < _PING_AFTER_SECONDS
-    if is_fresh and not _has_unread_data(connection):
+    used_at = record.info.get(_USED_AT_KEY)
+    was_used_recently = used_at is None or monotonic() - used_at < _PING_AFTER_SECONDS
+    if was_used_recently and not _has_unread_data(connection):
         return
     try:
         connection.ping()

@@ -29,15 +29,16 @@ class Rights(NamedTuple):
 
 NONE = ""
 READ = "SELECT"
-ADD = "SELECT, INSERT"
-CHANGE = "SELECT, UPDATE"
-PRUNE = "SELECT, DELETE"
+READ_INSERT = "SELECT, INSERT"
+READ_UPDATE = "SELECT, UPDATE"
+READ_DELETE = "SELECT, DELETE"
 WRITE = "SELECT, INSERT, UPDATE, DELETE"
 _READ_MAIL_ERRORS = "SELECT (created_at, error)"
-# The columns of `events` that workers may revise for a change in an ad's text or offer.
-_COPY_CHANGE_COLUMNS = (
-    "kind, day, away_since, advertiser_id, ads, creative_ids, old_creative_id, is_offer,"
-    " is_doubted, move, is_superseded, is_withdrawn"
+# Workers may update only these columns of `events`. Those from `kind` onwards are revised for a
+# change in an ad's text or offer.
+_UPDATE_EVENTS = (
+    "UPDATE (position, act, is_undone, kind, day, away_since, advertiser_id, ads, creative_ids,"
+    " old_creative_id, is_offer, is_doubted, move, is_superseded, is_withdrawn)"
 )
 _READ_EXCEPT_NOTE = "SELECT (list_id, domain, advertiser_id, creative_id, user_id, saved_at)"
 _READ_EXCEPT_PASSWORD = (
@@ -49,17 +50,17 @@ TABLE_PRIVILEGES = {
     # Data from Google's ad archive
     "ad_content": Rights(WRITE, WRITE),
     "ad_days": Rights(READ, WRITE),
-    "ad_details": Rights(f"{PRUNE}, UPDATE", WRITE),
-    "ad_pauses": Rights(READ, ADD),
+    "ad_details": Rights(f"{READ_DELETE}, UPDATE", WRITE),
+    "ad_pauses": Rights(READ, READ_INSERT),
     "ad_versions": Rights(READ, WRITE),
     "ads": Rights(READ, WRITE),
-    "advertisers": Rights(f"{ADD}, UPDATE", WRITE),
+    "advertisers": Rights(f"{READ_INSERT}, UPDATE", WRITE),
     "domain_activity": Rights(READ, WRITE),
     "domain_advertisers": Rights(READ, WRITE),
     "domain_summaries": Rights(READ, WRITE),
     "domains": Rights(WRITE, WRITE),
-    "earlier_pictures": Rights(PRUNE, WRITE),
-    "events": Rights(READ, f"{ADD}, UPDATE (position, act, is_undone, {_COPY_CHANGE_COLUMNS})"),
+    "earlier_pictures": Rights(READ_DELETE, WRITE),
+    "events": Rights(READ, f"{READ_INSERT}, {_UPDATE_EVENTS}"),
     "hidden_names": Rights(WRITE, WRITE),
     "offer_ads": Rights(READ, WRITE),
     "offer_queue": Rights(READ, WRITE),
@@ -67,13 +68,13 @@ TABLE_PRIVILEGES = {
     "owner_accounts": Rights(READ, READ),
     "phrase_keys": Rights(READ, WRITE),
     "phrase_rules": Rights(READ, WRITE),
-    "phrases": Rights(CHANGE, WRITE),
+    "phrases": Rights(READ_UPDATE, WRITE),
     "sightings": Rights(READ, WRITE),
     "picture_addresses": Rights(READ, WRITE),
     "pictures": Rights(READ, WRITE),
     "preview_backlog": Rights(WRITE, WRITE),
     "preview_claims": Rights(READ, WRITE),
-    "resumed_ads": Rights(READ, ADD),
+    "resumed_ads": Rights(READ, READ_INSERT),
     "revised_claims": Rights(READ, WRITE),
     "revisions": Rights(WRITE, WRITE),
     "suggestions": Rights(WRITE, WRITE),
@@ -85,7 +86,7 @@ TABLE_PRIVILEGES = {
     "complete_checks": Rights(READ, READ),
     "check_sizes": Rights(READ, READ),
     "event_queue": Rights(READ, WRITE),
-    "fetch_times": Rights(READ, ADD),
+    "fetch_times": Rights(READ, READ_INSERT),
     "fetches": Rights(WRITE, WRITE),
     "followers": Rights(WRITE, WRITE),
     "incomplete_checks": Rights(READ, READ),
@@ -96,55 +97,55 @@ TABLE_PRIVILEGES = {
     "pauses": Rights(WRITE, WRITE),
     "quota": Rights(READ, WRITE),
     "pending_ads": Rights(READ, WRITE),
-    "recoveries": Rights(READ, ADD),
+    "recoveries": Rights(READ, READ_INSERT),
     "request_count": Rights(READ, WRITE),
     "spending": Rights(READ, WRITE),
     "stopped_checks": Rights(READ, READ),
-    "suggestion_requests": Rights(ADD, WRITE),
+    "suggestion_requests": Rights(READ_INSERT, WRITE),
     "turns": Rights(WRITE, WRITE),
-    "wording_queue": Rights(ADD, WRITE),
+    "wording_queue": Rights(READ_INSERT, WRITE),
     "undecided_jobs": Rights(READ, READ),
     "worker_runs": Rights(READ, WRITE),
     "workers": Rights(READ, WRITE),
     # Operations
     "alarms": Rights(WRITE, WRITE),
     "alembic_version": Rights(READ, READ),
-    "audit": Rights(ADD, f"{ADD}, DELETE"),
+    "audit": Rights(READ_INSERT, f"{READ_INSERT}, DELETE"),
     "facts": Rights(WRITE, WRITE),
     "failed_chores": Rights(WRITE, WRITE),
     # Accounts: workers must not be able to create credentials
     "account_mail": Rights(WRITE, _READ_MAIL_ERRORS),
     "address_changes": Rights(WRITE, NONE),
     "api_keys": Rights(WRITE, NONE),
-    "password_links": Rights(WRITE, PRUNE),
+    "password_links": Rights(WRITE, READ_DELETE),
     "second_factors": Rights(WRITE, NONE),
-    "sessions": Rights(WRITE, PRUNE),
+    "sessions": Rights(WRITE, READ_DELETE),
     "users": Rights(WRITE, _READ_EXCEPT_PASSWORD),
     # Users' lists, alerts and reports
     "brand_ads": Rights(WRITE, WRITE),
-    "brand_alerts": Rights(WRITE, CHANGE),
+    "brand_alerts": Rights(WRITE, READ_UPDATE),
     "brand_findings": Rights(WRITE, WRITE),
-    "brand_queue": Rights(ADD, WRITE),
+    "brand_queue": Rights(READ_INSERT, WRITE),
     "list_alerts": Rights(WRITE, READ),
     "list_domains": Rights(WRITE, READ),
     "list_watches": Rights(WRITE, READ),
     "lists": Rights(WRITE, READ),
     "logos": Rights(WRITE, NONE),
-    "mention_queue": Rights(ADD, WRITE),
+    "mention_queue": Rights(READ_INSERT, WRITE),
     "mentions": Rights(READ, WRITE),
     "offer_links": Rights(WRITE, NONE),
     "report_choices": Rights(WRITE, NONE),
     "report_drafts": Rights(WRITE, NONE),
-    "report_pages": Rights(ADD, NONE),
-    "report_pictures": Rights(ADD, READ),
+    "report_pages": Rights(READ_INSERT, NONE),
+    "report_pictures": Rights(READ_INSERT, READ),
     "report_presets": Rights(WRITE, NONE),
-    "report_styles": Rights(ADD, NONE),
+    "report_styles": Rights(READ_INSERT, NONE),
     "reports": Rights(WRITE, NONE),
     "standstills": Rights(READ, WRITE),
     "watch_agreements": Rights(WRITE, WRITE),
     "watch_notices": Rights(READ, WRITE),
     "saved_ads": Rights(WRITE, _READ_EXCEPT_NOTE),
-    "subscriptions": Rights(WRITE, CHANGE),
+    "subscriptions": Rights(WRITE, READ_UPDATE),
     "team_domains": Rights(READ, READ),
     "verdicts": Rights(WRITE, READ),
     "visits": Rights(WRITE, READ),
@@ -152,15 +153,17 @@ TABLE_PRIVILEGES = {
 }
 """Every upgrade applies this list. Tables of other programs in the same schema are left alone."""
 
-_HIDING_FUNCTIONS = ("hide_in_drafts", "hide_in_links")
-"""These are called when a login hides an advertiser's name, or stores a report."""
+_NAME_HIDING_FUNCTIONS = ("hide_in_drafts", "hide_in_links")
+"""These remove a hidden advertiser name from reports. A login runs them when it hides a name or
+stores a report."""
 _DEFINER_FUNCTIONS = (
-    *_HIDING_FUNCTIONS,
+    *_NAME_HIDING_FUNCTIONS,
     "drop_picture_of_links",
     "note_misread_mention",
     "note_revised_event",
 )
-"""Our functions that run with the owner's rights. Our triggers fire without a right to execute."""
+"""Our SECURITY DEFINER functions, which run with the owner's privileges. The last three are trigger
+functions, which fire even if the login may not execute them."""
 
 # One row per function, with the roles other than its owner that may execute it.
 _SELECT_DEFINER_FUNCTIONS = text("""
@@ -173,8 +176,8 @@ WHERE pronamespace = to_regnamespace(quote_ident(current_schema()))
     AND proname = ANY(:names) AND pg_has_role(proowner, 'USAGE')
 """).bindparams(names=[*_DEFINER_FUNCTIONS])
 
-# The roles that may write `advertisers` or `reports`, whoever has set them up.
-_SELECT_HIDING_ROLES = text("""
+# The roles that may write `advertisers` or `reports`, including those that we did not set up.
+_SELECT_NAME_HIDING_ROLES = text("""
 SELECT coalesce(CAST(CAST(nullif(grantee, 0) AS regrole) AS text), 'PUBLIC')
 FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid
 CROSS JOIN aclexplode(relacl || attacl)  -- the rights on the table, and on single columns
@@ -197,12 +200,13 @@ WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
     AND relkind IN ('r', 'p', 'v') AND pg_has_role(relowner, 'USAGE')
 """)
 
-# One row per sequence in our schema that we own, and whether the login has a use for it.
+# One row per sequence that we own, and whether the login needs it. Every login needs `positions`,
+# which belongs to no table.
 _SELECT_OWNED_SEQUENCES = text("""
 SELECT quote_ident(relname) AS name, relname = 'positions' OR EXISTS (
     SELECT FROM pg_depend JOIN pg_class numbered ON numbered.oid = refobjid
     WHERE (classid, objid, refclassid) = (sequence.tableoid, sequence.oid, numbered.tableoid)
-        -- It numbers one of our tables, or a table that an administrator has opened to the login.
+        -- The sequence belongs to one of our tables, or to a table that the login may insert into.
         AND (numbered.relname = ANY(:ours)
             OR has_any_column_privilege(CAST(:login AS name), numbered.oid, 'INSERT'))
 ) AS is_needed
@@ -263,14 +267,14 @@ def renew_grants(connection: Connection) -> None:
 
 
 def _restrict_functions(connection: Connection) -> None:
-    """Reserve the functions that run with the owner's rights for the roles that need them."""
-    hiding_roles = ", ".join(connection.scalars(_SELECT_HIDING_ROLES))
+    """Let only the roles that need them execute our SECURITY DEFINER functions."""
+    hiding_roles = ", ".join(connection.scalars(_SELECT_NAME_HIDING_ROLES))
     for function in connection.execute(_SELECT_DEFINER_FUNCTIONS).all():
-        right = f"EXECUTE ON FUNCTION {function.signature}"
+        privilege = f"EXECUTE ON FUNCTION {function.signature}"
         grantees = ", ".join(["PUBLIC", *function.grantees])
-        run_script(connection, f"REVOKE {right} FROM {grantees} CASCADE")
-        if function.name in _HIDING_FUNCTIONS:
-            run_script(connection, f"GRANT {right} TO {hiding_roles}")
+        run_script(connection, f"REVOKE {privilege} FROM {grantees} CASCADE")
+        if function.name in _NAME_HIDING_FUNCTIONS:
+            run_script(connection, f"GRANT {privilege} TO {hiding_roles}")
 
 
 def _owns_tables(connection: Connection) -> bool:

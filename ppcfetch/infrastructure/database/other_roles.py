@@ -1,8 +1,8 @@
-"""Keep the PostgreSQL roles of other installations and programs out of our tables.
+"""Revoke the privileges that other PostgreSQL roles would get on our tables by default.
 
-Roles belong to a whole server, which ppcfetch may share. Every installation, upgrade and restore
-uses this module, through `migrate`. Rights that an administrator has granted to other roles stay,
-and `ppcfetch doctor` names those roles.
+Roles belong to a whole server, which ppcfetch may share with other installations and programs.
+`migrate` calls this module at every installation, upgrade and restore. Privileges that an
+administrator has granted explicitly are left alone, and `ppcfetch doctor` lists their roles.
 """
 
 from collections.abc import Iterator, Sequence
@@ -19,7 +19,7 @@ The early migrations still let it read our whole schema. It is never dropped and
 because another installation may still use it.
 """
 
-# One row per statement that takes a right in this database away from the shared role.
+# Each row is a statement that revokes the shared role's privileges on an object in this database.
 _SELECT_SHARED_ROLE_REVOCATIONS = text("""
 WITH rights (schema, acl, statement) AS (
     -- Tables, views and sequences, with the rights on their single columns.
@@ -41,7 +41,9 @@ FROM rights CROSS JOIN aclexplode(acl)
 WHERE grantee = to_regrole(:role)
     AND pg_has_role(grantor, 'USAGE')  -- Only whoever has granted a right can revoke it.
     AND has_schema_privilege(schema, 'USAGE')
-    AND schema NOT IN (  -- An older installation in another schema still reads through the role.
+    -- Skip the schema of any other installation, which may be older and still use the role. Every
+    -- installation has the table page_log.
+    AND schema NOT IN (
         SELECT relnamespace FROM pg_class
         WHERE relname = 'page_log' AND oid <> to_regclass('page_log')
     )
@@ -52,16 +54,16 @@ SELECT CAST(oid AS bigint) FROM pg_class
 WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
 """)
 
-# One row per statement that takes another role's rights on a new table, view or sequence away.
-_SELECT_INHERITED_REVOCATIONS = text("""
+# Each row is a statement that revokes another role's privileges on a new table, view or sequence.
+_SELECT_DEFAULT_REVOCATIONS = text("""
 SELECT DISTINCT format(
     'REVOKE ALL ON %s FROM %s', CAST(oid AS regclass),
-    coalesce(CAST(CAST(nullif(grantee, 0) AS regrole) AS text), 'PUBLIC')
+    coalesce(CAST(CAST(nullif(grantee, 0) AS regrole) AS text), 'PUBLIC')  -- 0 is PUBLIC
 )
 FROM pg_class created CROSS JOIN aclexplode(relacl)
 WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
-    AND CAST(oid AS bigint) <> ALL(CAST(:older AS bigint[])) AND grantee <> relowner
-    -- Another program may have created a table meanwhile. A sequence counts with its table.
+    AND CAST(oid AS bigint) <> ALL(CAST(:existing_ids AS bigint[])) AND grantee <> relowner
+    -- Only our tables and their sequences, as another program may have created tables meanwhile.
     AND (relname = ANY(:ours) OR relkind = 'S' AND EXISTS (
         SELECT FROM pg_depend JOIN pg_class numbered ON numbered.oid = refobjid
         WHERE (classid, objid, refclassid) = (created.tableoid, created.oid, numbered.tableoid)
@@ -71,19 +73,19 @@ WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
 
 
 def revoke_shared_role(connection: Connection) -> None:
-    """Take away the rights of `SHARED_ROLE` in this database, also on other programs' tables."""
+    """Revoke the privileges of `SHARED_ROLE` in this database, even on other programs' tables."""
     for statement in connection.scalars(_SELECT_SHARED_ROLE_REVOCATIONS).all():
         run_script(connection, statement)
 
 
 @contextmanager
 def without_default_privileges(connection: Connection, names: Sequence[str]) -> Iterator[None]:
-    """Leave only the owner any rights on the tables with these names that the block creates.
+    """After the block, make the tables in `names` that it created private to their owner.
 
     Some hosts set default privileges that open every new table to the anonymous role of a web API.
     """
-    older = connection.scalars(_SELECT_RELATION_IDS).all()
+    existing_ids = connection.scalars(_SELECT_RELATION_IDS).all()
     yield
-    parameters = {"older": list(older), "ours": list(names)}
-    for statement in connection.scalars(_SELECT_INHERITED_REVOCATIONS, parameters).all():
+    parameters = {"existing_ids": list(existing_ids), "ours": list(names)}
+    for statement in connection.scalars(_SELECT_DEFAULT_REVOCATIONS, parameters).all():
         run_script(connection, statement)

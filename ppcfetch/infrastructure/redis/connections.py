@@ -33,7 +33,7 @@ REDIS_TIMEOUT = timedelta(seconds=5)
 BLOCKING_MARGIN = timedelta(seconds=3)
 """The time that a blocking read may take beyond its blocking time."""
 HEALTH_CHECK_SECONDS = 30
-MAX_TEXT_LENGTH = 200
+_MAX_ERROR_LENGTH = 200
 _URL_OPTIONS = frozenset(
     {"client_name", "db", "max_connections", "password", "socket_keepalive", "username"}
 )
@@ -63,11 +63,11 @@ def connect(url: str, *, block: timedelta, answer: timedelta = REDIS_TIMEOUT) ->
     `block` is the longest blocking read, and `answer` is the timeout for all other responses.
     Raises: ConfigurationError if the URL is invalid.
     """
-    margin = min(BLOCKING_MARGIN, answer)
+    blocking_timeout = max(answer, block + min(BLOCKING_MARGIN, answer))
     return Connections(
-        reading=_make_client(url, timeout=max(answer, block + margin), connecting=answer),
-        renewing=_make_client(url, timeout=answer, connecting=answer),
-        rest=_make_client(url, timeout=answer, connecting=answer),
+        reading=_make_client(url, timeout=blocking_timeout, connect_timeout=answer),
+        renewing=_make_client(url, timeout=answer, connect_timeout=answer),
+        rest=_make_client(url, timeout=answer, connect_timeout=answer),
     )
 
 
@@ -113,15 +113,13 @@ def _is_from_wrong_server(exc: RedisError) -> bool:
     return isinstance(exc, refusals) or "-READONLY " in str(exc)
 
 
-def _make_client(url: str, *, timeout: timedelta, connecting: timedelta) -> Redis:
-    return _FailoverClient.from_pool(make_pool(url, answer=timeout, connecting=connecting))
+def _make_client(url: str, *, timeout: timedelta, connect_timeout: timedelta) -> Redis:
+    pool = make_pool(url, timeout=timeout, connect_timeout=connect_timeout)
+    return _FailoverClient.from_pool(pool)
 
 
-def make_pool(url: str, *, answer: timedelta, connecting: timedelta) -> ConnectionPool:
-    """Return a pool with a response timeout (`answer`) and a connect timeout (`connecting`).
-
-    Raises: ConfigurationError if the URL is invalid.
-    """
+def make_pool(url: str, *, timeout: timedelta, connect_timeout: timedelta) -> ConnectionPool:
+    """Return a connection pool. Raises: ConfigurationError if the URL is invalid."""
     has_sentinels = url.startswith(sentinel.SCHEMES)
     if not has_sentinels:
         _validate_database_number(url)
@@ -136,8 +134,8 @@ def make_pool(url: str, *, answer: timedelta, connecting: timedelta) -> Connecti
             protocol=2,
             decode_responses=False,
             retry=Retry(NoBackoff(), 0),
-            socket_timeout=answer.total_seconds(),
-            socket_connect_timeout=connecting.total_seconds(),
+            socket_timeout=timeout.total_seconds(),
+            socket_connect_timeout=connect_timeout.total_seconds(),
             health_check_interval=HEALTH_CHECK_SECONDS,
         )
         pool.make_connection()  # validates the options without connecting
@@ -180,4 +178,4 @@ def _validate_database_number(url: str) -> None:
 
 def _error_text(error: Exception) -> str:
     """Return the driver's message, truncated. It names host and port, but never credentials."""
-    return str(error)[:MAX_TEXT_LENGTH].rstrip(".")
+    return str(error)[:_MAX_ERROR_LENGTH].rstrip(".")

@@ -16,8 +16,8 @@ from ppcfetch.infrastructure.redis.connections import command, translate_redis_e
 from ppcfetch.infrastructure.redis.keys import Keys
 
 _PENDING = b""
-_PART_BYTES = 32
-"""The length of the signature, and of the nonce."""
+_NONCE_BYTES = 32
+_SIGNATURE_BYTES = 32
 _POLL_SECONDS = 0.05
 
 
@@ -29,13 +29,13 @@ class FormResponseCache:
         redis: Redis,
         keys: Keys,
         *,
-        life: timedelta = timedelta(seconds=30),
+        ttl: timedelta = timedelta(seconds=30),
         patience: timedelta = timedelta(seconds=10),
     ) -> None:
-        """Cache responses for `life`, and wait up to `patience` for one that is pending."""
+        """Cache responses for `ttl`, and wait up to `patience` for one that is pending."""
         self._redis = redis
         self._prefix = f"{keys.prefix}:form:"
-        self._ttl = life
+        self._ttl = ttl
         self._timeout = patience
 
     def claim(self, key: bytes) -> bytes | None:
@@ -68,16 +68,18 @@ class FormResponseCache:
 
 
 def _seal(key: bytes, plaintext: bytes) -> bytes:
-    nonce = secrets.token_bytes(_PART_BYTES)
+    """Encrypt and sign: the result is the signature, the nonce and the ciphertext."""
+    nonce = secrets.token_bytes(_NONCE_BYTES)
     body = nonce + _xor_key_stream(key, nonce, plaintext)
     return _signature(key, body) + body
 
 
 def _unseal(key: bytes, sealed: bytes) -> bytes | None:
-    signature, body = sealed[:_PART_BYTES], sealed[_PART_BYTES:]
+    signature, body = sealed[:_SIGNATURE_BYTES], sealed[_SIGNATURE_BYTES:]
     if not hmac.compare_digest(signature, _signature(key, body)):
         return None
-    return _xor_key_stream(key, body[:_PART_BYTES], body[_PART_BYTES:])
+    nonce, ciphertext = body[:_NONCE_BYTES], body[_NONCE_BYTES:]
+    return _xor_key_stream(key, nonce, ciphertext)
 
 
 def _signature(key: bytes, body: bytes) -> bytes:

@@ -34,12 +34,12 @@ class Keys:
 
     @property
     def probe(self) -> str:
-        """The key that is written to see whether Redis takes writes; it expires at once."""
+        """A short-lived key that is written to test whether Redis accepts writes."""
         return f"{self.prefix}:probe"
 
     @property
     def absent(self) -> str:
-        """A key that nobody writes, to see which commands are allowed."""
+        """A key that never exists, for testing harmlessly which commands our login may run."""
         return f"{self.prefix}:absent"
 
     @property
@@ -61,7 +61,7 @@ class Keys:
         return f"{self.prefix}:consumer:{name}"
 
     def alive(self, process_key: int) -> str:
-        """The sign of life of a worker process that has jobs."""
+        """The heartbeat of a worker process that is running jobs."""
         return f"{self.prefix}:alive:{process_key}"
 
     @staticmethod
@@ -86,7 +86,7 @@ class Keys:
 
     @property
     def live_and_streams(self) -> list[str]:
-        """The keys passed to every script on live messages: `live`, then each pool's stream."""
+        """The keys for Lua scripts that handle job messages: `live`, then each pool's stream."""
         return [self.live, *(self.stream(pool) for pool in Pool)]
 
 

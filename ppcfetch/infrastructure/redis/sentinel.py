@@ -27,7 +27,7 @@ def sentinel_pool(url: str, **options: Any) -> SentinelConnectionPool:
     Raises: ConfigurationError, whose message omits the URL.
     """
     try:
-        hosts, name, url_options = _parse(url)
+        hosts, name, url_options = _parse_sentinel_url(url)
     except ValueError:
         raise ConfigurationError(f"the Redis address cannot be read: use {_EXAMPLE}") from None
     timeout = min(options["socket_connect_timeout"], MAX_TIMEOUT_SECONDS)
@@ -40,15 +40,15 @@ def sentinel_pool(url: str, **options: Any) -> SentinelConnectionPool:
         "socket_connect_timeout": timeout,
     }
     sentinels = Sentinel(hosts, sentinel_kwargs=sentinel_options)
-    return _Pool(name, sentinels, **options, **url_options)  # type: ignore[no-untyped-call]
+    return _SentinelPool(name, sentinels, **options, **url_options)  # type: ignore[no-untyped-call]
 
 
-def _parse(url: str) -> tuple[list[tuple[str, int]], str, dict[str, Any]]:
+def _parse_sentinel_url(url: str) -> tuple[list[tuple[str, int]], str, dict[str, Any]]:
     """Return the sentinels, the primary's name and the driver's arguments. Raises: ValueError."""
     scheme, _, after_scheme = url.partition("://")
     before_query, _, query = after_scheme.partition("?")
     login, _, location = before_query.rpartition("@")
-    host_list, name, *database = location.rstrip("/").split("/")
+    host_list, name, *path_rest = location.rstrip("/").split("/")
     if not name or "/" in login or "#" in login:
         raise ValueError
     hosts = []
@@ -57,14 +57,14 @@ def _parse(url: str) -> tuple[list[tuple[str, int]], str, dict[str, Any]]:
         if not host.hostname:
             raise ValueError
         hosts.append((host.hostname, host.port or DEFAULT_PORT))
-    number = int("/".join(database) or 0)  # This also rejects any further parts of the path.
+    database = int("/".join(path_rest) or 0)  # This also rejects any further parts of the path.
     # Let the driver parse the credentials and options, from a URL with a dummy host.
-    url_options = parse_url(f"redis://{login}@primary/{number}?{query}")  # type: ignore[no-untyped-call]
+    url_options = parse_url(f"redis://{login}@primary/{database}?{query}")  # type: ignore[no-untyped-call]
     del url_options["host"]
     return hosts, unquote(name), url_options | {"ssl": scheme.startswith("rediss")}
 
 
-class _Pool(SentinelConnectionPool):
+class _SentinelPool(SentinelConnectionPool):
     def get_connection(self, *args: Any, **options: Any) -> Any:
         """Return a connection. Replace the driver's error, which dumps all client arguments."""
         try:

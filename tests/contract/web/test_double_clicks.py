@@ -128,7 +128,7 @@ def test_redis_holds_no_secret_and_nothing_for_good(site, client):
 
 
 def test_an_answer_is_forgotten_after_its_time(site, client):
-    brief = FormResponseCache(client, Keys(), life=timedelta(milliseconds=50))
+    brief = FormResponseCache(client, Keys(), ttl=timedelta(milliseconds=50))
     ada = site.variant(replace(site.services, form_responses=brief)).signed_in()
     form = turning_on(ada)
     ada.post(SETUP, data=form)
@@ -148,7 +148,7 @@ def test_a_changed_answer_is_not_believed(client):
 
 
 def test_the_wait_for_a_first_copy_that_never_finishes_has_an_end(client):
-    answers = FormResponseCache(client, Keys(), life=timedelta(days=1), patience=timedelta(0))
+    answers = FormResponseCache(client, Keys(), ttl=timedelta(days=1), patience=timedelta(0))
 
     assert [answers.claim(KEY), answers.claim(KEY)] == [None, None]
 

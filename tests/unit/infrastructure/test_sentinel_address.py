@@ -7,7 +7,9 @@ from ppcfetch.infrastructure.redis.connections import REDIS_TIMEOUT, make_pool
 
 
 def pool_of(rest):
-    return make_pool(f"redis+sentinel://{rest}", answer=REDIS_TIMEOUT, connecting=REDIS_TIMEOUT)
+    return make_pool(
+        f"redis+sentinel://{rest}", timeout=REDIS_TIMEOUT, connect_timeout=REDIS_TIMEOUT
+    )
 
 
 def test_redis_and_sentinels_each_get_their_own_login():
