@@ -36,6 +36,16 @@ _MAX_LABEL_LENGTH = 63
 _LABEL = r"(?!..--)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
 _ASCII_NAME_PATTERN = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 """A name of letters, digits and hyphens that needs no IDNA encoding."""
+_SCRIPT_NEUTRAL = frozenset({"DIGIT", "HYPHEN-MINUS", "MIDDLE", "COMBINING"})
+_JAPANESE_SCRIPTS = frozenset({"CJK", "IDEOGRAPHIC", "HIRAGANA", "KATAKANA", "KATAKANA-HIRAGANA"})
+"""Japanese mixes these scripts within a word, so they count as one."""
+_LATIN_LOOKALIKES = frozenset(
+    # Cyrillic, then Greek, then Armenian letters that most fonts draw as Latin ones.
+    "\u0430\u0431\u0432\u0433\u0435\u043a\u043c\u043d\u043e\u043f\u0440\u0441\u0442\u0443\u0445"
+    "\u044a\u044c\u0455\u0456\u0458\u0461\u0475\u04bb\u04bd\u04cf\u0501\u051b\u051d"
+    "\u03b1\u03b3\u03b9\u03ba\u03bd\u03bf\u03c1\u03c4\u03c5\u03c7"
+    "\u0561\u0563\u0566\u0570\u0578\u057d\u0581\u0585"
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,19 +110,19 @@ def subdomain_in(text: str) -> str | None:
 
 
 def _extract_host(text: str) -> str:
-    """Return the host in a name or a link."""
     text = unwrapped(_PREFIX_PATTERN.sub("", text.strip().strip(_STRIP_CHARS).strip()))
     if not text:
         raise InvalidDomain(_("Type a domain, such as example.com."))
     if _CONTROL_PATTERN.search(text):
         raise InvalidDomain(_("A domain cannot contain control characters."))
-    link = _HTTP_PATTERN.match(text)
-    after_scheme = text[link.end() :] if link else text
-    if not link and (scheme := _SCHEME_PATTERN.match(text)) and text.startswith("//", scheme.end()):
+    http_prefix = _HTTP_PATTERN.match(text)
+    scheme = _SCHEME_PATTERN.match(text)
+    if not http_prefix and scheme and text.startswith("//", scheme.end()):
         raise _scheme_error(scheme[1])
+    after_scheme = text[http_prefix.end() :] if http_prefix else text
     authority = re.split(r"[/\\?#]", after_scheme, maxsplit=1)[0]
     _user, at, server = authority.rpartition("@")
-    if at and not link:
+    if at and not http_prefix:
         raise _email_error(server)
     return _without_port(server)
 
@@ -164,9 +174,7 @@ def _describe_invalid_host(host: str) -> str:
         if "-" in (label[0], label[-1]):
             message = _("“{}” is not a valid domain name: “{}” begins or ends with a hyphen.")
             return message.format(name, part)
-        if not all(
-            char.isalnum() or char == "-" or unicodedata.category(char)[0] == "M" for char in label
-        ):
+        if not all(map(_is_label_character, label)):
             message = _(
                 "“{}” is not a valid domain name: “{}” may have only letters, digits and hyphens."
             )
@@ -174,15 +182,23 @@ def _describe_invalid_host(host: str) -> str:
     return _("“{}” is not a valid domain name.").format(name)
 
 
+def _is_label_character(char: str) -> bool:
+    is_combining_mark = unicodedata.category(char).startswith("M")
+    return char.isalnum() or char == "-" or is_combining_mark
+
+
 def _idna_encode(host: str) -> str:
     # Nearly all lines of a long list are plain names, and idna would take most of the time.
     ascii_host = host.lower() if host.isascii() else ""
     if len(ascii_host) <= _MAX_NAME_LENGTH and _ASCII_NAME_PATTERN.fullmatch(ascii_host):
         return ascii_host
-    labels = unicodedata.normalize("NFKC", host).replace("\u3002", ".").split(".")
+    labels = (
+        unicodedata.normalize("NFKC", host).replace("\N{IDEOGRAPHIC FULL STOP}", ".").split(".")
+    )
+    # Drop DNS record prefixes: _dmarc.shop.example becomes shop.example.
     prefix_length = max((n for n, label in enumerate(labels, 1) if "_" in label), default=0)
     if prefix_length and _suffixes().privatesuffix(".".join(labels[prefix_length:])):
-        labels = labels[prefix_length:]  # drop DNS record prefixes such as _dmarc
+        labels = labels[prefix_length:]
     if max(map(len, labels)) > _MAX_LABEL_LENGTH:
         raise UnicodeError("idna takes long to refuse a long label")
     return idna.encode(".".join(labels), uts46=True).decode("ascii").removesuffix(".")
@@ -236,26 +252,6 @@ def _excerpt(text: str) -> str:
     return "".join(char if char.isprintable() else "?" for char in short)
 
 
-_SCRIPT_NEUTRAL = frozenset({"DIGIT", "HYPHEN-MINUS", "MIDDLE", "COMBINING"})
-
-_SCRIPT_GROUPS = {
-    "CJK": "EAST",
-    "IDEOGRAPHIC": "EAST",
-    "HIRAGANA": "EAST",
-    "KATAKANA": "EAST",
-    "KATAKANA-HIRAGANA": "EAST",
-}
-"""Scripts that Japanese mixes, by the first word of a character's Unicode name."""
-
-_LATIN_LOOKALIKES = frozenset(
-    # Cyrillic, then Greek, then Armenian letters that most fonts draw as Latin ones.
-    "\u0430\u0431\u0432\u0433\u0435\u043a\u043c\u043d\u043e\u043f\u0440\u0441\u0442\u0443\u0445"
-    "\u044a\u044c\u0455\u0456\u0458\u0461\u0475\u04bb\u04bd\u04cf\u0501\u051b\u051d"
-    "\u03b1\u03b3\u03b9\u03ba\u03bd\u03bf\u03c1\u03c4\u03c5\u03c7"
-    "\u0561\u0563\u0566\u0570\u0578\u057d\u0581\u0585"
-)
-
-
 def _is_safe_to_display(label: str) -> bool:
     """Return whether a label has one script and cannot be mistaken for a Latin one.
 
@@ -267,5 +263,6 @@ def _is_safe_to_display(label: str) -> bool:
 
 
 def _script(char: str) -> str:
-    word = unicodedata.name(char, "UNNAMED").split(" ", 1)[0]
-    return _SCRIPT_GROUPS.get(word, word)
+    """Return a character's script: the first word of its Unicode name, such as CYRILLIC."""
+    script = unicodedata.name(char, "UNNAMED").split(" ", 1)[0]
+    return "JAPANESE" if script in _JAPANESE_SCRIPTS else script

@@ -23,14 +23,16 @@ _PROOFPOINT = r"urldefense\.(?:proofpoint\.com|com|us)/"
 _MIMECAST = r"mimecast(?:protect)?\.com/s/"
 _AD_CLICK = rf"(?:googleadservices\.com/pagead|{_GOOGLE})/aclk"
 _GOOGLE_REDIRECT = (
-    rf"{_GOOGLE}(?::443)?/(?:(?:\w+/){{0,2}}(?:url|goto|i?a?clk|imgres|interstitial|share\.google)/?\?"
-    r"|(?:grounding-api-redirect|amp|goto)/.)|news\.google\.com/(?:rss/)?(?:articles|read)/"
+    rf"{_GOOGLE}(?::443)?/(?:"
+    r"(?:\w+/){0,2}(?:url|goto|i?a?clk|imgres|interstitial|share\.google)/?\?"  # /url?TOKEN
+    r"|(?:grounding-api-redirect|amp|goto)/.)"  # /goto/TOKEN
+    r"|news\.google\.com/(?:rss/)?(?:articles|read)/"
 )
 _AD_SERVER = r"(?:doubleclick|dartsearch)\.net/"
 _BING_AD = r"bing\.com/acli?c?k"
 _CHECK_POINT = r"(?:protect\.checkpoint\.com|url\.avanan\.click)/v"
 _FIREEYE = r"protect\d?\.fireeye\.com/(?:v1/)?url"
-_ARCHIVE = r"adstransparency\.google\.com/"
+_AD_ARCHIVE = r"adstransparency\.google\.com/"
 
 
 def _compile_link(pattern: str) -> re.Pattern[str]:
@@ -38,8 +40,9 @@ def _compile_link(pattern: str) -> re.Pattern[str]:
 
 
 def _query(endpoint: str, parameter: str) -> str:
-    """Build a regex that matches a URL at `endpoint` and captures a query parameter's value."""
-    return rf"{endpoint}[^?#]*\?(?:[^#]*?&(?:amp;)?)??(?:{parameter})=([^&#\s]+)"
+    """Build a regex that captures `VALUE` in a URL such as `endpoint?a=1&parameter=VALUE`."""
+    earlier_parameters = r"(?:[^#]*?&(?:amp;)?)??"  # A link copied from HTML has &amp; for &.
+    return rf"{endpoint}[^?#]*\?{earlier_parameters}(?:{parameter})=([^&#\s]+)"
 
 
 def _decode_google(target: str) -> str:
@@ -67,7 +70,9 @@ def _decode_host(label: str) -> str:
 
 
 # Each regex captures a wrapper's encoded destination, and maps to the function that decodes it.
+# `str` marks a destination that is not encoded. The first matching regex wins.
 _DECODERS: dict[str, Callable[[str], str]] = {
+    # Search results and ad clicks.
     _query(f"{_GOOGLE}/(?:url|interstitial)", "url"): _decode_google,
     _query(f"{_GOOGLE}/url", "q"): _decode_google,
     _query(f"{_GOOGLE}/goto", "(?:url|q)(?==https?[:%])"): _decode_google,
@@ -76,7 +81,8 @@ _DECODERS: dict[str, Callable[[str], str]] = {
     _query(_AD_SERVER, "ds_dest_url|adurl"): unquote,
     rf"{_AD_SERVER}[^?]*\?(https?[:%].+)": unquote,
     _query(_BING_AD, "u"): lambda target: unquote(_decode_base64(target)),
-    _query(_ARCHIVE, "domain"): unquote,
+    _query(_AD_ARCHIVE, "domain"): unquote,
+    # Mail filters and trackers.
     _query(_SAFE_LINKS, "url"): unquote,
     _query(r"teams\.cdn\.office\.net/evergreen-assets/safelinks/", "url"): unquote,
     _query(f"{_PROOFPOINT}v1/", "u"): unquote,
@@ -90,12 +96,14 @@ _DECODERS: dict[str, Callable[[str], str]] = {
     _query(_FIREEYE, "u"): unquote,
     r"awstrack\.me/L0/([^/]+)": unquote,
     r"secure-web\.cisco\.com/[^/]+/(http.+)": unquote,
+    # Social sites and other search engines.
     _query(r"(?:facebook\.com/l\.php|l\.instagram\.com/)", "u"): unquote,
     _query(r"linkedin\.com/(?:redir|safety)/", "url"): unquote,
     _query(r"youtube\.com/redirect", "q"): unquote,
     _query(r"slack-redir\.net/link", "url"): unquote,
     _query(r"duckduckgo\.com/l/", "uddg"): unquote,
     _query(r"bing\.com/ck/a", "u"): _decode_base64,
+    # Cached, translated and archived copies of a page.
     rf"{_GOOGLE}/amp/s/(.+)": str,
     r"cdn\.ampproject\.org/[cv]/(?:s/)?(.+)": str,
     _query(rf"translate\.{_GOOGLE}/", "u"): unquote,
@@ -110,8 +118,9 @@ hubs.li hubs.ly ift.tt is.gd j.mp lnkd.in onelink.me ow.ly page.link qrco.de rb.
 search.app share.google short.gy shorturl.at t.cn t.co t.ly t1p.de tiny.cc tinyurl.com trib.al v.gd
 vk.cc wp.me
 """
+_SHORTENER_HOSTS = "|".join(map(re.escape, _SHORTENERS.split()))
 _OPAQUE_REDIRECT_PATTERN = _compile_link(
-    rf"(?:{'|'.join(map(re.escape, _SHORTENERS.split()))})/[\w-]"
+    rf"(?:{_SHORTENER_HOSTS})/[\w-]"
     rf"|{_AD_SERVER}\w|{_BING_AD}|{_CHECK_POINT}|{_FIREEYE}|(?<=\.)translate\.goog/"
     r"|list-manage\.com/track/|sendgrid\.net/(?:ls|wf)/click|hubspotlinks\.com/\w"
     rf"|{_SAFE_LINKS}|{_PROOFPOINT}v|{_MIMECAST}|{_AD_CLICK}|{_GOOGLE_REDIRECT}"
@@ -119,12 +128,14 @@ _OPAQUE_REDIRECT_PATTERN = _compile_link(
     r"|bing\.com/ck/|duckduckgo\.com/(?:l/|y\.js)|r\.search\.yahoo\.com/.|baidu\.com/link\?"
     r"|facebook\.com/l\.php|youtube\.com/redirect|linkedin\.com/(?:redir/|safety/go|slink)"
 )
-"""Redirects whose target only their own server knows."""
-_ADVERTISER_PAGE_PATTERN = _compile_link(f"{_ARCHIVE}advertiser/")
-_ARCHIVE_SEARCH_PATTERN = _compile_link(rf"{_ARCHIVE}[^?#]*\?.")
+"""Redirects that remain after unwrapping, because only their own server knows the destination."""
+_ADVERTISER_PAGE_PATTERN = _compile_link(f"{_AD_ARCHIVE}advertiser/")
+_ARCHIVE_SEARCH_PATTERN = _compile_link(rf"{_AD_ARCHIVE}[^?#]*\?.")
 _HOST_BEFORE_QUERY = re.compile(r"\A(?:https?://)?[\w.:-]+(?=\?)", re.IGNORECASE)
 _EMBEDDED_URL_PATTERN = re.compile(
+    # A URL as the value of any parameter, or after a separator: ?next=https://shop.example
     r"(?:(?P<name>[\w.-]{1,40})=|[/?#*_])(?P<address>https?://[^/?#&;*\s]+)"
+    # A bare host in a parameter that usually holds a destination: ?to=shop.example
     r"|[?&](?:url|u|to|dest|destination|target|redirect)=(?://)?(?P<host>[\w-]+\.[^/?#&;\s]+)",
     re.IGNORECASE,
 )
@@ -159,14 +170,19 @@ def unwrapped(link: str) -> str:
 def innermost_link(link: str) -> str:
     """Return a link without its wrappers. Raises: InvalidDomain if one is damaged."""
     for _depth in range(MAX_DEPTH):
-        url = _add_root_slash(link)
-        for pattern, decode in _WRAPPERS:
-            if match := pattern.match(url):
-                link = decode(match[1])
-                break
-        else:
+        destination = _unwrap_once(link)
+        if destination is None:
             break
+        link = destination
     return link
+
+
+def _unwrap_once(link: str) -> str | None:
+    url = _add_root_slash(link)
+    for pattern, decode in _WRAPPERS:
+        if match := pattern.match(url):
+            return decode(match[1])
+    return None
 
 
 def embedded_urls(link: str) -> Iterator[str]:

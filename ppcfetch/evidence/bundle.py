@@ -118,12 +118,10 @@ def _write_ads(
             if page == 1:
                 first_page = records
             else:
-                yield from zip_stream.add_file(
-                    _page_path(page), render(page=page, records=records, root="../")
-                )
-        yield from zip_stream.add_file(
-            _page_path(1), render(page=1, records=first_page, root="", totals=totals)
-        )
+                html = render(page=page, records=records, root="../")
+                yield from zip_stream.add_file(_page_path(page), html)
+        index_html = render(page=1, records=first_page, root="", totals=totals)
+        yield from zip_stream.add_file(_page_path(1), index_html)
         yield from zip_stream.add(ads_csv.member)
         if versions_csv.member.size:
             yield from zip_stream.add(versions_csv.member)

@@ -24,7 +24,7 @@ _SELECT_MAX_AD_COUNT = text(
     "SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser"
 )
 
-# One row, with the fields of `EvidenceGaps` that follow `advertiser_id`, in the same order.
+# One row, whose columns are fields of `EvidenceGaps`.
 _SELECT_GAPS = text(f"""
 WITH per_ad AS MATERIALIZED (
     -- One row per ad, merged over the domains that it is stored under.
@@ -48,18 +48,20 @@ WITH per_ad AS MATERIALIZED (
         AND (CAST(:chosen AS text[]) IS NULL OR creative_id = ANY(CAST(:chosen AS text[])))
     GROUP BY creative_id
 )
-SELECT count(*) FILTER (WHERE is_unread), count(*) FILTER (WHERE lacks_countries),
-    count(*) FILTER (WHERE content_requested OR (countries_requested AND lacks_countries)),
+SELECT count(*) FILTER (WHERE is_unread) AS unread,
+    count(*) FILTER (WHERE lacks_countries) AS without_countries,
+    count(*) FILTER (WHERE content_requested OR (countries_requested AND lacks_countries))
+        AS under_way,
     ARRAY(
         SELECT ARRAY[domain, creative_id] FROM per_ad WHERE is_unread AND NOT content_requested
         ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
-    ),
+    ) AS next_unread,
     ARRAY(
         SELECT creative_id FROM per_ad
         WHERE lacks_countries AND NOT countries_requested AND NOT countries_failed
         ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
-    ),
-    count(*) FILTER (WHERE lacks_countries AND countries_failed)
+    ) AS next_countries,
+    count(*) FILTER (WHERE lacks_countries AND countries_failed) AS failed
 FROM per_ad
 """)
 
@@ -93,7 +95,8 @@ def read_gaps(
 ) -> EvidenceGaps:
     """Return the gaps in all of an advertiser's ads, or only in the creative IDs `ads`."""
     parameters = {"advertiser": advertiser_id, "chosen": None if ads is None else list(ads)}
-    return EvidenceGaps(advertiser_id, *connection.execute(_SELECT_GAPS, parameters).one())
+    row = connection.execute(_SELECT_GAPS, parameters).one()
+    return EvidenceGaps(advertiser_id, **row._asdict())
 
 
 def request_unread(gaps: EvidenceGaps, content: ContentRequests, user_id: int) -> None:
@@ -107,9 +110,8 @@ def request_unread(gaps: EvidenceGaps, content: ContentRequests, user_id: int) -
     for targets_done, (target, ads) in enumerate(ads_by_target.items()):
         try:
             for start in range(0, len(ads), MAX_OPENED_ADS):
-                content.request_ads(
-                    DomainName(target), ads[start : start + MAX_OPENED_ADS], user_id
-                )
+                batch = ads[start : start + MAX_OPENED_ADS]
+                content.request_ads(DomainName(target), batch, user_id)
         except NotAllowedNow:
             if targets_done:
                 return

@@ -1,16 +1,16 @@
 """Decide which ad pictures are *kept*, that is, exempt from pruning when storage is full.
 
-A user pins pictures in these ways, which use up their quota of `MAX_KEPT_PICTURES` in this order:
+A user pins pictures in three ways. The pins fill a quota of `MAX_KEPT_PICTURES` in this order:
 
-1. Marking an advertiser as "somebody else" (not a domain's owner or partner). This lasts as long as
-   the mark, even if the user is disabled or deleted. Marking a look-alike domain pins the pictures
-   of its advertisers for as long as the brand alert exists.
-2. Saving an ad, for as long as the ad stays in its list.
-3. Sharing a report by secret link, until the link ends.
+1. *Marking* an advertiser as "somebody else" (not a domain's owner or partner) pins all its
+   pictures, even after the user is disabled or deleted. Marking a look-alike domain pins the
+   pictures of its advertisers, for as long as the brand alert that found it exists.
+2. Saving an ad pins its pictures while the ad stays in its list.
+3. Sharing a report by secret link pins its pictures until the link ends.
 
-Anybody may register, so only operators' marks on advertisers are unlimited; their marks on
-look-alike domains are not. Kept pictures do not count towards the storage limit; otherwise they
-could evict every new picture before its text is read.
+The quota exists because anybody may register. Only an operator's mark on an advertiser is exempt.
+Kept pictures do not count towards the storage limit; otherwise they could evict every new picture
+before its text is read.
 """
 
 from dataclasses import dataclass
@@ -23,7 +23,6 @@ from ppcfetch.lists.user_data import LIST_OWNERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT_PICTURES = 10_000
-"""The quota of pictures per user. Earlier marks have priority, and within a mark older pictures."""
 _MARKS_SQL = f"{MARKED_OTHER} UNION ALL {LOOK_ALIKE_ADVERTISERS_SQL}"
 
 # Ads saved by a deleted user count towards the quota of the list's owner.
@@ -48,7 +47,7 @@ def _pins_sql(user_filter: str) -> str:
         -- The advertisers that each user has marked.
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
         FROM ({_MARKS_SQL}) marked WHERE {user_filter} GROUP BY set_by, advertiser_id
-    ), shown AS (
+    ), marked_pictures AS (
         -- Their current and replaced pictures. OFFSET 0 forces a lookup per advertiser and domain.
         SELECT advertiser_id, picture FROM domain_advertisers advertised
         CROSS JOIN LATERAL (
@@ -63,7 +62,7 @@ def _pins_sql(user_filter: str) -> str:
     ), pins AS (
         -- Pins by a mark, for which saved_id is NULL.
         SELECT set_by, by_operator, set_at, advertiser_id, NULL AS saved_id, picture
-        FROM marks JOIN shown USING (advertiser_id)
+        FROM marks JOIN marked_pictures USING (advertiser_id)
         UNION ALL
         -- Pins by a saved ad, for which saved_id is the ID of the ad.
         SELECT set_by, false, saved_at, advertiser_id, creative_id, picture
@@ -81,11 +80,13 @@ def _pins_sql(user_filter: str) -> str:
         SELECT set_by, false, 'infinity', advertiser_id, '', picture
         FROM ({_REPORT_PICTURES_SQL}) linked WHERE {user_filter}
     )
-    SELECT set_by, by_operator, advertiser_id, saved_id, picture, by_operator OR row_number() OVER (
+    SELECT set_by, by_operator, advertiser_id, saved_id, picture,
+        by_operator OR row_number() OVER quota_order <= {MAX_KEPT_PICTURES} AS is_kept
+    FROM pins JOIN pictures ON hash = picture
+    WINDOW quota_order AS (  -- Marks come first, then the earliest pin, then the oldest picture.
         PARTITION BY set_by, by_operator
         ORDER BY saved_id IS NOT NULL, set_at, advertiser_id, stored_at, picture
-    ) <= {MAX_KEPT_PICTURES} AS is_kept
-    FROM pins JOIN pictures ON hash = picture
+    )
     """
 
 

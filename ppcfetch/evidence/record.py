@@ -104,7 +104,9 @@ def merge_ad_rows(rows: Sequence[Row[Any]], replaced: Iterable[AdSnapshot]) -> A
     content, *earlier = _distinct_versions(versions)
     domains, origin = _landing_domains(rows, content)
     details = AdDetails.from_json(latest.details or {})
-    searched_countries = {code: Exposure() for code in latest.countries or ()}
+    # Searches by country give only the codes, so the ad's details take precedence.
+    countries = {code: Exposure() for code in latest.countries or ()}
+    countries.update(details.countries or {})
     return AdRecord(
         advertiser_id=latest.advertiser_id,
         creative_id=latest.creative_id,
@@ -120,7 +122,7 @@ def merge_ad_rows(rows: Sequence[Row[Any]], replaced: Iterable[AdSnapshot]) -> A
         tried_at=latest.read_at,
         content=content,
         earlier=earlier,
-        countries=dict(sorted({**searched_countries, **(details.countries or {})}.items())),
+        countries=dict(sorted(countries.items())),
         countries_at=latest.details_at,
         payer=details.payer,
         platforms=sorted({name for row in rows for name in row.platforms or ()}),
@@ -156,20 +158,17 @@ def _earlier_versions(row: Row[Any], replaced: Iterable[AdSnapshot]) -> list[AdS
     pictures = {version.until: version for version in replaced}
     versions = []
     for entry in row.earlier or ():
-        until, captured = datetime.fromisoformat(entry["until"]), entry.get("captured_at")
-        versions.append(
-            replace(
-                pictures.pop(until, AdSnapshot(until=until)),
-                words=_parse_words(entry),
-                source=entry.get("words_from") and TextOrigin(entry["words_from"]),
-                captured_at=captured and datetime.fromisoformat(captured),
-            )
+        until = datetime.fromisoformat(entry["until"])
+        source, captured = entry.get("words_from"), entry.get("captured_at")
+        version = replace(
+            pictures.pop(until, AdSnapshot(until=until)),
+            words=_parse_words(entry),
+            source=source and TextOrigin(source),
+            captured_at=captured and datetime.fromisoformat(captured),
         )
-    return sorted(
-        [*versions, *pictures.values()],
-        key=lambda version: version.until or _MIN_TIME,
-        reverse=True,
-    )
+        versions.append(version)
+    versions.extend(pictures.values())  # These pictures were replaced while the text stayed.
+    return sorted(versions, key=lambda version: version.until or _MIN_TIME, reverse=True)
 
 
 def _distinct_versions(versions: Sequence[AdSnapshot]) -> Iterator[AdSnapshot]:

@@ -5,7 +5,7 @@ Results are streamed in batches, so memory use does not depend on the number of 
 
 from collections import defaultdict
 from collections.abc import Generator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 
 from sqlalchemy import Connection, text
@@ -24,10 +24,10 @@ advertiser_id = :advertiser AND (CAST(:creative AS text) IS NULL OR creative_id 
 """
 
 _SELECT_SUBJECT = text(f"""
-SELECT name, hidden, now() AS read_at,
+SELECT name, hidden AS is_hidden, now() AS read_at,
     (SELECT count(DISTINCT creative_id) FROM ads WHERE {_AD_FILTER_SQL}) AS ads,
     (SELECT checked_at FROM domains WHERE domain = :advertiser) AS checked_at,
-    legal_name, verified, political, profile_at
+    legal_name, verified AS is_verified, political AS is_political, profile_at
 FROM advertisers WHERE advertiser_id = :advertiser
 """)
 
@@ -36,7 +36,7 @@ SELECT creative_id FROM ads WHERE {_AD_FILTER_SQL}
 GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id
 """)
 
-# When the check with the ID {0} ran. `fetch_times` covers deleted checks.
+# When the check with the ID {0} ran. `fetch_times` keeps the times of deleted checks.
 _CHECK_TIME_SQL = """coalesce(
     (SELECT coalesce(finished_at, started_at) FROM fetches WHERE id = {0}),
     (SELECT finished_at FROM fetch_times WHERE fetch_id = {0})
@@ -45,7 +45,7 @@ _CHECK_TIME_SQL = """coalesce(
 # One row per ad and domain, with the ad's content and details. OFFSET 0 forces a lookup per ad,
 # even if the planner has no statistics for this advertiser yet.
 _SELECT_AD_ROWS = text(f"""
-SELECT ad.*, content.*, page.*, {_CHECK_TIME_SQL.format("first_fetch_id")} AS first_found_at,
+SELECT ad.*, content.*, extra.*, {_CHECK_TIME_SQL.format("first_fetch_id")} AS first_found_at,
     {_CHECK_TIME_SQL.format("last_fetch_id")} AS last_found_at
 FROM unnest(CAST(:creatives AS text[])) AS wanted (id)
 CROSS JOIN LATERAL (
@@ -63,7 +63,7 @@ LEFT JOIN LATERAL (
     SELECT details, read_at AS details_at FROM ad_details
     WHERE advertiser_id = :advertiser AND creative_id = wanted.id
     OFFSET 0
-) page ON true
+) extra ON true
 ORDER BY ad.domain
 """)
 
@@ -130,21 +130,19 @@ def read_subject(
         raise NotFound(
             f"{what} of {advertiser_id} is stored; `ppcfetch fetch {advertiser_id}` reads its ads"
         )
-    subject = EvidenceSubject(advertiser_id, creative_id, *row)
-    return replace(
-        subject, choice=choice, extent=read_extent(connection, DomainName(advertiser_id))
+    extent = read_extent(connection, DomainName(advertiser_id))
+    return EvidenceSubject(
+        advertiser_id, creative_id, choice=choice, extent=extent, **row._asdict()
     )
 
 
 def read_records(
-    connection: Connection, subject: EvidenceSubject, count: int
+    connection: Connection, subject: EvidenceSubject, batch_size: int
 ) -> Generator[list[AdRecord]]:
-    """Yield each ad once, in batches of `count`, the most recently shown first."""
-    options = {"yield_per": count}
-    with connection.execute(
-        _SELECT_CREATIVE_IDS, _subject_parameters(subject), execution_options=options
-    ) as result:
-        for creatives in result.scalars().partitions(count):
+    """Yield each ad once, in batches, the most recently shown first."""
+    streamed = _SELECT_CREATIVE_IDS.execution_options(yield_per=batch_size)
+    with connection.execute(streamed, _subject_parameters(subject)) as result:
+        for creatives in result.scalars().partitions(batch_size):
             yield _read_batch(connection, subject, creatives)
 
 
@@ -152,10 +150,8 @@ def read_pictures(
     connection: Connection, subject: EvidenceSubject
 ) -> Generator[tuple[bytes, bytes]]:
     """Yield the hash and the body of each picture once."""
-    options = {"yield_per": PICTURE_BATCH_SIZE}
-    with connection.execute(
-        _SELECT_PICTURES, _subject_parameters(subject), execution_options=options
-    ) as result:
+    streamed = _SELECT_PICTURES.execution_options(yield_per=PICTURE_BATCH_SIZE)
+    with connection.execute(streamed, _subject_parameters(subject)) as result:
         for row in result:
             yield row.hash, row.body
 
@@ -167,7 +163,8 @@ def _subject_parameters(subject: EvidenceSubject) -> dict[str, object]:
 def _parameters(
     advertiser: str, creative: str | None, choice: BrandAds | None
 ) -> dict[str, object]:
-    return {"advertiser": advertiser, "creative": creative, "chosen": choice and list(choice.ads)}
+    chosen = list(choice.ads) if choice else None
+    return {"advertiser": advertiser, "creative": creative, "chosen": chosen}
 
 
 def _read_batch(

@@ -23,6 +23,12 @@ _MAX_16, _MAX_32 = 0xFFFF, 0xFFFF_FFFF
 _VERSION, _VERSION_64 = 20, 45  # ZIP format 2.0, and 4.5 for ZIP64.
 _MADE_ON_UNIX = 3 << 8 | _VERSION_64
 _FILE_MODE = (S_IFREG | 0o644) << 16
+_ZIP64_EXTRA_TAG = 1
+_ZIP64_END_SIZE = 44  # The bytes that follow the record's signature and size fields.
+
+# The signature of each kind of record. Section 4.3 of PKWARE's APPNOTE.TXT has the layouts.
+_LOCAL_HEADER, _DIRECTORY_ENTRY, _END = b"PK\3\4", b"PK\1\2", b"PK\5\6"
+_ZIP64_END, _ZIP64_LOCATOR = b"PK\6\6", b"PK\6\7"
 
 
 def scratch_file() -> IO[bytes]:
@@ -77,16 +83,9 @@ class ZipStream:
     def finish(self) -> Iterator[bytes]:
         """Yield the checksums and the central directory, without which the file does not open."""
         yield from self._write(self._checksums)
-        count, size, start = self._count, self._directory.tell(), self._offset
+        directory_size = self._directory.tell()
         yield from _read_blocks(self._directory)
-        if count >= _MAX_16 or start >= _MAX_32:
-            # Too large for a classic ZIP: add the ZIP64 end record and its locator.
-            yield pack("<4sQ2H2L", b"PK\6\6", 44, _MADE_ON_UNIX, _VERSION_64, 0, 0)
-            yield pack("<4Q", count, count, size, start)
-            yield pack("<4sLQL", b"PK\6\7", 0, start + size, 1)
-        count, size, start = min(count, _MAX_16), min(size, _MAX_32), min(start, _MAX_32)
-        # The classic end record. A field at its maximum tells readers to use the ZIP64 value.
-        yield pack("<4s4H2LH", b"PK\5\6", 0, 0, count, count, size, start, 0)
+        yield from _end_records(self._count, directory_size, start=self._offset)
 
     def close(self) -> None:
         """Delete the temporary files."""
@@ -98,19 +97,34 @@ class ZipStream:
         if member.deflate:
             member.scratch.write(member.deflate.flush())
         name, stored_size = member.name.encode("ascii"), member.scratch.tell()
-        zip64 = pack("<2HQ", 1, 8, self._offset) if self._offset >= _MAX_32 else b""
+        version, extra = _VERSION, b""
+        if self._offset >= _MAX_32:  # The offset needs 8 bytes, so it goes into an extra field.
+            version, extra = _VERSION_64, pack("<2HQ", _ZIP64_EXTRA_TAG, 8, self._offset)
         method = ZIP_DEFLATED if member.deflate else ZIP_STORED
-        # These fields are the same in the local header and the directory entry.
-        fields = pack("<5H", _VERSION_64 if zip64 else _VERSION, 0, method, self._time, self._date)
-        fields += pack("<3LH", member.crc, stored_size, member.size, len(name))
+        # These fields are the same in the local header and the directory entry. No flags are set.
+        common = pack("<5H", version, 0, method, self._time, self._date)
+        common += pack("<3LH", member.crc, stored_size, member.size, len(name))
         # Extra field length, comment length, disk, internal attributes, file mode, header offset.
-        tail = pack("<4H2L", len(zip64), 0, 0, 0, _FILE_MODE, min(self._offset, _MAX_32))
-        self._directory.write(b"PK\1\2" + pack("<H", _MADE_ON_UNIX) + fields + tail + name + zip64)
-        header = b"PK\3\4" + fields + pack("<H", 0) + name
+        tail = pack("<4H2L", len(extra), 0, 0, 0, _FILE_MODE, min(self._offset, _MAX_32))
+        made_by = pack("<H", _MADE_ON_UNIX)
+        self._directory.write(_DIRECTORY_ENTRY + made_by + common + tail + name + extra)
+        header = _LOCAL_HEADER + common + pack("<H", 0) + name  # The header has no extra field.
         self._offset += len(header) + stored_size
         self._count += 1
         yield header
         yield from _read_blocks(member.scratch)
+
+
+def _end_records(count: int, size: int, *, start: int) -> Iterator[bytes]:
+    """Yield the records that locate a central directory of `count` entries and `size` bytes."""
+    # Each count appears twice: for this disk, and in total. Zeros are disk numbers or no comment.
+    if count >= _MAX_16 or start >= _MAX_32:
+        yield _ZIP64_END + pack("<Q2H2L", _ZIP64_END_SIZE, _MADE_ON_UNIX, _VERSION_64, 0, 0)
+        yield pack("<4Q", count, count, size, start)
+        yield _ZIP64_LOCATOR + pack("<LQL", 0, start + size, 1)  # There is one disk.
+    # In the classic record, a field at its maximum tells readers to use the ZIP64 value.
+    count, size, start = min(count, _MAX_16), min(size, _MAX_32), min(start, _MAX_32)
+    yield _END + pack("<4H2LH", 0, 0, count, count, size, start, 0)
 
 
 def _read_blocks(file: IO[bytes]) -> Iterator[bytes]:
