@@ -78,19 +78,18 @@ ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new
     is_invitation = account_mail.is_invitation OR excluded.is_invitation,
     return_path = excluded.return_path, created_at = now(), due_at = now(), attempts = 0
 """)
-# Returns one due e-mail (`queued` below), and schedules its retry in advance: after 1, 2, 4, 8,
-# then every 15 minutes. A database restored as a rehearsal has the flag 'drill', and sends nothing.
+# Returns a due e-mail, and schedules its retry in advance: after 1, 2, 4, 8, then 15 minutes.
 _LEASE_NEXT_MAIL = text("""
 UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
-    + least(CAST(:first AS interval) * 2 ^ least(attempts, 10), CAST(:longest AS interval))
+    + least(CAST(:first_delay AS interval) * 2 ^ least(attempts, 10), CAST(:max_delay AS interval))
 WHERE id = (
     SELECT id FROM account_mail
     WHERE due_at <= clock_timestamp() AND created_at >= now() - CAST(:age AS interval)
-        AND NOT EXISTS (SELECT FROM facts WHERE name = 'drill')
+        AND NOT EXISTS (SELECT FROM facts WHERE name = 'drill')  -- A test restore sends nothing.
     ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
 )
 RETURNING id, email, is_new, is_invitation, attempts, change_id, created_at, return_path
-""").bindparams(first=FIRST_DELAY, longest=MAX_DELAY, age=GIVE_UP_AFTER)
+""").bindparams(first_delay=FIRST_DELAY, max_delay=MAX_DELAY, age=GIVE_UP_AFTER)
 _DELETE_MAIL = text("DELETE FROM account_mail WHERE id = :id")
 _SET_ERROR = text("UPDATE account_mail SET error = :error WHERE id = :id")
 _DELETE_OLD_MAIL = text(
@@ -101,15 +100,13 @@ SELECT error FROM account_mail
 WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY created_at LIMIT 1
 """)
 
-# Deletes old accounts that never got a password and have no valid link or queued e-mail. Their
-# `password_hash` is a marker: UNCONFIRMED after registering, INVITED after an invitation. It keeps
-# accounts that are disabled or have API keys or lists, registrations that were given a role, and
-# invited operators if no other operator could invite them again.
+# Deletes old accounts that never got a password. Their `password_hash` holds a marker instead.
 _DELETE_UNUSED_ACCOUNTS = text(f"""
 DELETE FROM users
 WHERE created_at < now() - CAST(:age AS interval) AND disabled_at IS NULL
     AND CASE password_hash
         WHEN '{UNCONFIRMED}' THEN NOT operator AND NOT colleague
+        -- An invited operator stays unless another operator could repeat the invitation.
         WHEN '{INVITED}' THEN NOT operator OR EXISTS (
             SELECT FROM users other WHERE other.operator AND other.disabled_at IS NULL
                 AND other.password_hash NOT IN ('{UNCONFIRMED}', '{INVITED}')
@@ -195,7 +192,7 @@ class AccountMail:
             refuse_if_outdated(connection)
             connection.execute(_DELETE_OLD_MAIL, {"age": GIVE_UP_AFTER})
         self._execute(_DELETE_UNUSED_ACCOUNTS, age=UNUSED_ACCOUNT_TTL)
-        self._changes.forget_old()
+        self._changes.delete_expired()
         self.send_due(send, site)
 
     def send_due(self, send: Callable[[Mail], None] | None, site: str) -> None:
@@ -206,17 +203,20 @@ class AccountMail:
     def _send_password_mail(
         self, queued: Row[Any], send: Callable[[Mail], None], site: str
     ) -> None:
-        log, account = structlog.get_logger(), self._find_or_register_account(queued)
+        log = structlog.get_logger()
+        account = self._find_or_register_account(queued)
         if account is None or account.is_disabled:
             self._execute(_DELETE_MAIL, id=queued.id)
             log.info("password_link.not_sent")
             return
-        # A retry must not revoke a link that an operator passed on, or that did arrive. And the
-        # "forgot password" form, which anybody can submit, must not revoke an invitation.
         is_invitation = queued.is_invitation
-        replace = queued.attempts == 1 and (is_invitation or account.password_hash != INVITED)
+        # A retry must not revoke a link that an operator passed on, or that did arrive.
+        is_retry = queued.attempts != 1
+        # The "forgot password" form, which anybody can submit, must not revoke an invitation.
+        keeps_invitation = account.password_hash == INVITED and not is_invitation
+        revokes_links = not (is_retry or keeps_invitation)
         link_ttl = invitation_ttl(account) if is_invitation else LINK_TTL
-        token = self._links.create(account.user.id, replace=replace, life=link_ttl)
+        token = self._links.create(account.user.id, replace=revokes_links, life=link_ttl)
         link = f"{site}/password/{token}"
         if queued.return_path:
             link += f"?{urlencode({'next': queued.return_path})}"
@@ -233,9 +233,9 @@ class AccountMail:
 
     def _send_address_mail(self, queued: Row[Any], send: Callable[[Mail], None], site: str) -> None:
         composed = self._changes.compose(queued.change_id, site)
-        error = (
-            None if composed is None else self._try_sending(queued, send, _build_mail(*composed))
-        )
+        error = None
+        if composed is not None:
+            error = self._try_sending(queued, send, _build_mail(*composed))
         if error is None:
             self._execute(_DELETE_MAIL, id=queued.id)
         else:
@@ -250,15 +250,12 @@ class AccountMail:
         except (MessageNotSent, MessageRefused) as failure:
             error = _TOKEN_PATTERN.sub("…", str(failure))
             with translate_db_errors(), self._engine.connect() as connection:
-                # A stored error raises an alarm, so store none for one recipient's bad mailbox.
-                server_error = (
-                    None if is_recipients_fault(connection, failure, queued.created_at) else error
-                )
-            self._execute(
-                _DELETE_MAIL if isinstance(failure, MessageRefused) else _SET_ERROR,
-                id=queued.id,
-                error=server_error,
-            )
+                is_bad_mailbox = is_recipients_fault(connection, failure, queued.created_at)
+            if isinstance(failure, MessageRefused):
+                self._execute(_DELETE_MAIL, id=queued.id)
+            else:
+                # A stored error raises an alarm, which one recipient's bad mailbox must not do.
+                self._execute(_SET_ERROR, id=queued.id, error=None if is_bad_mailbox else error)
             return error
         with translate_db_errors(), self._engine.begin() as connection:
             record_account_mail_sent(connection)
@@ -287,12 +284,14 @@ def read_mail_failure(engine: Engine) -> str | None:
 def _password_mail(
     account: UserAccount, link: str, link_ttl: timedelta, *, is_invitation: bool
 ) -> Mail:
-    is_new = account.password_hash == UNCONFIRMED
-    subject, template = (WELCOME_SUBJECT, WELCOME_TEXT) if is_new else (SUBJECT, TEXT)
     if is_invitation and account.invited_by:
         subject, template = _INVITED_BY_SUBJECT.format(sender=account.invited_by), _INVITED_BY_TEXT
     elif is_invitation:
         subject, template = INVITATION_SUBJECT, INVITATION_TEXT
+    elif account.password_hash == UNCONFIRMED:
+        subject, template = WELCOME_SUBJECT, WELCOME_TEXT
+    else:
+        subject, template = SUBJECT, TEXT
     body = template.format(link=link, time=duration(link_ttl), sender=account.invited_by)
     return _build_mail(account.user.email, subject, body, link)
 

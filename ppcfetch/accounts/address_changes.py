@@ -49,9 +49,9 @@ SELECT EXISTS (SELECT FROM users WHERE email = ANY(CAST(:spellings AS text[])) A
 """)
 _SET_LINK = text("""
 UPDATE address_changes
-SET token_hash = :token_hash, expires_at = clock_timestamp() + CAST(:life AS interval)
+SET token_hash = :token_hash, expires_at = clock_timestamp() + CAST(:ttl AS interval)
 WHERE id = :id
-""").bindparams(life=LINK_TTL)
+""").bindparams(ttl=LINK_TTL)
 _SELECT_NEW_EMAIL = text("""
 SELECT new_email FROM address_changes
 WHERE token_hash = :token_hash AND user_id = :user AND expires_at > clock_timestamp()
@@ -61,17 +61,17 @@ WITH links AS (DELETE FROM password_links WHERE user_id = :user)
 UPDATE users SET email = :new WHERE id = :user
 """)
 # Redirects an open invitation: drops the e-mail queued for the old address, and queues one for the
-# new. Affects no row if the account has a password (:unused lists the markers for having none).
+# new. Affects no row if the account has a password.
 _INVITE_AGAIN = text("""
 WITH invited AS (
     UPDATE users SET invitation_error = NULL
-    WHERE id = :user AND password_hash = ANY(:unused) RETURNING email
+    WHERE id = :user AND password_hash = ANY(:no_password) RETURNING email
 ), unsent AS (
     DELETE FROM account_mail WHERE email IN (SELECT email FROM invited) AND email <> :new
 )
 INSERT INTO account_mail (email, is_new, is_invitation) SELECT :new, false, true FROM invited
 ON CONFLICT (email) DO UPDATE SET is_invitation = true, created_at = now(), due_at = now()
-""").bindparams(unused=[*NO_PASSWORD])
+""").bindparams(no_password=[*NO_PASSWORD])
 _DELETE_EXPIRED_CHANGES = text("""
 DELETE FROM address_changes WHERE expires_at <= now()
     AND NOT EXISTS (SELECT FROM account_mail WHERE change_id = address_changes.id)
@@ -99,9 +99,8 @@ class AddressChanges:
         action = OperatorAction(user_target(user_id), AuditAction.CHANGE_ADDRESS)
         with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_LOCK_USER, {"user": user_id})
-            _apply_change(
-                connection, user_id, _address_for_token(connection, user_id, token), action
-            )
+            new_email = _address_for_token(connection, user_id, token)
+            _apply_change(connection, user_id, new_email, action)
 
     def change(self, user: User, new: EmailAddress, action: OperatorAction) -> None:
         """Change an address for an operator, without a confirmation. Raises: AddressTaken."""
@@ -130,16 +129,15 @@ class AddressChanges:
         link = f"{site}/account/address/{token}"
         return new, _CONFIRM_SUBJECT, _CONFIRM_TEXT.format(link=link, time=duration(LINK_TTL)), link
 
-    def forget_old(self) -> None:
+    def delete_expired(self) -> None:
         """Delete the changes that have neither a working link nor a waiting mail."""
         with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_DELETE_EXPIRED_CHANGES)
 
 
 def _address_for_token(connection: Connection, user_id: int, token: str) -> EmailAddress:
-    new_email = connection.scalar(
-        _SELECT_NEW_EMAIL, {"token_hash": token_hash(token), "user": user_id}
-    )
+    parameters = {"token_hash": token_hash(token), "user": user_id}
+    new_email = connection.scalar(_SELECT_NEW_EMAIL, parameters)
     if new_email is None:
         raise LinkExpired(_("This link has expired, was used already, or is for another account."))
     return EmailAddress(new_email)
@@ -155,9 +153,8 @@ def _replace_change(
     """Cancel a user's pending change, store the new change, and queue its e-mail."""
     old = connection.scalar(_LOCK_USER, {"user": user_id})
     connection.execute(_CANCEL_PENDING_CHANGE, {"user": user_id})
-    connection.execute(
-        _INSERT_CHANGE_AND_MAIL, {"user": user_id, "old": old, "new": new.text, "is_done": is_done}
-    )
+    change = {"user": user_id, "old": old, "new": new.text, "is_done": is_done}
+    connection.execute(_INSERT_CHANGE_AND_MAIL, change)
 
 
 def _apply_change(
@@ -167,11 +164,12 @@ def _apply_change(
     taken_error = AddressTaken(_("{} already has an account.").format(new_email.text))
     if _is_taken(connection, user_id, new_email):
         raise taken_error
-    # Notify the old address, unless the account was only an open invitation.
-    if not connection.execute(_INVITE_AGAIN, {"user": user_id, "new": new_email.text}).rowcount:
-        _replace_change(connection, user_id, new_email, is_done=True)
+    parameters = {"user": user_id, "new": new_email.text}
+    was_only_invited = connection.execute(_INVITE_AGAIN, parameters).rowcount
+    if not was_only_invited:
+        _replace_change(connection, user_id, new_email, is_done=True)  # Notifies the old address.
     try:
-        connection.execute(_SET_EMAIL, {"user": user_id, "new": new_email.text})
+        connection.execute(_SET_EMAIL, parameters)
     except exc.IntegrityError:  # somebody registered it at this very moment
         raise taken_error from None
     record_audit(connection, action, user_target(user_id))

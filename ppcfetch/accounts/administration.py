@@ -54,9 +54,9 @@ _LOCK_USER = text("SELECT id FROM users WHERE email = :email FOR UPDATE")
 
 # Without the lock, the last two operators could delete their accounts at the same moment.
 _LOCK_OPERATORS = text("""
-SELECT email, password_hash <> ALL(:unused) AS can_sign_in FROM users
+SELECT email, password_hash <> ALL(:no_password) AS can_sign_in FROM users
 WHERE operator AND disabled_at IS NULL ORDER BY id FOR NO KEY UPDATE
-""").bindparams(unused=[*NO_PASSWORD])
+""").bindparams(no_password=[*NO_PASSWORD])
 
 _DELETE_USER = text("DELETE FROM users WHERE id = :id")
 
@@ -120,14 +120,11 @@ def create_account(
     else:
         user = add_user(email, password, operator=operator, users=users, passwords=passwords)
     PostgresAudit(engine).note(action, user_target(user.id))
+    address = EmailAddress(user.email)
     if operator and not user.operator:
-        change_user(
-            engine, EmailAddress(user.email), replace(action, action=AuditAction.MAKE_OPERATOR)
-        )
+        change_user(engine, address, replace(action, action=AuditAction.MAKE_OPERATOR))
     if colleague and not user.colleague:
-        change_user(
-            engine, EmailAddress(user.email), replace(action, action=AuditAction.MAKE_COLLEAGUE)
-        )
+        change_user(engine, address, replace(action, action=AuditAction.MAKE_COLLEAGUE))
     return replace(user, operator=operator or user.operator, colleague=colleague or user.colleague)
 
 
@@ -138,12 +135,13 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
     longer checked for ads. The team keeps its lists when their owner is disabled or leaves it.
     Raises: NotFound; NotAllowedNow if a signed-in operator would lock themselves out.
     """
-    removes_access = action.action in {AuditAction.DISABLE_USER, AuditAction.REMOVE_OPERATOR}
+    is_disabling = action.action is AuditAction.DISABLE_USER
+    removes_access = is_disabling or action.action is AuditAction.REMOVE_OPERATOR
     if removes_access and action.who == email.text:
         raise NotAllowedNow(
             _("This is your account. Only another operator can disable or demote it.")
         )
-    if action.action is AuditAction.DISABLE_USER:
+    if is_disabling:
         with translate_db_errors(), engine.begin() as connection:
             user_id = _lock_user_id(connection, email)
         withdraw_look_ups(engine, user_id)  # A disabled account no longer counts as a requester.
@@ -158,12 +156,12 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
         elif was_member:
             hand_over_team_lists(connection, user_id)
             revoke_member_access(connection, user_id)
-        if action.action is AuditAction.DISABLE_USER:
+        if is_disabling:
             connection.execute(SIGN_OUT, {"id": user_id})
             hand_over_team_lists(connection, user_id)
             detach_alerts_of(connection, user_id)
         record_audit(connection, action, user_target(user_id))
-    if action.action is AuditAction.DISABLE_USER:
+    if is_disabling:
         cancel_orphans(engine, user_id)
 
 
@@ -225,9 +223,8 @@ def audit_own_action(
     connection: Connection, user_id: int, action: AuditAction, reason: str | None = None
 ) -> None:
     """Record in the audit log an action that a user took on their own account."""
-    record_audit(
-        connection, OperatorAction(user_target(user_id), action, reason), user_target(user_id)
-    )
+    user = user_target(user_id)
+    record_audit(connection, OperatorAction(user, action, reason), user)
 
 
 def _require_other_operator(connection: Connection, email: EmailAddress) -> None:

@@ -102,7 +102,6 @@ class Passwords:
 
     @contextmanager
     def _hashing_slot(self) -> Iterator[None]:
-        """Hold one of the hashing slots for the duration of the block."""
         if not self._slots.acquire(timeout=self._timeout.total_seconds()):
             raise NotAllowedNow(
                 _("Too many people are signing in right now. Please try again in a moment.")

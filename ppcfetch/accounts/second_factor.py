@@ -30,6 +30,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 _RECOVERY_CODE_COUNT = 10
 _LOCKOUT_THRESHOLD = 5
 _MIN_LOCKOUT, _MAX_LOCKOUT = timedelta(minutes=1), timedelta(days=1)
+_MAX_DOUBLINGS = 20  # Keeps the lockout's `timedelta` from overflowing.
 _WRONG_CODE = _("That code is wrong or was used already. Try the next one that your app shows.")
 _WRONG_SETUP_CODE = _(
     "That code is wrong. Check that your app has the key on this page and that your phone has the"
@@ -86,9 +87,8 @@ class SecondFactors:
         """Store a TOTP secret if `code` matches; return recovery codes. Raises: NotAllowedNow."""
         codes, hashes = _new_recovery_codes()
         with translate_db_errors(), self._engine.begin() as connection:
-            step = _time_step(
-                secret, _normalise(code), connection.execute(_SELECT_NOW).scalar_one()
-            )
+            now = connection.execute(_SELECT_NOW).scalar_one()
+            step = _time_step(secret, _normalise(code), now)
             if step is None:
                 raise NotAllowedNow(_WRONG_SETUP_CODE)
             parameters = {"user": user_id, "secret": secret, "step": step, "hashes": hashes}
@@ -152,14 +152,15 @@ class SecondFactors:
 
 def _record_failure(connection: Connection, factor: Row[Any]) -> str:
     """Count a wrong code and return the error message. Each lockout is twice the previous one."""
-    # The fifth wrong code locks for a minute, the sixth for two. The cap of 20 avoids overflow.
-    doublings = factor.failures + 1 - _LOCKOUT_THRESHOLD
-    lockout = min(_MIN_LOCKOUT * 2 ** min(doublings, 20), _MAX_LOCKOUT) if doublings >= 0 else None
-    connection.execute(
-        _RECORD_FAILURE, {"user": factor.user_id, "until": lockout and factor.now + lockout}
-    )
+    # The fifth wrong code locks for a minute, the sixth for two.
+    doublings = min(factor.failures + 1 - _LOCKOUT_THRESHOLD, _MAX_DOUBLINGS)
+    locked_until, message = None, _WRONG_CODE
+    if doublings >= 0:
+        lockout = min(_MIN_LOCKOUT * 2**doublings, _MAX_LOCKOUT)
+        locked_until, message = factor.now + lockout, _LOCKED_OUT.format(duration(lockout))
+    connection.execute(_RECORD_FAILURE, {"user": factor.user_id, "until": locked_until})
     audit_own_action(connection, factor.user_id, AuditAction.FAILED_SIGN_IN, "wrong code")
-    return _LOCKED_OUT.format(duration(lockout)) if lockout else _WRONG_CODE
+    return message
 
 
 def _time_step(secret: str, code: str, now: datetime) -> int | None:

@@ -138,18 +138,17 @@ class Users:
 
     def by_email(self, email: EmailAddress) -> UserAccount | None:
         """Return the account of an address, or None."""
+        parameters = {"email": email.text, "spellings": email.spellings}
         with translate_db_errors(), self._engine.connect() as connection:
-            row = connection.execute(
-                _SELECT_BY_EMAIL, {"email": email.text, "spellings": email.spellings}
-            ).one_or_none()
+            row = connection.execute(_SELECT_BY_EMAIL, parameters).one_or_none()
         if row is None:
             return None
         return UserAccount(
             User(row.id, row.email, row.operator, row.colleague),
             row.password_hash,
-            row.disabled_at is not None,
-            row.invited_by,
-            row.has_second_factor,
+            is_disabled=row.disabled_at is not None,
+            invited_by=row.invited_by,
+            has_second_factor=row.has_second_factor,
         )
 
     def has_others(self, user_id: int) -> bool:

@@ -94,9 +94,8 @@ def send_sign_in() -> Response:
     if passwords.is_outdated(account.password_hash):
         services().users.rehash(account, passwords.hash(password))
     if account.has_second_factor:
-        response = redirect(
-            url_for("second_factor.ask_code", next=return_url()), HTTPStatus.SEE_OTHER
-        )
+        code_url = url_for("second_factor.ask_code", next=return_url())
+        response = redirect(code_url, HTTPStatus.SEE_OTHER)
         await_code(response, account.user)
         return response
     return finish_sign_in(account.user, "password")
