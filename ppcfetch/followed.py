@@ -57,23 +57,23 @@ SELECT reasons.* FROM (
     SELECT user_id, domain, CASE WHEN list_id IS NULL THEN since END AS since,
         CAST(NULL AS interval) AS every
     FROM ({WATCHED_SQL}) watched
-    WHERE NOT EXISTS (
+    WHERE NOT EXISTS (  -- The schedule of a list replaces a watch of that list by its owner.
         SELECT FROM lists WHERE id = list_id AND user_id = watched.user_id
             AND refresh_every IS NOT NULL
     )
-    UNION ALL
+    UNION ALL  -- Scheduled lists.
     SELECT user_id, domain, created_at, refresh_every
     FROM lists JOIN list_domains ON list_id = lists.id WHERE refresh_every IS NOT NULL
     UNION ALL
     SELECT user_id, domain, NULL, interval '1 day' FROM brand_alerts
-    UNION ALL
+    UNION ALL  -- Advertisers and look-alike domains that a brand alert has found and monitors.
     SELECT user_id, target, NULL, check_every
     FROM brand_findings JOIN brand_alerts ON id = alert_id WHERE check_every IS NOT NULL
 ) reasons JOIN users ON users.id = reasons.user_id AND users.disabled_at IS NULL
 """
-"""One row per reason that an enabled user has to keep a domain up to date: a watch, a list's
-schedule, a brand alert or one of its findings. `every` is the check interval, or null for a watch,
-which uses the site's interval. A list's schedule replaces its owner's watch of that list."""
+"""One row per reason that an enabled user has to keep a domain up to date.
+
+`every` is the check interval. It is null for a watch, which uses the site's interval."""
 
 OWN_DOMAINS_SQL = f"""
 SELECT user_id, domain FROM ({WATCHED_SQL}) watched WHERE NOT is_rival
@@ -88,10 +88,11 @@ WHERE check_every IS NOT NULL
 """Each user's own and clients' domains, and the domains that the user's brand alerts check."""
 
 EXPECTED_CHECKS_SQL = f"""
+-- Watches, except of lists that the watcher owns.
 SELECT user_id, user_id AS payer, domain, since, CAST(NULL AS interval) AS every
 FROM ({WATCHED_SQL}) watched
 WHERE NOT EXISTS (SELECT FROM lists WHERE id = list_id AND lists.user_id = watched.user_id)
-UNION ALL
+UNION ALL  -- Lists that their owner schedules or watches, for the owner, team and subscribers.
 SELECT reader.id, lists.user_id, domain,
     greatest(added_at, lists.created_at, scheduled_at, own.created_at), refresh_every
 FROM lists
@@ -105,30 +106,26 @@ SELECT user_id, user_id, domain, created_at, interval '1 day' FROM brand_alerts
 """
 """One row per reason that a user has to expect regular checks of a domain; `payer` is charged.
 
-The three branches are watches (except of the user's own lists), lists that their owner schedules or
-watches, and brand alerts. Unlike in `WANTED_DOMAINS_SQL`, a list also counts for its team and
-subscribers, even if its owner is disabled."""
+Unlike `WANTED_DOMAINS_SQL`, this includes the lists of disabled owners."""
 
 
 def _follows_sql(user: str) -> str:
     """Return a query with one row for each way in which a user follows a domain, and since when.
 
-    The four ways are a watch, a brand alert, a subscription to a list, and being an editor of a
-    list that is checked automatically at its owner's cost. The domains of the user's other editable
-    lists are included with `is_followed` false. `OFFSET 0` stops PostgreSQL inlining a subquery.
+    `OFFSET 0` stops PostgreSQL from inlining a subquery.
     """
     return f"""
     SELECT domain, since, is_rival, true AS is_followed
     FROM ({WATCHED_SQL}) watched WHERE watched.user_id = {user}
     UNION ALL
     SELECT domain, created_at, false, true FROM brand_alerts alert WHERE alert.user_id = {user}
-    UNION ALL
+    UNION ALL  -- Subscriptions to lists that the user may still see.
     SELECT domain, added_at, is_rival, true
     FROM subscriptions chosen JOIN list_domains USING (list_id)
     WHERE chosen.user_id = {user} AND chosen.list_id IS NOT NULL
         AND EXISTS (SELECT FROM ({visible_lists_sql(user)}) seen
             WHERE id = chosen.list_id OFFSET 0)
-    UNION ALL
+    UNION ALL  -- Editable lists, which count as followed only if their owner has them checked.
     SELECT domain, added_at, is_rival, is_checked FROM (
         SELECT id, refresh_every IS NOT NULL OR for_team AND EXISTS (
             SELECT FROM list_watches WHERE list_id = edited.id AND user_id = edited.user_id
@@ -147,7 +144,7 @@ def followed_domains_sql(user: str, list_id: str = "NULL") -> str:
     return f"""
     SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({_follows_sql(user)}) follows
     WHERE {list_id} IS NULL AND is_followed GROUP BY domain
-    UNION ALL
+    UNION ALL  -- Only one branch has rows, depending on whether a list is given.
     SELECT domain, coalesce(added_at, '-infinity')
     FROM ({visible_lists_sql(user)}) seen JOIN list_domains ON list_domains.list_id = seen.id
     WHERE {list_id} IS NOT NULL AND seen.id = {list_id}

@@ -21,46 +21,43 @@ from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.verdicts.rule import Verdict, suggest_verdict
 
 REVIEW_PAGE_SIZE = 25
-"""The number of rows on a page."""
 MAX_QUESTIONS = 30
 """The maximum number of domains in a row. Further domains appear once these are decided."""
 AD_CANDIDATES = 20
 """The number of candidates from which a row's example ad is chosen."""
 
 _SELECT_ADVERTISED_DOMAINS = planned_once(f"""
-SELECT advertiser_id, {other_domains_sql("asked")} AS domains
-FROM (SELECT unnest(CAST(:ids AS text[])) AS advertiser_id, '' AS domain) asked
+SELECT advertiser_id, {other_domains_sql("wanted")} AS domains
+FROM (SELECT unnest(CAST(:ids AS text[])) AS advertiser_id, '' AS domain) wanted
 """)
 
-# One example ad per requested (domain, advertiser, creative ID); `place` is the request's index,
-# from 1. The lowest `choice` wins: 0 is the requested creative, 1 an ad for the domain with text, 2
-# one with a picture, and 3 any other. OFFSET 0 forces one lookup per candidate.
+# One example ad per requested (domain, advertiser, creative ID), numbered from 1 in `row_index`.
 _SELECT_EXAMPLE_ADS = planned_once(f"""
-SELECT asked.place, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
+SELECT wanted.row_index, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
 FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:creatives AS text[]))
-    WITH ORDINALITY AS asked (domain, id, creative, place)
+    WITH ORDINALITY AS wanted (domain, id, creative, row_index)
 CROSS JOIN LATERAL (
     SELECT candidate.* FROM (
-        (
-            SELECT domain, creative_id, 0 AS choice FROM ad_content
-            WHERE advertiser_id = asked.id AND creative_id = asked.creative LIMIT {AD_CANDIDATES}
-        ) UNION ALL (
+        (  -- The best example is the requested creative.
+            SELECT domain, creative_id, 0 AS priority FROM ad_content
+            WHERE advertiser_id = wanted.id AND creative_id = wanted.creative LIMIT {AD_CANDIDATES}
+        ) UNION ALL (  -- Next is an ad for the domain with text, then one with a picture.
             SELECT domain, creative_id, CASE WHEN wording IS NULL THEN 2 ELSE 1 END FROM ad_content
-            WHERE domain = asked.domain AND advertiser_id = asked.id
+            WHERE domain = wanted.domain AND advertiser_id = wanted.id
                 AND (wording IS NOT NULL OR picture IS NOT NULL)
             LIMIT {AD_CANDIDATES}
-        ) UNION ALL (
+        ) UNION ALL (  -- Failing that, any ad for the domain.
             SELECT domain, creative_id, 3 FROM ads
-            WHERE domain = asked.domain AND advertiser_id = asked.id LIMIT 1
+            WHERE domain = wanted.domain AND advertiser_id = wanted.id LIMIT 1
         )
-    ) offered
+    ) ranked
     CROSS JOIN LATERAL (
         SELECT * FROM ads
-        WHERE domain = offered.domain AND advertiser_id = asked.id
-            AND creative_id = offered.creative_id
-        OFFSET 0
+        WHERE domain = ranked.domain AND advertiser_id = wanted.id
+            AND creative_id = ranked.creative_id
+        OFFSET 0  -- Forces one lookup per candidate.
     ) candidate
-    ORDER BY choice, last_shown DESC NULLS LAST, candidate.creative_id LIMIT 1
+    ORDER BY priority, last_shown DESC NULLS LAST, candidate.creative_id LIMIT 1
 ) kept
 LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
 {JOIN_CONTENT_SQL}
@@ -84,12 +81,13 @@ class ReviewQuestion:
         """The most likely answer, or None if there is no basis for a suggestion."""
         if self.payer:
             return Review(self.payer.suggested) if self.payer.suggested else None
-        first = self.findings[0]
-        if first.review is not Review.UNKNOWN:
+        if self.findings[0].review is not Review.UNKNOWN:
             return None
-        # If the company has run some of the domain's ads (`record.share`), judge by that record.
-        if first.account.verdict or first.account.record.share:
-            return Review(first.account.verdict or suggest_verdict(first.account.record, 0))
+        account = self.findings[0].account
+        if account.verdict:
+            return Review(account.verdict)
+        if account.record.share:  # The company has run some of the domain's own ads.
+            return Review(suggest_verdict(account.record, other_domains=0))
         if self.is_namesake:
             return Review.UNRELATED
         has_ads = any(finding.ads or finding.stored_ads for finding in self.findings)
@@ -176,12 +174,14 @@ def with_example_ads(connection: Connection, rows: Sequence[Decision]) -> Sequen
     """Return the rows with an example ad and the company's other domains filled in."""
     if not rows:
         return rows
-    domains, advertiser_ids, creatives = map(list, zip(*map(_example_ad_key, rows), strict=True))
-    parameters = {"domains": domains, "ids": advertiser_ids, "creatives": creatives}
-    ads = {row.place: stored_ad(row) for row in connection.execute(_SELECT_EXAMPLE_ADS, parameters)}
+    domains, advertiser_ids, creatives = zip(*map(_example_ad_key, rows), strict=True)
+    parameters = {"domains": [*domains], "ids": [*advertiser_ids], "creatives": [*creatives]}
+    ads = {
+        row.row_index: stored_ad(row) for row in connection.execute(_SELECT_EXAMPLE_ADS, parameters)
+    }
     advertised = {
         row.advertiser_id: row.domains
-        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, {"ids": advertiser_ids})
+        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, {"ids": [*advertiser_ids]})
     }
     return [
         replace(row, ad=ads.get(index), elsewhere=_other_domains(row, advertised[advertiser]))
@@ -217,12 +217,13 @@ def _suspect_row(
 def _example_ad_key(row: Decision) -> tuple[str, str, str | None]:
     """Return (domain, advertiser ID, creative ID or None), preferring an ad that uses the brand."""
     first, company = row.questions[0], row.company
-    quoted = next((quote.creative_id for finding in row.findings for quote in finding.quotes), None)
+    quotes = [quote for finding in row.findings for quote in finding.quotes]
+    quoted_ad = quotes[0].creative_id if quotes else None
     if not company.advertiser_id:  # A look-alike domain: use its first advertiser.
         return company.name, next(iter(first.findings[0].payers), ""), None
-    if first.payer:
-        return first.domain.name, company.name, quoted
-    return first.findings[-1].target.name, company.name, quoted
+    # The last finding is about a look-alike domain, if the advertiser has one.
+    target = first.domain if first.payer else first.findings[-1].target
+    return target.name, company.name, quoted_ad
 
 
 def _other_domains(row: Decision, domains: Iterable[str]) -> Sequence[DomainName]:

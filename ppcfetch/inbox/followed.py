@@ -1,6 +1,7 @@
 """Read which domains a user follows and how up to date they are, for the inbox.
 
-Users follow domains through watches, lists and brand alerts. The table `fetches` has the checks.
+Users follow domains through watches, lists and brand alerts. A *check* downloads a domain's ads,
+and is stored in the table `fetches`.
 """
 
 from collections.abc import Sequence
@@ -18,7 +19,7 @@ MAX_FAILED_NAMES = 10
 """The maximum number of failing domains that the inbox lists by name."""
 MAX_UNCHECKED_NAMES = 20
 """The maximum number of outdated domains that the inbox lists by name."""
-_MAX_STALEST = 100
+_MAX_NEXT_DUE = 100
 
 # One row with the fields of `FollowedDomains`.
 _SELECT_CHECK_STATUS = planned_once(f"""
@@ -32,8 +33,8 @@ WITH followed AS MATERIALIZED (
         min(coalesce(checked_at, 'epoch')) AS oldest,
         count(*) FILTER (WHERE checked_at > :since) AS checked,
         array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= :outdated) AS unchecked,
-        array_agg(domain) FILTER (WHERE may_be_failing) AS suspected,  -- A cheap preselection.
-        array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)
+        array_agg(domain) FILTER (WHERE may_be_failing) AS suspected,  -- Narrows down `failed`.
+        array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)  -- Most running ads first.
             FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
     FROM followed
 ), failed AS MATERIALIZED (
@@ -49,9 +50,9 @@ WITH followed AS MATERIALIZED (
 )
 SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
     ARRAY(
-        (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_MAX_STALEST})
+        (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_MAX_NEXT_DUE})
         UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
-    ) AS soonest,
+    ) AS next_due,
     coalesce(cardinality(unchecked), 0) AS unchecked,
     ARRAY(SELECT unnest(unchecked) ORDER BY 1 LIMIT {MAX_UNCHECKED_NAMES}) AS unchecked_names,
     (SELECT count(*) FROM failed) AS failed,
@@ -88,14 +89,14 @@ class FollowedDomains:
     unchecked: int
     """The number of other domains that are outdated or were never checked."""
     unchecked_names: Sequence[DomainName]
-    soonest: Sequence[str]
+    next_due: Sequence[str]
     """The domains being checked or checked longest ago. They determine when the next check is."""
     failed: int
     failures: Sequence[Failure]
     longest_unchecked: timedelta = timedelta(0)
     """The age of the stalest domain's last check; decades if a domain was never checked."""
     partly_read: Sequence[str] = ()
-    """The domains whose first check stopped at its cost limit, by descending running ads."""
+    """The domains whose first check stopped at its cost limit; the most running ads first."""
 
     @property
     def count(self) -> int:
@@ -117,7 +118,7 @@ def read_followed_domains(
         checked=row.checked,
         unchecked=row.unchecked,
         unchecked_names=list(map(DomainName, row.unchecked_names)),
-        soonest=row.soonest,
+        next_due=row.next_due,
         failed=row.failed,
         longest_unchecked=row.longest_unchecked or timedelta(0),
         partly_read=row.partly_read or (),

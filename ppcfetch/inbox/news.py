@@ -5,7 +5,8 @@ An *event* is one change in a domain's ads, and its *position* is its serial num
 events are ranked before pagination, so the most important appear on the first page.
 """
 
-from collections.abc import Callable, Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from math import ceil
@@ -33,8 +34,8 @@ from ppcfetch.news.queries.selection import (
     skips_more_than,
 )
 
-_UNLISTED = 0
-"""The placeholder list ID for domains and brands that are in no list."""
+_UNLISTED = (0, "")
+"""The (ID, name) of the placeholder list for domains and brands that are in no list."""
 _EVENTS_PER_PAGE = 50
 """The page size if all news belongs to a single list."""
 _LISTS_PER_PAGE = 10
@@ -42,7 +43,7 @@ _LISTS_PER_PAGE = 10
 _ROWS_PER_LIST = 6
 _MAX_ROWS_WITH_WARNINGS = 20
 _MAX_ROUTINE = 8
-# The thresholds of `bound_unread`.
+
 _LONG_ABSENCE = timedelta(days=30)
 _MAX_OLD_EVENTS = 5_000
 
@@ -91,7 +92,7 @@ class NewsSelection:
     page: int = 1
 
 
-def bound_unread(
+def limit_unread(
     connection: Connection,
     user_id: int,
     followed: Sequence[str],
@@ -101,8 +102,8 @@ def bound_unread(
 ) -> NewsSelection:
     """Narrow a selection of unread news if it would be slow to load after a long absence.
 
-    `since` is when the user last read the news. If that is over `_LONG_ABSENCE` ago, the new ads of
-    earlier weeks are omitted, provided that this saves more than `_MAX_OLD_EVENTS` events.
+    `since` is when the user last read the news. A user who returns after three months gets only the
+    last week's new ads, provided that this skips more than `_MAX_OLD_EVENTS` events.
     """
     now = datetime.now(UTC)
     if now - since <= _LONG_ABSENCE:
@@ -121,28 +122,26 @@ def read_inbox_news(
     span, list_id = selection.span, selection.list_id
     domains = read_domains(connection, user_id, list_id) if list_id else followed
 
-    def read_list_lookup(events: Sequence[Event]) -> Callable[[Event], tuple[int, str]]:
-        """Return a function that maps an event to the (ID, name) of its domain's list."""
+    def read_lists_of(events: Sequence[Event]) -> Mapping[str, tuple[int, str]]:
+        """Map each event's domain to the (ID, name) of the list under which it appears."""
         if list_id:
-            by_domain = dict.fromkeys(domains, (list_id, ""))
-        else:
-            event_domains = {event.domain.name for event in events}
-            by_domain = dict(read_first_list_by_domain(connection, user_id, event_domains))
-        return lambda event: by_domain.get(event.domain.name, (_UNLISTED, ""))
+            return defaultdict(lambda: _UNLISTED, dict.fromkeys(domains, (list_id, "")))
+        event_domains = {event.domain.name for event in events}
+        first_lists = read_first_list_by_domain(connection, user_id, event_domains)
+        return defaultdict(lambda: _UNLISTED, first_lists)
 
     def filter_and_add_roles(events: Sequence[Event]) -> Sequence[Event]:
         if list_id is not None:
-            list_of = read_list_lookup(events)
-            events = [event for event in events if list_of(event)[0] == list_id]
-        return with_roles(connection, user_id, events)
+            list_of = read_lists_of(events)
+            events = [event for event in events if list_of[event.domain.name][0] == list_id]
+        return with_roles(connection, user_id, events)  # Client or rival: that affects the ranking.
 
-    # With `summed`, new ads are counted but not loaded. `beside` ranks the brand alerts' findings
-    # with the other events.
-    query = AllEvents(domains, span, summed=True)
+    query = AllEvents(domains, span, summed=True)  # New ads are counted, but not loaded.
     findings = read_brand_events(connection, user_id, span)
     news = read_ranked_news(connection, query, user_id, beside=findings, adapt=filter_and_add_roles)
-    rows_by_list = group_events(news.rows, read_list_lookup(news.rows))
-    lists = [_build_list_news(id_and_name, rows) for id_and_name, rows in rows_by_list.items()]
+    list_of = read_lists_of(news.rows)
+    rows_by_list = group_events(news.rows, lambda event: list_of[event.domain.name])
+    lists = [_build_list_news(*key, rows) for key, rows in rows_by_list.items()]
     shown, later, pages = _paginate(lists, selection.page)
     detailed = news.detailed(*(section.events for section in shown))
     last_position = read_last_position(connection)
@@ -159,14 +158,13 @@ def read_inbox_news(
     )
 
 
-def _build_list_news(id_and_name: tuple[int, str], ranked: Sequence[Event]) -> ListNews:
+def _build_list_news(list_id: int, name: str, ranked: Sequence[Event]) -> ListNews:
     """Order a list's events: each domain's biggest updates, other updates, then the remainder."""
     biggest, smaller = split_biggest(ranked)
     non_updates = [event for event in ranked if not is_update(event)]
     minor = sum(map(is_minor, non_updates))
-    return ListNews(
-        *id_and_name, [*biggest, *smaller, *non_updates], biggest=len(biggest), minor=minor
-    )
+    events = [*biggest, *smaller, *non_updates]
+    return ListNews(list_id, name, events, biggest=len(biggest), minor=minor)
 
 
 def _paginate(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
@@ -190,10 +188,9 @@ def _truncate(news: ListNews) -> ListNews:
     """Put a list's excess events into `more`. The row limit is raised to fit warnings."""
     routine = [event for event in news.events if is_routine(event)]
     rows = [event for event in news.events if not is_routine(event)]
-    last_warning = max(
-        (index for index, event in enumerate(rows, 1) if is_warning(event)), default=0
-    )
-    limit = max(_ROWS_PER_LIST, min(_MAX_ROWS_WITH_WARNINGS, last_warning))
+    warning_rows = [number for number, event in enumerate(rows, 1) if is_warning(event)]
+    rows_for_warnings = min(max(warning_rows, default=0), _MAX_ROWS_WITH_WARNINGS)
+    limit = max(_ROWS_PER_LIST, rows_for_warnings)
     return replace(
         news,
         biggest=min(limit, news.biggest),

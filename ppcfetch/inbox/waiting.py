@@ -31,9 +31,8 @@ from ppcfetch.lists.summary import (
 from ppcfetch.lists.third_parties import read_advertisers_by_key
 from ppcfetch.verdicts.store import has_verdict_sql
 
-# Finds the third-party advertisers of the user's client domains that the user has not classified.
-# The one result row has the domains whose summary is `missing`, the number of advertisers that are
-# not suspects (`others`), and the most urgent `companies` as (advertiser ID, domains).
+# One row about the third-party advertisers that the user has not classified. They are read from
+# each client domain's summary (`lists.summary`), which is computed on demand and may be missing.
 _SELECT_UNREVIEWED = planned_once(f"""
 WITH clients AS MATERIALIZED (  -- Each domain, with the third parties in its stored summary.
     -- Duplicates are removed last, because after grouping the planner always expects 200 domains.
@@ -56,13 +55,13 @@ WITH clients AS MATERIALIZED (  -- Each domain, with the third parties in its st
     WHERE NOT {has_verdict_sql("account.domain", "account.advertiser_id", ":viewer")}
     GROUP BY advertiser_id
 )
-SELECT ARRAY(
+SELECT ARRAY(  -- The domains that the caller must summarise.
         (SELECT domain FROM clients WHERE is_missing ORDER BY 1 LIMIT {SUMMARY_BATCH_SIZE})
         -- Partly checked domains never get a stored summary, so the limit exempts them.
         UNION SELECT domain FROM clients WHERE partly_read_at IS NOT NULL
     ) AS missing,
-    (SELECT count(*) FROM companies WHERE NOT is_suspect) AS others,
-    ARRAY(
+    (SELECT count(*) FROM companies WHERE NOT is_suspect) AS non_suspects,
+    ARRAY(  -- The most urgent advertisers, as (advertiser ID, domains).
         SELECT jsonb_build_array(advertiser_id, domains) FROM companies
         WHERE NOT is_suspect OR advertiser_id = ANY(CAST(:shown AS text[]))
         ORDER BY is_suspect DESC, is_minor DESC, newest DESC NULLS LAST, advertiser_id LIMIT :count
@@ -83,22 +82,22 @@ class PendingDecisions:
 
 def read_pending_decisions(connection: Connection, user_id: int, rows: int = 0) -> PendingDecisions:
     """Count the companies that await the user's review, and load up to `rows` of them."""
-    companies = without_listed_rivals(connection, user_id, read_companies(connection, user_id))
-    unreviewed = _read_unreviewed(connection, user_id, companies, rows)
+    suspects = without_listed_rivals(connection, user_id, read_companies(connection, user_id))
+    unreviewed = _read_unreviewed(connection, user_id, suspects, limit=rows)
     domains_by_advertiser = dict(unreviewed.companies)
     keys = [
         (domain, advertiser_id)
-        for advertiser_id, names in domains_by_advertiser.items()
-        for domain in sorted(names)[:MAX_QUESTIONS]
+        for advertiser_id, domains in domains_by_advertiser.items()
+        for domain in sorted(domains)[:MAX_QUESTIONS]
     ]
     advertiser_rows = [
         replace(row, more=len(domains_by_advertiser[row.company.name][MAX_QUESTIONS:]))
         for row in group_by_advertiser(read_advertisers_by_key(connection, keys, user_id))
     ]
-    suspect_rows = read_suspects(connection, companies[:rows])
+    suspect_rows = read_suspects(connection, suspects[:rows])
     shown = merge_decisions(suspect_rows, advertiser_rows)[:rows]
-    count = len(companies) + unreviewed.others
-    return PendingDecisions(count, len(companies), with_example_ads(connection, shown))
+    count = len(suspects) + unreviewed.non_suspects
+    return PendingDecisions(count, len(suspects), with_example_ads(connection, shown))
 
 
 def _read_unreviewed(
@@ -115,10 +114,10 @@ def _read_unreviewed(
     result = connection.execute(_SELECT_UNREVIEWED, {**parameters, "domains": [], "ids": []}).one()
     if not result.missing:
         return result
-    pairs = [
-        (summary.domain, advertiser_id)
-        for summary in summarise(connection, result.missing)
-        for advertiser_id in summary.strangers
-    ]
-    arrays = {"domains": [pair[0] for pair in pairs], "ids": [pair[1] for pair in pairs]}
-    return connection.execute(_SELECT_UNREVIEWED, parameters | arrays).one()
+    domains, advertiser_ids = [], []
+    for summary in summarise(connection, result.missing):
+        for advertiser_id in summary.strangers:
+            domains.append(summary.domain)
+            advertiser_ids.append(advertiser_id)
+    computed = {"domains": domains, "ids": advertiser_ids}
+    return connection.execute(_SELECT_UNREVIEWED, parameters | computed).one()

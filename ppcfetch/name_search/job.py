@@ -49,10 +49,9 @@ def fetch_suggestions(
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     row_id = run.lease.job.task["id"]
+    parameters = {"id": row_id, "job": run.lease.job.id}
     with translate_db_errors(), database.connect() as connection:
-        search = connection.execute(
-            _SELECT_SEARCH, {"id": row_id, "job": run.lease.job.id}
-        ).one_or_none()
+        search = connection.execute(_SELECT_SEARCH, parameters).one_or_none()
     if search is None:
         steps.save(run, {}, ended=True)
         return

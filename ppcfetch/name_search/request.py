@@ -36,11 +36,10 @@ ON CONFLICT (text) DO UPDATE SET wanted_at = clock_timestamp()
 RETURNING id
 """)
 
-# A text needs a job unless one is active or its result is younger than `:max_age`. A failed search
-# is retried immediately in the interactive pool, but in bulk only after `:max_age`.
 _SELECT_NEEDS_JOB = sql("""
 SELECT NOT coalesce(
     jobs.state IN ('queued', 'running')
+    -- A fresh result needs no job. Only the bulk pool also waits after a failed search.
     OR greatest(read_at, CASE WHEN :is_bulk AND jobs.state <> 'done' THEN jobs.created_at END)
         > clock_timestamp() - :max_age * interval '1 second',
     false

@@ -80,7 +80,6 @@ WHERE text = :text
     AND EXISTS (SELECT FROM suggestion_requests WHERE user_id = :user AND text = :text)
 """)
 
-
 _SELECT_AD_COUNTS = sql("""
 SELECT domain, ads FROM domains
 WHERE domain = ANY(CAST(:targets AS text[])) AND checked_at IS NOT NULL

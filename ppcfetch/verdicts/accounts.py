@@ -22,7 +22,7 @@ from ppcfetch.verdicts.rule import (
     AccountRecord,
     AdvertiserAccount,
     Verdict,
-    speaks_for_owner,
+    is_attributed_to_owner,
 )
 from ppcfetch.verdicts.store import (
     AdvertiserKey,
@@ -82,22 +82,20 @@ def read_verdicts_and_owners(
     connection: Connection,
     keys: Collection[AdvertiserKey],
     viewer: int | None,
-    said_only: Collection[AdvertiserKey] = (),
+    user_verdict_only: Collection[AdvertiserKey] = (),
 ) -> tuple[Mapping[AdvertiserKey, Verdict | None], Collection[AdvertiserKey]]:
     """Return the verdicts, and the advertisers whose ads are attributed to the domain's owner.
 
-    This is faster than `read_accounts`, since it skips the records of advertisers with a user's
-    verdict. The keys in `said_only` get no automatic verdict, so their records are skipped too.
+    This is faster than `read_accounts`, since it loads no record for an advertiser that has a
+    user's verdict. Keys in `user_verdict_only` get neither a record nor an automatic verdict.
     """
     user_verdicts = read_given_verdicts(connection, keys, viewer)
-    records = read_records(connection, {*keys}.difference(user_verdicts, said_only))
+    records = read_records(connection, {*keys}.difference(user_verdicts, user_verdict_only))
     verdicts = user_verdicts | {
         key: AdvertiserAccount(record).verdict for key, record in records.items()
     }
-    fractions = {key: record.share for key, record in records.items()}
-    owners = {
-        key for key, verdict in verdicts.items() if speaks_for_owner(verdict, fractions.get(key, 0))
-    }
+    shares = {key: record.share for key, record in records.items()}
+    owners = {key for key in verdicts if is_attributed_to_owner(verdicts[key], shares.get(key, 0))}
     return verdicts, owners
 
 
@@ -109,9 +107,9 @@ def accounts_for_viewer(
         return {}
     domains = {domain for domain, _advertiser in records}
     verdicts = read_user_verdicts(connection, domains, viewer)
-    flagged = (
-        frozenset[AdvertiserKey]() if viewer is None else read_flagged(connection, domains, viewer)
-    )
+    flagged: Collection[AdvertiserKey] = ()
+    if viewer is not None:
+        flagged = read_flagged(connection, domains, viewer)
     return {
         key: AdvertiserAccount(record, verdicts.get(key), key in flagged)
         for key, record in records.items()
@@ -129,18 +127,25 @@ def read_records(
     )
     rows = {(row.domain, row.id): row for row in as_named_tuples(result.all())}
     records = {key: _record_from_row(row) for key, row in rows.items()}
-    # An advertiser whose name begins like the domain can count as the owner by having most ads
-    # (`may_be_main`), but not through a recent flood. So compute its fraction half a year earlier.
-    if candidates := [key for key, record in records.items() if record.may_be_main]:
-        cutoffs = [(rows[key].last_shown - YEAR / 2).date() for key in candidates]
-        for recent in connection.execute(
-            _COUNT_RECENT_ADS, {**_key_parameters(candidates), "days": cutoffs}
-        ):
-            key = recent.domain, recent.id
-            early_ads = rows[key].ads - recent.ads
-            early_fraction = early_ads / max(1, rows[key].all_ads - recent.all_ads)
-            records[key] = replace(records[key], early_share=early_fraction)
+    # Having most ads can prove ownership (`may_be_main`), unless the majority is a recent flood.
+    candidates = {key: rows[key] for key, record in records.items() if record.may_be_main}
+    for key, early_share in _read_early_shares(connection, candidates).items():
+        records[key] = replace(records[key], early_share=early_share)
     return records
+
+
+def _read_early_shares(
+    connection: Connection, rows: Mapping[AdvertiserKey, Row[Any]]
+) -> Mapping[AdvertiserKey, float]:
+    """Return each advertiser's fraction of its domain's ads half a year before its last showing."""
+    if not rows:
+        return {}
+    cutoffs = [(row.last_shown - YEAR / 2).date() for row in rows.values()]
+    shares = {}
+    for recent in connection.execute(_COUNT_RECENT_ADS, {**_key_parameters(rows), "days": cutoffs}):
+        key = recent.domain, recent.id
+        shares[key] = (rows[key].ads - recent.ads) / max(1, rows[key].all_ads - recent.all_ads)
+    return shares
 
 
 def _key_parameters(keys: Collection[AdvertiserKey]) -> dict[str, list[str]]:

@@ -12,6 +12,7 @@ import re
 from collections.abc import Collection, Iterator, Sequence
 from enum import IntEnum
 from functools import cache, lru_cache
+from itertools import product
 from pathlib import Path
 
 from babel import localedata
@@ -25,7 +26,7 @@ from ppcfetch.text.folding import fold_text
 
 MIN_LETTERS = 3
 """A shorter domain label proves nothing, so it is rated `SIMILAR` at best."""
-MIN_SHARED = 4
+MIN_SHARED_LETTERS = 4
 """A name is `SIMILAR` if its first word of at least this length begins or ends the label."""
 _MAX_ACRONYM_LENGTH = 4
 """An upper-case brand name up to this length stays in capitals; a longer one is title-cased."""
@@ -81,7 +82,7 @@ def likeness(name: str | None, domain: DomainName) -> Likeness:
     """Rate how closely an advertiser's name matches the domain's label or the full domain."""
     lowered = sanitise_text(name).lower()
     ordinary_words = {word.lower() for word in _ORDINARY_WORD_PATTERN.findall(sanitise_text(name))}
-    label, full_domain = _normalise(domain.unicode.partition(".")[0]), _normalise(domain.unicode)
+    label, full_domain = _label_and_full_name(domain)
     best = max(
         _compare_words(fold_text(spelling).split(), label, full_domain, ordinary_words)
         for spelling in (lowered, lowered.translate(_SPELLED_OUT))
@@ -98,14 +99,18 @@ def brand_name(name: str | None, domain: DomainName) -> str:
     if likeness(name, domain) < Likeness.BEGINS:
         return ""
     words = sanitise_text(name).split()
-    domain_forms = _normalise(domain.unicode), _normalise(domain.unicode.partition(".")[0])
-    # Try the words as written, then with "&" as "and" and "ä" as "ae". The first match wins.
-    for spell in (str.lower, lambda word: word.lower().translate(_SPELLED_OUT)):
-        spelled = [_normalise(spell(word)) for word in words]
-        for start, end in (span for form in domain_forms for span in _find_spans(spelled, form)):
+    label, full_domain = _label_and_full_name(domain)
+    as_written = [_normalise(word.lower()) for word in words]
+    spelled_out = [_normalise(word.lower().translate(_SPELLED_OUT)) for word in words]
+    for spelling, domain_form in product((as_written, spelled_out), (full_domain, label)):
+        for start, end in _find_spans(spelling, domain_form):  # The first match wins.
             brand = " ".join(words[start:end]).strip(" ,.-")
             return brand.title() if brand.isupper() and len(brand) > _MAX_ACRONYM_LENGTH else brand
     return ""
+
+
+def _label_and_full_name(domain: DomainName) -> tuple[str, str]:
+    return _normalise(domain.unicode.partition(".")[0]), _normalise(domain.unicode)
 
 
 def _compare_words(
@@ -121,7 +126,7 @@ def _compare_words(
         else:
             best = Likeness.BEGINS
     # As a last resort, accept part of the label: "Tarn Ltd" is similar to tarnshop.example.
-    first_word = next((word for word in words if len(word) >= MIN_SHARED), None)
+    first_word = next((word for word in words if len(word) >= MIN_SHARED_LETTERS), None)
     if not best and first_word and (label.startswith(first_word) or label.endswith(first_word)):
         return Likeness.SIMILAR
     return best

@@ -30,6 +30,7 @@ LARGE_FRACTION = 0.1
 """An advertiser is large if it has at least this fraction of a domain's ads."""
 _MAIN_FRACTION = 1 / 3
 """An unreviewed advertiser with this fraction of a domain's ads is one of its main advertisers."""
+_HALF = 0.5
 _MIN_ADS = 3
 """Fewer ads are too few to attribute to the owner, unless they are a main advertiser's."""
 
@@ -71,7 +72,7 @@ class UserVerdict:
 class AccountRecord:
     """An advertiser's name match and ad history on a domain. Nothing depends on today's date."""
 
-    # For oak.example, "Oak Ltd" is `SAME` and "Oak Furniture" is `BEGINS`. `NONE` is falsy.
+    # For oak.example, "Oak Ltd" is `SAME` and "Oak Furniture" is `BEGINS`.
     likeness: Likeness = Likeness.NONE
     share: float = 0
     """The advertiser's fraction of all the domain's stored ads."""
@@ -87,7 +88,7 @@ class AccountRecord:
     """Whether the first check missed the advertiser, which the archive may have listed late."""
 
     @property
-    def paid_for(self) -> timedelta:
+    def ad_span(self) -> timedelta:
         """The time from its first ad to its last."""
         first, last = self.first_shown, self.last_shown
         return last - first if first and last else timedelta()
@@ -95,17 +96,15 @@ class AccountRecord:
     @property
     def is_established(self) -> bool:
         """Whether it has advertised long enough for its name and `share` to be trusted."""
-        return self.paid_for >= ESTABLISHED_AFTER
+        return self.ad_span >= ESTABLISHED_AFTER
 
     @property
     def follows_established(self) -> bool:
         """Whether it began over a week after an established advertiser, or may have done so."""
         if self.established_since is None:
             return False
-        return (
-            self.first_shown is None
-            or self.first_shown > self.established_since + SAME_START_MARGIN
-        )
+        latest_joint_start = self.established_since + SAME_START_MARGIN
+        return self.first_shown is None or self.first_shown > latest_joint_start
 
     @property
     def is_newcomer(self) -> bool:
@@ -115,7 +114,7 @@ class AccountRecord:
         """
         first, tracked = self.first_shown, self.tracked_since
         follows_first_check = first is not None and tracked is not None and first > tracked
-        return (self.follows_established or follows_first_check) and self.paid_for < YEAR
+        return (self.follows_established or follows_first_check) and self.ad_span < YEAR
 
     @property
     def is_unfamiliar(self) -> bool:
@@ -125,12 +124,12 @@ class AccountRecord:
     @property
     def has_most_ads(self) -> bool:
         """Whether it pays for more ads than all others together."""
-        return self.share * 2 > 1
+        return self.share > _HALF
 
     @property
     def may_be_main(self) -> bool:
         """Whether its name begins like the domain, and it has most ads and a year of history."""
-        return self.likeness is Likeness.BEGINS and self.has_most_ads and self.paid_for >= YEAR
+        return self.likeness is Likeness.BEGINS and self.has_most_ads and self.ad_span >= YEAR
 
     @property
     def proof(self) -> VerdictBasis | None:
@@ -139,7 +138,9 @@ class AccountRecord:
         if self.likeness is Likeness.SAME and has_history:
             return VerdictBasis.NAME
         # A recent flood of ads proves nothing, so it must also have had the majority earlier.
-        return VerdictBasis.MAIN_PAYER if self.may_be_main and self.early_share * 2 > 1 else None
+        if self.may_be_main and self.early_share > _HALF:
+            return VerdictBasis.MAIN_PAYER
+        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -155,9 +156,8 @@ class AdvertiserAccount:
     @property
     def verdict(self) -> Verdict | None:
         """The verdict that applies for the viewer; None means "not reviewed"."""
-        return effective_verdict(
-            self.said.verdict if self.said else None, is_proven=bool(self.record.proof)
-        )
+        user_verdict = self.said.verdict if self.said else None
+        return effective_verdict(user_verdict, is_proven=bool(self.record.proof))
 
     @property
     def evidence(self) -> VerdictBasis | None:
@@ -177,23 +177,25 @@ class AdFraction(NamedTuple):
     all_ads: int
 
 
-def effective_verdict(said: Verdict | None, *, is_proven: bool) -> Verdict | None:
-    """Return the user's verdict (`said`) if any, else `OWN` if ownership is proven, else None."""
-    return said or (Verdict.OWN if is_proven else None)
+def effective_verdict(user_verdict: Verdict | None, *, is_proven: bool) -> Verdict | None:
+    """Return the user's verdict if any, else `OWN` if ownership is proven, else None."""
+    if user_verdict:
+        return user_verdict
+    return Verdict.OWN if is_proven else None
 
 
 def advertises_for_owner(
     verdict: Verdict | None,
     record: AccountRecord,
-    parts: Sequence[AdFraction] = (),
+    ad_counts: Sequence[AdFraction] = (),
     *,
     at_client: bool = False,
 ) -> bool:
     """Return whether to present an advertiser's ads and offers as those of the domain's owner.
 
-    `parts` has the advertiser's ad counts in the date ranges of interest. Without a verdict, a
-    large fraction in any range (say 5 of 40 ads) is enough, because companies change agencies and
-    nobody reviews a rival's advertisers. If there are no counts, only main advertisers qualify.
+    `ad_counts` covers the date ranges of interest. Without a verdict, a large fraction in any range
+    (say 5 of 40 ads) is enough, because companies change agencies and nobody reviews a rival's
+    advertisers. If there are no counts, only main advertisers qualify.
 
     `at_client` means that the user works for the domain's owner. An unfamiliar advertiser then does
     not qualify, since it may be an impostor.
@@ -203,14 +205,15 @@ def advertises_for_owner(
     if at_client and record.is_unfamiliar:
         return False
     is_main = record.share >= _MAIN_FRACTION
-    if not parts:
+    if not ad_counts:
         return is_main
     return any(
-        ads / all_ads >= LARGE_FRACTION and (ads >= _MIN_ADS or is_main) for ads, all_ads in parts
+        ads / all_ads >= LARGE_FRACTION and (ads >= _MIN_ADS or is_main)
+        for ads, all_ads in ad_counts
     )
 
 
-def speaks_for_owner(verdict: Verdict | None, share: float) -> bool:
+def is_attributed_to_owner(verdict: Verdict | None, share: float) -> bool:
     """Return whether a warning may blame the owner for an advertiser with this `share` of ads."""
     if verdict:
         return verdict is not Verdict.OTHER
@@ -224,11 +227,12 @@ def suggest_verdict(record: AccountRecord, other_domains: int) -> Verdict:
     # A recent arrival needs the exact name, most of the ads and some history to be the owner.
     if record.is_unfamiliar:
         is_owner = record.likeness is Likeness.SAME and record.has_most_ads
-        return Verdict.OWN if is_owner and record.paid_for >= MIN_OWNER_HISTORY else Verdict.OTHER
+        return Verdict.OWN if is_owner and record.ad_span >= MIN_OWNER_HISTORY else Verdict.OTHER
     # Small advertisers are unrelated, and so are short-lived ones without the exact name.
     is_short_lived = not record.is_established
     if record.share < LARGE_FRACTION or (is_short_lived and record.likeness is not Likeness.SAME):
         return Verdict.OTHER
-    if record.likeness or (record.has_most_ads and other_domains < MIN_AGENCY_DOMAINS):
+    looks_like_agency = other_domains >= MIN_AGENCY_DOMAINS
+    if record.likeness is not Likeness.NONE or (record.has_most_ads and not looks_like_agency):
         return Verdict.OWN
-    return Verdict.PARTNER if record.has_most_ads or record.paid_for >= YEAR else Verdict.OTHER
+    return Verdict.PARTNER if record.has_most_ads or record.ad_span >= YEAR else Verdict.OTHER

@@ -1,9 +1,11 @@
 """Store users' verdicts on whether an advertiser is a domain's owner, partner or somebody else.
 
-Users can disagree, so each has a row per domain and advertiser, and never overwrites another's. A
-user sees the latest of their *own* verdicts, or else the latest from an operator (`by_operator`).
-For members of the team (operators and colleagues), "own" includes the verdicts shared by other
-members (`by_team`), but only on domains in the team's lists.
+Users can disagree, so each has a row per domain and advertiser, and never overwrites another's. The
+verdict that applies for a user is the first of these that exists:
+
+1. The latest *own* verdict. Operators and colleagues form a team, whose members count each other's
+   shared verdicts (`by_team`) as their own, but only on domains in the team's lists.
+2. The latest verdict from an operator (`by_operator`).
 
 Functions that return SQL take SQL expressions such as `:user` as arguments, never values.
 """
@@ -38,14 +40,12 @@ WHERE set_by = :user ORDER BY domain, advertiser_id
 _SELECT_IS_OPERATOR = text("SELECT operator FROM users WHERE id = :user")
 _KEY_SQL = "domain = :domain AND advertiser_id = :advertiser"
 _SELECT_ADVERTISES = text(f"SELECT true FROM domain_advertisers WHERE {_KEY_SQL}")
-# A NULL :verdict deletes any verdict, and a NULL :user matches every author.
 _DELETE_DIFFERING_VERDICTS = text(f"""
-DELETE FROM verdicts WHERE {_KEY_SQL} AND verdict IS DISTINCT FROM :verdict
-    AND set_by = coalesce(CAST(:user AS bigint), set_by)
+DELETE FROM verdicts WHERE {_KEY_SQL}
+    AND verdict IS DISTINCT FROM :verdict  -- NULL matches every verdict.
+    AND set_by = coalesce(CAST(:user AS bigint), set_by)  -- NULL matches every author.
 RETURNING set_by, verdict
 """)
-# Repeating a verdict normally changes nothing. But the team's latest verdict wins, so a member who
-# repeats one renews its time.
 _UPSERT_VERDICT = text(f"""
 INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator, by_team)
 VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator, {is_in_team(":user")})
@@ -53,20 +53,19 @@ ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
     verdict = excluded.verdict, set_at = excluded.set_at, by_operator = excluded.by_operator,
     by_team = excluded.by_team
 WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
-    OR excluded.by_team
+    OR excluded.by_team  -- The latest verdict in a team wins, so repeating one renews its time.
 """)
-# A user who has left the team must not change the verdicts that it relies on. So if their shared
-# verdict is about to be deleted or rewritten (it differs from :verdict, or they gave it as an
-# operator), it is first copied to the placeholder author 0. A newer copy is never replaced.
+# A user who has left the team must not change the verdicts that the team relies on. So before their
+# shared verdict is deleted or rewritten, it is copied to the placeholder author 0.
 _COPY_VERDICT_TO_TEAM = text(f"""
 INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
 SELECT domain, advertiser_id, verdict, 0, set_at, true FROM verdicts
 WHERE {_KEY_SQL} AND set_by = :user AND by_team AND NOT {is_in_team(":user")}
     AND {is_team_domain("verdicts.domain")}
-    AND (verdict IS DISTINCT FROM :verdict OR by_operator)
+    AND (verdict IS DISTINCT FROM :verdict OR by_operator)  -- Either causes a rewrite.
 ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
     verdict = excluded.verdict, set_at = excluded.set_at
-WHERE verdicts.set_at < excluded.set_at
+WHERE verdicts.set_at < excluded.set_at  -- A newer copy is never replaced.
 """)
 _DELETE_MARKED_OTHER = text("""
 DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
@@ -132,8 +131,10 @@ def read_given_verdicts(
 ) -> dict[AdvertiserKey, Verdict | None]:
     """Like `read_user_verdicts`, but only for `keys`, and without author and time."""
     requested = set(keys)
+    if not requested:
+        return {}
     parameters = {"domains": list({domain for domain, _advertiser in requested}), "viewer": viewer}
-    rows = connection.execute(_SELECT_VERDICT_VALUES, parameters).all() if requested else ()
+    rows = connection.execute(_SELECT_VERDICT_VALUES, parameters).all()
     return {
         (domain, advertiser): _VERDICT_BY_VALUE[verdict]
         for domain, advertiser, verdict in rows
@@ -153,41 +154,40 @@ def own_verdicts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Mapping[str, tuple[Verdict, datetime]]:
     """Map advertiser IDs to the user's own (verdict, time), with no fallback to an operator's."""
-    rows = connection.execute(
-        _SELECT_USER_OR_TEAM_VERDICTS, {"domain": domain.name, "user": user_id}
-    )
+    parameters = {"domain": domain.name, "user": user_id}
+    rows = connection.execute(_SELECT_USER_OR_TEAM_VERDICTS, parameters)
     return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
 
 
-def own_verdict_sql(domain: str, advertiser: str, person: str) -> str:
+def own_verdict_sql(domain: str, advertiser: str, user: str) -> str:
     """Return SQL for the latest verdict on an advertiser from a user or their team, or null."""
     return f"""(
         SELECT verdict FROM verdicts
         WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
-            AND {_user_or_team_sql(person)}
+            AND {_user_or_team_sql(user)}
         ORDER BY set_at DESC LIMIT 1
     )"""
 
 
-def has_verdict_sql(domain: str, advertiser: str, person: str) -> str:
+def has_verdict_sql(domain: str, advertiser: str, user: str) -> str:
     """Return SQL that tests whether any verdict on an advertiser applies for a user."""
     return f"""EXISTS (
         SELECT FROM verdicts
         WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
-            AND (by_operator OR {_user_or_team_sql(person)})
+            AND (by_operator OR {_user_or_team_sql(user)})
     )"""
 
 
 def change_own_verdicts(
-    connection: Connection, domain: DomainName, said: Mapping[str, Verdict | None], user_id: int
+    connection: Connection, domain: DomainName, changes: Mapping[str, Verdict | None], user_id: int
 ) -> None:
     """Store several of a user's verdicts, even for advertisers without ads on the domain.
 
-    `said` maps advertiser IDs to their new verdicts, where None deletes the verdict.
+    `changes` maps advertiser IDs to their new verdicts, where None deletes the verdict.
     """
     stored = own_verdicts(connection, domain, user_id)
     current = {advertiser_id: verdict for advertiser_id, (verdict, _set_at) in stored.items()}
-    for advertiser_id, verdict in sorted(said.items()):
+    for advertiser_id, verdict in sorted(changes.items()):
         if verdict is not current.get(advertiser_id):
             _write_verdict(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
 
@@ -206,8 +206,8 @@ def audit_removed_mark(
     """Write to the audit log that an operator removed a user's "somebody else" verdict."""
     domain, advertiser_id = key
     detail = f"{advertiser_id}: other, set by user {set_by}"
-    entry = replace(action, reason="; ".join(filter(None, (detail, action.reason))))
-    record_audit(connection, entry, verdicts_target(DomainName(domain)))
+    reason = f"{detail}; {action.reason}" if action.reason else detail
+    record_audit(connection, replace(action, reason=reason), verdicts_target(DomainName(domain)))
 
 
 def share_verdicts_with_team(connection: Connection, user_id: int) -> None:

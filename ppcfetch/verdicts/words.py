@@ -32,10 +32,10 @@ def verdict_reasons(record: AccountRecord) -> Iterator[str]:
     percent = _format_percent(record.share)
     if not (record.first_shown and record.last_shown):
         yield _("ran {} of the ads").format(percent)
-    elif record.paid_for < SAME_START_MARGIN:
+    elif record.ad_span < SAME_START_MARGIN:
         yield _("ran {} of the ads, in less than a week").format(percent)
     else:
-        yield _("ran {} of the ads, for about {}").format(percent, duration(record.paid_for))
+        yield _("ran {} of the ads, for about {}").format(percent, duration(record.ad_span))
 
 
 def _format_percent(fraction: float) -> str:

@@ -71,26 +71,23 @@ def show(domain: str) -> Response:
     if alert is None:
         return _render_form(brand)
     review_filter = parse_enum(Review, request.args.get("review")) or Review.UNKNOWN
-    user_id = require_user().id
-    findings = read(
-        read_review, user_id, alert.id, review_filter, page=rows.requested_page_number()
-    )
+    user_id, page_number = require_user().id, rows.requested_page_number()
+    findings = read(read_review, user_id, alert.id, review_filter, page=page_number)
     count_pending_reviews()  # Updates the menu's count of pending reviews.
-    return make_response(
-        render_template(
-            "brands/findings.html",
-            alert=alert,
-            found=findings,
-            answers=read(read_cached_suggestions, alert.searches),
-            is_following_up=read(has_pending_search, alert.id),
-            is_sent=services().subscriptions.cover_brand(user_id, brand),
-            chosen=review_filter,
-            reviews=REVIEW_LABELS,
-            max_advertisers=MAX_ADVERTISERS,
-            max_checked=MAX_CHECKED_SUSPECTS,
-            giant=LARGE_SUSPECT_ADS,
-        )
+    page = render_template(
+        "brands/findings.html",
+        alert=alert,
+        found=findings,
+        answers=read(read_cached_suggestions, alert.searches),
+        is_following_up=read(has_pending_search, alert.id),
+        is_sent=services().subscriptions.cover_brand(user_id, brand),
+        chosen=review_filter,
+        reviews=REVIEW_LABELS,
+        max_advertisers=MAX_ADVERTISERS,
+        max_checked=MAX_CHECKED_SUSPECTS,
+        giant=LARGE_SUSPECT_ADS,
     )
+    return make_response(page)
 
 
 @blueprint.get("/<domain>/settings")
@@ -105,9 +102,8 @@ def save(domain: str) -> Response:
     brand, user_id = DomainName.parse(domain), require_user().id
     accounts = services().catalogue.read(read_brand_accounts, brand, user_id)
     try:
-        services().alerts.save(
-            user_id, brand, request.form.get("words", ""), _submitted_verdicts(accounts)
-        )
+        verdicts = _submitted_verdicts(accounts)
+        services().alerts.save(user_id, brand, request.form.get("words", ""), verdicts)
         if "mail" in request.form and _offers_mail(brand):
             at_once = SubscriptionOptions(rhythm=Frequency.AT_ONCE)
             services().subscriptions.add_or_resume_mail(user_id, at_once)
@@ -190,9 +186,8 @@ def _submitted_verdicts(accounts: Sequence[BrandAccount]) -> Mapping[str, Verdic
     changes: dict[str, Verdict | None] = {}
     for account in accounts:
         if account.advertiser_id in request.form.getlist("allowed"):
-            changes[account.advertiser_id] = (
-                account.verdict if account.is_allowed else account.if_allowed
-            )
+            verdict = account.verdict if account.is_allowed else account.if_allowed
+            changes[account.advertiser_id] = verdict
         # Remove a verdict only if this form showed it, not one that was given elsewhere meanwhile.
         elif account.is_allowed and account.advertiser_id in request.form.getlist("was_allowed"):
             changes[account.advertiser_id] = None

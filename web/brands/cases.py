@@ -47,9 +47,8 @@ def show(domain: str, suspect: str) -> Response:
         {} if case.suspect.advertiser_id else read(read_look_alike_advertisers, case.suspect)
     )
     if len(advertisers) == 1:
-        return redirect(
-            url_for("cases.show", domain=case.brand.name, suspect=next(iter(advertisers)))
-        )
+        [advertiser_id] = advertisers
+        return redirect(url_for("cases.show", domain=case.brand.name, suspect=advertiser_id))
     page_count = max(1, ceil(len(case.ads) / CASE_PAGE_SIZE))
     page = min(max(1, request.args.get("page", 1, type=int)), page_count)
     page_ads = case.ads[(page - 1) * CASE_PAGE_SIZE : page * CASE_PAGE_SIZE]
@@ -80,9 +79,8 @@ def download(domain: str, suspect: str) -> Response:
     case = _require_case(domain, suspect)
     if not case.suspect.advertiser_id or not case.ads:
         return redirect(_case_url(case))
-    case_ads = BrandAds(
-        case.ads, case.words, [look_alike.unicode for look_alike in case.look_alikes]
-    )
+    look_alikes = [look_alike.unicode for look_alike in case.look_alikes]
+    case_ads = BrandAds(case.ads, case.words, look_alikes)
     return evidence.download(case.suspect.name, choice=case_ads)
 
 

@@ -1,7 +1,7 @@
 """Serve news about ads as Atom or JSON Feed, for one domain or for all that a user follows.
 
-An entry reports the events of one check, or the uses of the user's brand that a brand alert has
-found.
+An entry reports the changes that one check (a download of a domain's ads) has found, or the uses of
+the user's brand that a brand alert has found.
 """
 
 import json
@@ -36,7 +36,6 @@ from web.pages import blueprint
 DOMAIN_FEED_AGE, USER_FEED_AGE = timedelta(days=30), timedelta(days=7)
 """How far back a domain's feed and a user's feed look."""
 MAX_ENTRY_ADS = 12
-"""The maximum number of distinct ads shown in an entry."""
 ATOM = "http://www.w3.org/2005/Atom"
 JSON_FEED = "https://jsonfeed.org/version/1.1"
 EMPTY_FEED_TIME = datetime(2026, 1, 1, tzinfo=UTC)
@@ -57,7 +56,6 @@ class Feed:
     """The URL of the equivalent HTML page."""
     items: Sequence["FeedItem"]
     next_url: str | None = None
-    """The URL of the feed's next page."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,9 +97,8 @@ def watch_feed(feed: UUID, kind: str) -> Response:
         raise NotFound("there is no such feed")
     events = services().catalogue.read(read_feed_events, owner, USER_FEED_AGE)
     page_url = url_for("pages.home", _external=True)
-    return FORMATS[kind](
-        _build_feed(_("What is new on your domains"), page_url, events, with_domain=True)
-    )
+    title = _("What is new on your domains")
+    return FORMATS[kind](_build_feed(title, page_url, events, with_domain=True))
 
 
 def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_domain: bool) -> Feed:
@@ -125,14 +122,15 @@ def _check_item(entry: FeedEntry, *, with_domain: bool) -> FeedItem:
     """Return the entry for one check, titled after its first event and showing example ads."""
     first = entry.events[0]
     lines = [describe(event, first.known_at) for event in entry.events]
-    ads = {ad.ids: (ad, event) for event in entry.events for ad in event.shown}.values()
+    examples = {ad.ids: (ad, event) for event in entry.events for ad in event.shown}
+    distinct_ads = [ad for ad, _event in examples.values()]
     html = render_template(
         "inbox/feed_entry.html",
         lines=lines,
         more=count_more(entry.more) if entry.more else "",
         more_address=history_address(first.domain),
-        ads=group_into_cards(ad for ad, _event in ads)[:MAX_ENTRY_ADS],
-        names={event.advertiser_id: event.advertiser for _ad, event in ads},
+        ads=group_into_cards(distinct_ads)[:MAX_ENTRY_ADS],
+        names={event.advertiser_id: event.advertiser for _ad, event in examples.values()},
     )
     needs_domain = with_domain and not lines[0].is_sentence
     return FeedItem(
@@ -146,6 +144,7 @@ def _check_item(entry: FeedEntry, *, with_domain: bool) -> FeedItem:
 
 
 def _brand_item(entry: FeedEntry) -> FeedItem:
+    """Return the entry for uses of the user's brand, linked to the alert or to a rival's ad."""
     findings = [event.finding for event in entry.events if isinstance(event.finding, BrandNews)]
     first, count = findings[0], len(findings) + entry.more
     summary = f"{first.label} {first.claim}" if count == 1 else _("{} findings").format(count)

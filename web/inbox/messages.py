@@ -221,9 +221,8 @@ def _format_local_time(moment: datetime, zone: str) -> str:
 
 def _redirect_with_flash(confirmation: str) -> Response:
     """Redirect to the form's `next` page or the settings page, with a flash message."""
-    response = redirect(
-        safe_path(request.form.get("next"), url_for("messages.show")), HTTPStatus.SEE_OTHER
-    )
+    next_url = safe_path(request.form.get("next"), url_for("messages.show"))
+    response = redirect(next_url, HTTPStatus.SEE_OTHER)
     set_flash(response, FlashMessage(confirmation))
     return response
 

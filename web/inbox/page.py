@@ -22,7 +22,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
 from ppcfetch.inbox import decisions
 from ppcfetch.inbox.followed import FollowedDomains, read_domains, read_followed_domains
-from ppcfetch.inbox.news import InboxNews, NewsSelection, bound_unread, read_inbox_news
+from ppcfetch.inbox.news import InboxNews, NewsSelection, limit_unread, read_inbox_news
 from ppcfetch.lists.grouping import read_checked_lists
 from ppcfetch.lists.roles import read_rivals
 from ppcfetch.news.event import Event
@@ -55,7 +55,6 @@ INBOX_REVIEW_ROWS = 2
 WATCH_ROWS, EXPANDED_WATCH_ROWS = 10, 500
 """How many watched domains are listed, normally and in the expanded section."""
 MAX_FORM_DOMAINS = 20
-"""The maximum number of domains in one form submission."""
 _MAX_NEWLY_TRACKED = 5
 """How many domains are listed with the day on which their tracking began."""
 
@@ -68,76 +67,59 @@ def show() -> str:
     # The page's script is reloading only the review rows.
     if rows.is_htmx_request():
         return render_template("inbox/update.html", waiting=reviews, whole=expanded, is_update=True)
-    # Load the news. `read(f, ...)` calls `f(connection, ...)` in a database snapshot.
-    user, read = require_user().id, services().catalogue.read
-    visit = _record_visit(user)
+    # `read(f, ...)` calls `f(connection, ...)` in a database snapshot.
+    user_id, read = require_user().id, services().catalogue.read
+    visit = _record_visit(user_id)
     selection = parse_news_selection(visit)
     since, now = news_start_time(visit), read(read_now)
-    chosen_list = services().lists.get(selection.list_id, user) if selection.list_id else None
-    followed = read(read_followed_domains, user, since, now - site().stale_window)
+    chosen_list = services().lists.get(selection.list_id, user_id) if selection.list_id else None
+    followed = read(read_followed_domains, user_id, since, now - site().stale_window)
     if _selects_unread(selection) and "count" not in request.args:
         # After a long absence, skip counting old ads unless `?count=all` asks for them.
-        selection = read(bound_unread, user, followed.domains, selection, since=since)
-    news = read(read_inbox_news, user, followed.domains, selection)
-    table_domains = read(read_domains, user, chosen_list.id) if chosen_list else followed.domains
-    shows_table = selection.page == 1 and expanded != "decisions"
+        selection = read(limit_unread, user_id, followed.domains, selection, since=since)
+    news = read(read_inbox_news, user_id, followed.domains, selection)
+    table_domains = read(read_domains, user_id, chosen_list.id) if chosen_list else followed.domains
+    watch_context, watch_domains = _read_watch_section(user_id, is_expanded=expanded == "watched")
 
-    # Load the watched domains and lists. One extra row reveals whether there are more.
-    watch_limit = EXPANDED_WATCH_ROWS if expanded == "watched" else WATCH_ROWS
-    watched = services().watches.of(user, watch_limit + 1)
-    watched_lists = read(read_checked_lists, user, watch_limit + 1)
-    look_ups = read(read_look_ups, user)  # Domains that the user has checked by hand.
-    newly_tracked = news.began[:_MAX_NEWLY_TRACKED]
-    named_domains = [
-        item.domain
-        for items in (newly_tracked, followed.failures, watched, look_ups)
-        for item in items
-    ]
     # Large domains whose first check waits for the user to agree to its cost.
     agreement_form = checks_awaiting_agreement()
     need_agreement = [check.domain for check in agreement_form.checks] if agreement_form else []
-    overdue = _explain_overdue_checks(user, followed)
-    explained = {*need_agreement, *(domain for stoppage in overdue for domain in stoppage.titles)}
+    overdue = _explain_overdue_checks(user_id, followed)
     busiest = None
-    if shows_table:
+    if selection.page == 1 and expanded != "decisions":
+        overdue_domains = {domain for stoppage in overdue for domain in stoppage.titles}
         busiest = read_busiest_rows(
             table_domains,
-            user,
+            user_id,
             archive_day(now),
             partly_read=followed.partly_read,
-            explained=explained,
+            explained=overdue_domains.union(need_agreement),
         )
+    named_domains = [
+        *(event.domain for event in news.began[:_MAX_NEWLY_TRACKED]),
+        *(failure.domain for failure in followed.failures),
+        *watch_domains,
+        *need_agreement,
+        *followed.unchecked_names,
+    ]
     return render_template(
         "inbox/page.html",
         questions=agreement_form,
         waiting=reviews,
         whole=expanded,
         found=followed,
-        stoppages=read(read_stoppages, user, follows=bool(followed.count)),
         late=overdue,
-        growth=read(read_growth, user) if site().source.is_billed else "",
         news=news,
         busiest=busiest,
         now=now,
         chosen_list=chosen_list,
-        titles=read(read_titles, [*named_domains, *need_agreement, *followed.unchecked_names]),
-        watched=watched[:watch_limit],
-        rivals=read(read_rivals, user, [watch.domain for watch in watched]) if watched else (),
-        watched_lists=watched_lists[:watch_limit],
-        has_more_watched=max(len(watched), len(watched_lists)) > watch_limit,
-        look_ups=look_ups,
+        titles=read(read_titles, named_domains),
         feed=visit.feed,
-        subscriptions=services().subscriptions.of(user),
-        describe_frequency=describe_frequency,
-        problem_of=problem_of,
-        sends_mail=site().sends_mail,
-        full_alerts=read(read_full_alerts, user),
-        most_pages=site().pages_per_day,
-        pages_read=read(pages_read, user, site().pages_per_day) if site().pages_per_day else 0,
-        schedule=site().schedule_every,
         examples=[DomainName(example) for example in site().examples],
         title=_title(selection, since, now),
         choices=start_day_choices(since, visit.before, now),
+        **watch_context,
+        **_account_context(user_id, followed),
         **_news_context(news, followed, selection, now),
     )
 
@@ -145,6 +127,43 @@ def show() -> str:
 def news_start_time(visit: Visit) -> datetime:
     """Return when the news starts: at `?since=`, else when last marked as read, else a week ago."""
     return services().catalogue.read(read_news_start, chosen_day(), visit.before)
+
+
+def _read_watch_section(
+    user_id: int, *, is_expanded: bool
+) -> tuple[dict[str, object], list[DomainName]]:
+    """Return the template variables of the watchlist section, and the domains that it names."""
+    read = services().catalogue.read
+    watch_limit = EXPANDED_WATCH_ROWS if is_expanded else WATCH_ROWS
+    watched = services().watches.of(user_id, watch_limit + 1)  # An extra row reveals "more".
+    watched_lists = read(read_checked_lists, user_id, watch_limit + 1)
+    look_ups = read(read_look_ups, user_id)  # Domains that the user has checked by hand.
+    domains = [watch.domain for watch in watched]
+    context: dict[str, object] = {
+        "watched": watched[:watch_limit],
+        "rivals": read(read_rivals, user_id, domains) if watched else (),
+        "watched_lists": watched_lists[:watch_limit],
+        "has_more_watched": max(len(watched), len(watched_lists)) > watch_limit,
+        "look_ups": look_ups,
+        "schedule": site().schedule_every,
+    }
+    return context, domains + [look_up.domain for look_up in look_ups]
+
+
+def _account_context(user_id: int, followed: FollowedDomains) -> dict[str, object]:
+    """Return the template variables about the user's notifications, limits and halted checks."""
+    read, daily_pages = services().catalogue.read, site().pages_per_day
+    return {
+        "stoppages": read(read_stoppages, user_id, follows=bool(followed.count)),
+        "growth": read(read_growth, user_id) if site().source.is_billed else "",
+        "subscriptions": services().subscriptions.of(user_id),
+        "describe_frequency": describe_frequency,
+        "problem_of": problem_of,
+        "sends_mail": site().sends_mail,
+        "full_alerts": read(read_full_alerts, user_id),
+        "most_pages": daily_pages,
+        "pages_read": read(pages_read, user_id, daily_pages) if daily_pages else 0,
+    }
 
 
 def _explain_overdue_checks(user_id: int, followed: FollowedDomains) -> Sequence[Stoppage]:

@@ -38,7 +38,6 @@ COLUMNS = (
     *EXTENT_FIELDS,
 )
 
-
 blueprint = Blueprint("watch_list", __name__)
 
 
@@ -68,25 +67,20 @@ def download() -> Response:
 @blueprint.post("/watch")
 def add() -> BaseResponse:
     """Watch the submitted domains and check the outdated ones. An invalid domain rejects all."""
-    response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     domains = _domains_in_form()
     role = submitted_role() if "role" in request.form else None
     cost = cost_of_watch(domains)
     refusal = user_actions().watch(domains, require_user().id, role)
     outcome = refusal or _("Added. Checks of the outdated ones have been requested.")
-    set_flash(response, FlashMessage(f"{outcome} {cost}".strip()))
-    return response
+    return _redirect_to_inbox(FlashMessage(f"{outcome} {cost}".strip()))
 
 
 @blueprint.post("/watch/agree")
 def agree() -> BaseResponse:
     """Record the user's agreement to the cost of the first checks, as shown in the inbox."""
     record_form_agreement()
-    response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    set_flash(
-        response, FlashMessage(_("Agreed. What fits your share is read now, the cheapest first."))
-    )
-    return response
+    message = _("Agreed. What fits your share is read now, the cheapest first.")
+    return _redirect_to_inbox(FlashMessage(message))
 
 
 @blueprint.post("/watch/read")
@@ -97,22 +91,18 @@ def mark_read() -> BaseResponse:
         abort(HTTPStatus.BAD_REQUEST)
     visit = services().visits.read(user_id)
     services().visits.mark_read(user_id, position)
-    response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
     if visit.seen_position is None:
         reread_url = url_for("pages.home", since=archive_day(inbox.news_start_time(visit)))
     else:
         reread_url = url_for("pages.home", after=visit.seen_position, until=position)
-    set_flash(response, FlashMessage(_("Marked as read."), reread_url))
-    return response
+    return _redirect_to_inbox(FlashMessage(_("Marked as read."), reread_url))
 
 
 @blueprint.post("/watch/checks")
 def check() -> BaseResponse:
     """Request checks of the submitted domains that are outdated."""
     user_actions().check_outdated(_domains_in_form(), require_user().id)
-    response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
-    set_flash(response, FlashMessage(_("Their checks will run ahead of background work.")))
-    return response
+    return _redirect_to_inbox(FlashMessage(_("Their checks will run ahead of background work.")))
 
 
 @blueprint.post("/watch/feed")
@@ -120,6 +110,12 @@ def renew_feed() -> BaseResponse:
     """Replace the secret URL of the user's feed, in case it has leaked."""
     services().visits.renew_feed(require_user().id)
     return redirect(url_for("pages.home", _anchor="feed"), HTTPStatus.SEE_OTHER)
+
+
+def _redirect_to_inbox(message: FlashMessage) -> BaseResponse:
+    response = redirect(url_for("pages.home"), HTTPStatus.SEE_OTHER)
+    set_flash(response, message)
+    return response
 
 
 def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:

@@ -38,7 +38,7 @@ class SuggestionRow:
     target: str
     """The advertiser's ID or the domain name."""
     name: str
-    facts: str
+    details: str
     """An advertiser's country, number of ads and short ID, as one line; empty for a domain."""
     stored_ads: int | None
     """The number of ads stored here; None if the target has never been checked."""
@@ -53,7 +53,7 @@ class NameSearchSection:
     domains: tuple[SuggestionRow, ...] = ()
     limit: int = SUGGESTION_LIMIT
     """The maximum number of advertisers, and of domains, that a search can return."""
-    in_sight: int = 15
+    visible_rows: int = 15
     """How many rows of each list are visible before the user expands it."""
 
     @property
@@ -111,13 +111,14 @@ def _build_section(query: str) -> NameSearchSection:
     )
     return NameSearchSection(
         search,
-        tuple(_advertiser_row(advertiser, ad_counts) for advertiser in advertisers),
-        tuple(
-            SuggestionRow(name, DomainName(name).unicode, "", ad_counts.get(name))
-            for name in domains
-        ),
-        site().source.max_suggestions,
+        advertisers=tuple(_advertiser_row(advertiser, ad_counts) for advertiser in advertisers),
+        domains=tuple(_domain_row(name, ad_counts) for name in domains),
+        limit=site().source.max_suggestions,
     )
+
+
+def _domain_row(name: str, ad_counts: Mapping[str, int]) -> SuggestionRow:
+    return SuggestionRow(name, DomainName(name).unicode, details="", stored_ads=ad_counts.get(name))
 
 
 def _missing_words(words: Sequence[str], name: str | None) -> int:

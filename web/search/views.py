@@ -7,7 +7,7 @@ see what others have looked up (`may_browse`) can only open a domain by its name
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from http import HTTPStatus
 
@@ -44,12 +44,12 @@ from web.rendering.formatting import ad_text, highlight_matches
 from web.search.name_search import name_search_section
 
 MAX_QUERY_CHARS = 200
+MAX_PASTED_URL_CHARS = 800
 SEARCH_AD_LIMIT = 300
 """A search considers at most this many matching ads, the most recently shown first."""
-# How many cards (groups of identical ads) the page shows at first, and after "more".
-CARDS, MORE_CARDS = 12, 60
+CARDS, EXPANDED_CARDS = 12, 60
+"""How many cards (groups of identical ads) the page shows at first, and after "more"."""
 MAX_FACET_VALUES = 10
-"""The maximum number of values listed for each filter."""
 SUGGEST_CACHE_CONTROL = "public, max-age=60"
 _LINK_PATTERN = re.compile(
     r"""["'<]?(?:https?://)?\w[\w.-]*\.[^\W\d][\w-]*(?::\d+)?[/?#]\S*""", re.IGNORECASE
@@ -61,12 +61,11 @@ _LINK_PATTERN = re.compile(
 def search() -> str | BaseResponse:
     """Redirect to the domain, advertiser or ad that the query names, or show search results."""
     query = request.args.get("q", "")
-    # A pasted URL from the archive may be much longer than an ordinary query.
-    reference = ArchiveReference.parse(query[: MAX_QUERY_CHARS * 4], request.host)
+    reference = ArchiveReference.parse(query[:MAX_PASTED_URL_CHARS], request.host)
     if not may_browse():
-        return _open_domain((reference and reference.domain) or query)
+        return _open_domain(reference.domain if reference and reference.domain else query)
     if _has_search_syntax(query):
-        return _render_results(_run_search(query), check=None, why="")
+        return _render_results(_run_search(query))
     if reference is not None:
         return _open_reference(reference, sanitise_text(query, MAX_QUERY_CHARS))
     domain, domain_error = None, ""
@@ -78,7 +77,24 @@ def search() -> str | BaseResponse:
     if domain and not _may_mean_something_else(query, domain):
         return _redirect_to_domain(domain, query)
     results = _run_search(query)
-    return _render_results(results, check=domain or _guess_domain(results), why=domain_error)
+    offered_domain = domain or _guess_domain(results)
+    return _render_results(results, offered_domain=offered_domain, domain_error=domain_error)
+
+
+@blueprint.get("/suggest")
+def suggestions() -> Response:
+    """Return the autocomplete options for a partial query, with their URLs, as JSON."""
+    options: list[Mapping[str, str]] = []
+    if may_browse():
+        prefix = sanitise_text(request.args.get("q"), MAX_QUERY_CHARS)
+        completions = services().catalogue.read(suggest, prefix)
+        options += map(_domain_option, completions.domains)
+        options += map(_advertiser_option, completions.advertisers)
+        options += map(_ad_option, completions.ads)
+    response = jsonify(options)
+    if site().public:
+        response.headers["Cache-Control"] = SUGGEST_CACHE_CONTROL
+    return response
 
 
 def _may_mean_something_else(query: str, domain: DomainName) -> bool:
@@ -126,30 +142,12 @@ def _run_search(query: str) -> Results:
     """Search the stored data. `catalogue.read(f, ...)` calls `f` with a database connection."""
     user = current_user()
     user_id = user.id if user else None
-    results = services().catalogue.read(
-        search_for, user_id, sanitise_text(query, MAX_QUERY_CHARS), SEARCH_AD_LIMIT
-    )
+    cleaned = sanitise_text(query, MAX_QUERY_CHARS)
+    results = services().catalogue.read(search_for, user_id, cleaned, SEARCH_AD_LIMIT)
     if len(query.strip()) <= MAX_QUERY_CHARS:
         return results
     note = _("Only the first {} characters were used.").format(MAX_QUERY_CHARS)
     return replace(results, notes=[note, *results.notes])
-
-
-@blueprint.get("/suggest")
-def suggestions() -> Response:
-    """Return the autocomplete options for a partial query, with their URLs, as JSON."""
-    options: list[Mapping[str, str]] = []
-    if may_browse():
-        completions = services().catalogue.read(
-            suggest, sanitise_text(request.args.get("q"), MAX_QUERY_CHARS)
-        )
-        options += map(_domain_option, completions.domains)
-        options += map(_advertiser_option, completions.advertisers)
-        options += map(_ad_option, completions.ads)
-    response = jsonify(options)
-    if site().public:
-        response.headers["Cache-Control"] = SUGGEST_CACHE_CONTROL
-    return response
 
 
 def _open_domain(query: str) -> str | BaseResponse:
@@ -158,7 +156,7 @@ def _open_domain(query: str) -> str | BaseResponse:
         domain = _parse_query_target(query)
     except InvalidDomain as error:
         results = Results(SearchWords.parse(sanitise_text(query, MAX_QUERY_CHARS)))
-        return _render_results(results, check=None, why=_domain_error(query, error))
+        return _render_results(results, domain_error=_domain_error(query, error))
     return _redirect_to_domain(domain, query)
 
 
@@ -194,18 +192,16 @@ def _guess_domain(results: Results) -> DomainName | None:
     return None if any(hit.domain == domain for hit in results.domains) else domain
 
 
-def _render_results(results: Results, *, check: DomainName | None, why: str) -> str:
-    """Render the search page.
-
-    `check` is a domain that the page offers to check. `why` explains why the query is not a
-    valid domain, or is empty.
-    """
+def _render_results(
+    results: Results, *, offered_domain: DomainName | None = None, domain_error: str = ""
+) -> str:
+    """Render the search page, perhaps with a domain to look up, or why the query is not one."""
     hits = results.ads
     cards = group_into_cards(hits.ads)
     advertiser_ids = {hit.advertiser_id for hit in results.advertisers}
     advertiser_ids.update(stored.ad.advertiser_id for stored in hits.ads)
     namesakes = services().catalogue.read(read_disambiguated_names, advertiser_ids)
-    limit = MORE_CARDS if "more" in request.args else CARDS
+    limit = EXPANDED_CARDS if "more" in request.args else CARDS
 
     def highlight_text(text: str | None, longest: int = MAX_QUERY_CHARS) -> Markup:
         return highlight_matches(results.search.find_in(ad_text(text, longest)))
@@ -218,8 +214,8 @@ def _render_results(results: Results, *, check: DomainName | None, why: str) -> 
         results=results,
         searched=results.search.written(),
         archive=name_search_section(results.search),
-        check=check,
-        why=why,
+        check=offered_domain,
+        why=domain_error,
         heading=_heading(hits),
         facets=_facets(hits, results.search, namesakes),
         twins=namesakes,
@@ -237,8 +233,7 @@ def _render_results(results: Results, *, check: DomainName | None, why: str) -> 
 
 
 def _heading(hits: AdHits) -> str:
-    # The search stopped at its limit, so more ads may match.
-    if hits.is_cut:
+    if hits.is_cut:  # The search stopped at its limit, so more ads may match.
         return _("At least {}").format(count_ads(hits.count))
     return count_ads(hits.count)
 
@@ -251,37 +246,32 @@ def _facets(
     `namesakes` holds the advertisers that share a name with another, so their labels include IDs.
     """
     # Ads found by a check of an advertiser have that advertiser's ID in place of a domain.
-    domains = Counter(stored.domain for stored in hits.ads if not stored.domain.advertiser_id)
+    domains = Counter(stored.domain.name for stored in hits.ads if not stored.domain.advertiser_id)
+    domain_labels = {name: DomainName(name).unicode for name in domains}
     advertisers = Counter(stored.ad.advertiser_id for stored in hits.ads)
     names = {
         stored.ad.advertiser_id: sanitise_text(stored.ad.advertiser_name) for stored in hits.ads
     }
     names |= {key: id_first(names[key], key) for key in namesakes if key in names}
     countries = Counter(code for stored in hits.ads for code in stored.content.countries or ())
-    # Each group is (filter name, heading, {value: (label, number of ads)}).
-    groups = (
-        ("domain", _("Domain"), {host.name: (host.unicode, ads) for host, ads in domains.items()}),
-        (
-            "advertiser",
-            _("Advertiser"),
-            {key: (names[key] or key, ads) for key, ads in advertisers.items()},
-        ),
-        ("country", _("Country"), {code: (code, ads) for code, ads in countries.items()}),
-    )
-    return [
-        FacetGroup(title, list(_facet_options(search, name, values)))
-        for name, title, values in groups
-        if len(values) > 1
+    groups = [
+        FacetGroup(_("Domain"), _facet_options(search, "domain", domains, domain_labels)),
+        FacetGroup(_("Advertiser"), _facet_options(search, "advertiser", advertisers, names)),
+        FacetGroup(_("Country"), _facet_options(search, "country", countries, labels={})),
     ]
+    return [group for group in groups if len(group.options) > 1]
 
 
 def _facet_options(
-    search: SearchWords, name: str, values: Mapping[str, tuple[str, int]]
-) -> Iterator[Option]:
-    """Yield links for a filter's commonest values. `values` maps each to (label, ad count)."""
-    commonest = sorted(values.items(), key=lambda item: (-item[1][1], item[0]))[:MAX_FACET_VALUES]
-    for value, (label, count) in commonest:
-        yield Option(label, _search_url(search, **{name: value}), count)
+    search: SearchWords, filter_name: str, ad_counts: Mapping[str, int], labels: Mapping[str, str]
+) -> list[Option]:
+    """Return links for a filter's commonest values. A value without a label is shown as it is."""
+    commonest = sorted(ad_counts, key=lambda value: (-ad_counts[value], value))
+    options = []
+    for value in commonest[:MAX_FACET_VALUES]:
+        url = _search_url(search, **{filter_name: value})
+        options.append(Option(labels.get(value) or value, url, ad_counts[value]))
+    return options
 
 
 def _active_filters(search: SearchWords) -> Sequence[Option]:
