@@ -10,7 +10,6 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
-from types import TracebackType
 from typing import Self
 from urllib.parse import urlsplit
 
@@ -84,18 +83,18 @@ class ArchiveClient:
             is_on_trial: returns whether an egress may still be blocked. If so, the control query is
                 sent first, so that even a silent block costs only one request.
             format_change_delay: if set, an unparsable page triggers the control query. If that is
-                unparsable too, the domain is not to blame, and the archive counts as unavailable
-                for this long.
+                unparsable too, the format has changed for all domains, and ArchiveUnavailable is
+                raised with this retry delay.
             only_country: the ISO code of a country to which every search for ads is restricted.
-            control_history: shared record of whether the control domain has had ads there.
+            control_history: a shared record of whether the control domain has had ads in a country.
         """
         self.only_country = only_country
         self._address = validate_base_url(address)
-        self._egresses: dict[str, Route] = {}
+        self._routes: dict[str, Route] = {}
         for proxy in proxies or (None,):
             name = proxy.name if proxy else DIRECT
             control_query = ControlQuery(control, control_ttl, clock, control_history)
-            self._egresses[name] = Route(name, connect(proxy), control_query)
+            self._routes[name] = Route(name, connect(proxy), control_query)
         self._timeout = deadline
         self._now = now
         self._on_extra = on_extra
@@ -112,51 +111,29 @@ class ArchiveClient:
         Raises: the errors listed in the `Archive` protocol. With `only_country`, also
         ControlHasNoAds, and NotOffered for a query in another country.
         """
-        if country := self.only_country:
+        country = self.only_country
+        if country:
             if reason := placement_restriction(country, query.region or country):
                 raise NotOffered(reason)
             query = replace(query, region=country)
-        egress, deadline = self._begin(via)
+        route, deadline = self._start_call(via)
         try:
-            return self._verified_page(egress, query, cursor, deadline)
+            return self._fetch_verified_page(route, query, cursor, deadline)
         except ArchiveChanged:
             # The page is unparsable. If the control query is too, that raises ArchiveUnavailable.
             if self._format_change_delay:
-                self._rule_out_block(egress, deadline, afresh=True)
+                self._rule_out_block(route, deadline, force=True)
             raise
-
-    def _verified_page(
-        self, egress: Route, query: Query, cursor: str | None, deadline: float
-    ) -> ArchivePage:
-        """Request a page, and verify an empty result.
-
-        The request is sent once more after an empty body, or if the query `repeats_if_empty`.
-        """
-        page = None
-        with suppress(EmptyBody):
-            page = self._page(egress, query, cursor, deadline)
-        if page is None or (query.repeats_if_empty and is_empty_response(page)):
-            self._rule_out_block(egress, deadline, afresh=query.expects_ads)
-            self._on_extra(egress.name)
-            try:
-                page = self._page(egress, query, cursor, deadline)
-            except EmptyBody:
-                page = ArchivePage((), None, None)
-        if not is_empty_response(page):
-            return page
-        self._confirm_no_ads(egress, deadline, afresh=query.expects_ads)
-        # Only an empty first page means that the total is zero.
-        return page if cursor is not None else replace(page, total=TotalRange(0, 0))
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
         """Request an ad's details, such as its countries and audience.
 
         Raises: PreviewGone if the archive has none; the errors listed in the `Archive` protocol.
         """
-        egress, deadline = self._begin(via)
-        details = self._send(egress, details_request(advertiser_id, creative_id), deadline)
+        route, deadline = self._start_call(via)
+        details = self._send(route, details_request(advertiser_id, creative_id), deadline)
         if details is None:
-            self._rule_out_block(egress, deadline)
+            self._rule_out_block(route, deadline)
             raise PreviewGone(_("The archive gives no details for this ad."))
         return details
 
@@ -166,14 +143,14 @@ class ArchiveClient:
         An unknown ID gives `{}` or an empty body, which are verified as in `page`.
         Raises: the errors listed in the `Archive` protocol.
         """
-        egress, deadline = self._begin(via)
+        route, deadline = self._start_call(via)
         request = advertiser_request(advertiser_id)
         try:
-            return self._send_verified(egress, request, deadline, afresh=True)
+            return self._send_verified(route, request, deadline, force=True)
         except EmptyBody:
-            self._on_extra(egress.name)
+            self._on_extra(route.name)
         try:
-            return self._send(egress, request, deadline)
+            return self._send(route, request, deadline)
         except EmptyBody:
             return None
 
@@ -185,78 +162,104 @@ class ArchiveClient:
         With `expects_some`, an empty response always triggers a new control query.
         Raises: the errors listed in the `Archive` protocol.
         """
-        egress, deadline = self._begin(via)
+        route, deadline = self._start_call(via)
         suggestions = self._send_verified(
-            egress, suggestions_request(text), deadline, afresh=expects_some
+            route, suggestions_request(text), deadline, force=expects_some
         )
         return suggestions or Suggestions()
-
-    def _send_verified(
-        self, egress: Route, request: WireRequest[Parsed | None], deadline: float, *, afresh: bool
-    ) -> Parsed | None:
-        """Send a request, and rule out a silent block if the response is empty."""
-        try:
-            result = self._send(egress, request, deadline)
-        except EmptyBody:
-            self._rule_out_block(egress, deadline, afresh=afresh)
-            raise
-        if result is None:
-            self._rule_out_block(egress, deadline, afresh=afresh)
-        return result
 
     def hurry(self) -> None:
         """Prepare for the worker's shutdown. A no-op, since this client's timeout is short."""
 
     def close(self) -> None:
         """Close the connections."""
-        for egress in self._egresses.values():
-            egress.transport.close()
+        for route in self._routes.values():
+            route.transport.close()
 
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_exc_info: object) -> None:
         self.close()
 
-    def _begin(self, via: str | None) -> tuple[Route, float]:
-        """Return the egress for a call, and the call's deadline on the monotonic clock."""
-        egress = self._egresses[via or next(iter(self._egresses))]
+    def _start_call(self, via: str | None) -> tuple[Route, float]:
+        """Return the route for a call, and the call's deadline on the monotonic clock."""
+        route = self._route(via)
         deadline = time.monotonic() + self._timeout.total_seconds()
-        if self._is_on_trial(egress.name):
-            self._rule_out_block(egress, deadline, afresh=True)
-        return egress, deadline
+        if self._is_on_trial(route.name):
+            self._rule_out_block(route, deadline, force=True)
+        return route, deadline
 
-    def _rule_out_block(self, egress: Route, deadline: float, *, afresh: bool = False) -> None:
-        """Raise if the egress is silently blocked. Ads from any country prove it is not."""
+    def _route(self, via: str | None) -> Route:
+        return self._routes[via or next(iter(self._routes))]
+
+    def _fetch_verified_page(
+        self, route: Route, query: Query, cursor: str | None, deadline: float
+    ) -> ArchivePage:
+        """Request a page, and verify an empty result.
+
+        The request is sent once more after an empty body, or if the query `repeats_if_empty`.
+        """
+        page = None
+        with suppress(EmptyBody):
+            page = self._fetch_page(route, query, cursor, deadline)
+        if page is None or (query.repeats_if_empty and is_empty_response(page)):
+            self._rule_out_block(route, deadline, force=query.expects_ads)
+            self._on_extra(route.name)
+            try:
+                page = self._fetch_page(route, query, cursor, deadline)
+            except EmptyBody:
+                page = ArchivePage((), None, None)
+        return self._confirm_if_empty(route, page, cursor, deadline, force=query.expects_ads)
+
+    def _confirm_if_empty(
+        self, route: Route, page: ArchivePage, cursor: str | None, deadline: float, *, force: bool
+    ) -> ArchivePage:
+        if not is_empty_response(page):
+            return page
+        self._confirm_no_ads(route, deadline, force=force)
+        # Only an empty first page means that the total is zero.
+        return page if cursor is not None else replace(page, total=TotalRange(0, 0))
+
+    def _send_verified(
+        self, route: Route, request: WireRequest[Parsed | None], deadline: float, *, force: bool
+    ) -> Parsed | None:
+        """Send a request, and rule out a silent block if the response is empty."""
+        try:
+            result = self._send(route, request, deadline)
+        except EmptyBody:
+            self._rule_out_block(route, deadline, force=force)
+            raise
+        if result is None:
+            self._rule_out_block(route, deadline, force=force)
+        return result
+
+    def _rule_out_block(self, route: Route, deadline: float, *, force: bool = False) -> None:
+        """Like `_confirm_no_ads`, but ads from any country prove that there is no silent block."""
         with suppress(ControlHasNoAds):
-            self._confirm_no_ads(egress, deadline, afresh=afresh)
+            self._confirm_no_ads(route, deadline, force=force)
 
-    def _confirm_no_ads(self, egress: Route, deadline: float, *, afresh: bool) -> None:
-        """Raise unless the control query finds ads. `afresh` ignores a cached success."""
+    def _confirm_no_ads(self, route: Route, deadline: float, *, force: bool) -> None:
+        """Raise unless the control query finds ads. `force` ignores a cached success."""
 
         def search(query: Query, until: float) -> ArchivePage:
-            self._on_extra(egress.name)
+            self._on_extra(route.name)
             # Any ad proves that the archive responds, so do not filter by domain.
-            return self._page(egress, query, None, until, any_domain=True)
+            return self._fetch_page(route, query, None, until, any_domain=True)
 
-        if afresh:
-            egress.control.forget()
+        if force:
+            route.control.forget()
         try:
-            egress.control.confirm(search, by=deadline, country=self.only_country)
+            route.control.confirm(search, deadline=deadline, country=self.only_country)
         except ArchiveChanged as error:
             if self._format_change_delay is None:
                 raise
             message = f"the archive's answers have changed for all domains ({error})"
             raise ArchiveUnavailable(message, retry_after=self._format_change_delay) from error
 
-    def _page(
+    def _fetch_page(
         self,
-        egress: Route,
+        route: Route,
         query: Query,
         cursor: str | None,
         deadline: float,
@@ -264,19 +267,18 @@ class ArchiveClient:
         any_domain: bool = False,
     ) -> ArchivePage:
         """Request a page without verifying it. `any_domain` keeps ads of other domains too."""
-        filter_query = None if any_domain else query
 
         def parse(body: bytes) -> ArchivePage:
-            return read_page(body, query=filter_query, now=self._now())
+            return read_page(body, query=None if any_domain else query, now=self._now())
 
-        return self._send(egress, WireRequest(PATH, request_body(query, cursor), parse), deadline)
+        return self._send(route, WireRequest(PATH, request_body(query, cursor), parse), deadline)
 
-    def _send(self, egress: Route, request: WireRequest[Parsed], deadline: float) -> Parsed:
+    def _send(self, route: Route, request: WireRequest[Parsed], deadline: float) -> Parsed:
         timeout = timedelta(seconds=deadline - time.monotonic())
         if timeout <= timedelta(0):
             raise ArchiveUnavailable("no time was left to ask the archive")
         http_request = ArchiveRequest(self._address + request.path, request.form)
-        with egress.transport.exchange(http_request, within=timeout) as response:
+        with route.transport.exchange(http_request, within=timeout) as response:
             raise_for_archive_error(response, now=self._now())
             return request.read(response.body)
 

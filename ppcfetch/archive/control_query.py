@@ -32,7 +32,7 @@ class ControlHistory(Protocol):
 
 
 class ControlQuery:
-    """Runs the control query, and caches a success for the duration `memory`.
+    """Runs the control query, and caches a success for `ttl`.
 
     The archive returns ``{}`` to a blocked client, and for a request that it no longer understands.
     The cache is short-lived, because until it expires a new block looks like "no ads".
@@ -45,42 +45,30 @@ class ControlQuery:
     def __init__(
         self,
         domain: DomainName,
-        memory: timedelta,
+        ttl: timedelta,
         clock: Clock | None = None,
         history: ControlHistory | None = None,
     ) -> None:
         self._clock = clock or SystemClock()
         self._domain = domain
         self._history: ControlHistory = set() if history is None else history
-        self._ttl_seconds = memory.total_seconds()
+        self._ttl_seconds = ttl.total_seconds()
         self._valid_until = 0.0
         self._lock = threading.Lock()
 
-    def confirm(self, search: Search, *, by: float, country: str | None = None) -> None:
-        """Raise unless an empty result can be trusted. `by` is a deadline on the monotonic clock.
+    def confirm(self, search: Search, *, deadline: float, country: str | None = None) -> None:
+        """Raise unless an empty result can be trusted. `deadline` is on the monotonic clock.
 
         Raises: ArchiveBlocked if the control query is empty too. The archive's format may have
         changed instead, but assuming a block only delays requests and loses no job. ControlHasNoAds
         if the domain has ads only outside `country`. Any error of `search`.
         """
-        if not self._lock.acquire(timeout=max(by - time.monotonic(), 0)):
+        if not self._lock.acquire(timeout=max(deadline - time.monotonic(), 0)):
             raise ArchiveUnavailable("no time was left to check an empty answer")
         try:
-            if self._clock.monotonic() < self._valid_until:
-                return
-            domain = self._domain
-            if not self._has_ads(search, by, country):
-                is_unproven = country and (domain, country) not in self._history
-                if is_unproven and self._has_ads(search, by, None):
-                    raise ControlHasNoAds(
-                        f"the control domain {domain} has no ads that were shown in"
-                        f" {country_phrase(country)}, so an empty answer cannot be confirmed"
-                        " (PPCFETCH_ARCHIVE_CONTROL_DOMAIN)"
-                    )
-                raise ArchiveBlocked(f"the archive answers nothing, not even for {domain}")
-            if country:
-                self._history.add((domain, country))
-            self.remember()
+            if self._clock.monotonic() >= self._valid_until:
+                self._require_ads(search, deadline, country)
+                self.remember()
         finally:
             self._lock.release()
 
@@ -91,6 +79,20 @@ class ControlQuery:
     def forget(self) -> None:
         """Drop the cached success, so that the next `confirm` sends the query."""
         self._valid_until = 0.0
+
+    def _require_ads(self, search: Search, deadline: float, country: str | None) -> None:
+        if self._has_ads(search, deadline, country):
+            if country:
+                self._history.add((self._domain, country))
+            return
+        never_had_ads_there = country and (self._domain, country) not in self._history
+        if never_had_ads_there and self._has_ads(search, deadline, None):
+            raise ControlHasNoAds(
+                f"the control domain {self._domain} has no ads that were shown in"
+                f" {country_phrase(country)}, so an empty answer cannot be confirmed"
+                " (PPCFETCH_ARCHIVE_CONTROL_DOMAIN)"
+            )
+        raise ArchiveBlocked(f"the archive answers nothing, not even for {self._domain}")
 
     def _has_ads(self, search: Search, deadline: float, country: str | None) -> bool:
         try:

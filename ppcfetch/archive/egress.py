@@ -6,7 +6,6 @@ direct connection. Each egress has its own rate limit, and cools down separately
 
 import re
 from collections import Counter
-from collections.abc import Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import timedelta
@@ -82,7 +81,17 @@ def parse_proxies(text: str) -> tuple[Proxy, ...]:
     if len(entries) > MAX_PROXIES:
         message = f"are {len(entries)}, at most {MAX_PROXIES} are allowed"
         raise ValueError(message)
-    return tuple(_parse_entries(entries))
+    proxies = []
+    occurrences: Counter[str] = Counter()
+    for index, entry in enumerate(entries):
+        number = index + 1
+        parts = _split_url(entry, number, later_entries=entries[index + 1 :])
+        host_port = parts.netloc.rpartition("@")[2].lower()
+        occurrences[host_port] += 1
+        name = host_port if occurrences[host_port] == 1 else f"{host_port}#{occurrences[host_port]}"
+        url = f"{SCHEMES[parts.scheme]}://{host_port}"
+        proxies.append(Proxy(name, url, _parse_credentials(parts, number)))
+    return tuple(proxies)
 
 
 def egress_names(proxies: tuple[Proxy, ...]) -> tuple[str, ...]:
@@ -90,29 +99,22 @@ def egress_names(proxies: tuple[Proxy, ...]) -> tuple[str, ...]:
     return tuple(proxy.name for proxy in proxies) or (DIRECT,)
 
 
-def _parse_entries(entries: list[str]) -> Iterator[Proxy]:
-    occurrences: Counter[str] = Counter()
-    for number, entry in enumerate(entries, 1):
-        parts, invalid_part = urlsplit(""), "its host"
-        with suppress(ValueError):  # the error message may contain the password
-            parts = urlsplit(entry)
-            invalid_part = _find_invalid_part(parts)
-        # `number` counts from 1, so the slice holds the entries after this one.
-        if invalid_part and "@" not in entry and _continues_credentials(entries[number:]):
-            message = (
-                f"number {number}: a comma or a space cuts its user name or password in two;"
-                " write them as %2C and %20"
-            )
-            raise ValueError(message)
-        if invalid_part:
-            message = f"number {number}: {invalid_part} is wrong; it {_FORMAT_HINT}"
-            raise ValueError(message)
-        host_port = parts.netloc.rpartition("@")[2].lower()
-        occurrences[host_port] += 1
-        name = host_port if occurrences[host_port] == 1 else f"{host_port}#{occurrences[host_port]}"
-        yield Proxy(
-            name, f"{SCHEMES[parts.scheme]}://{host_port}", _parse_credentials(parts, number)
+def _split_url(entry: str, number: int, later_entries: list[str]) -> SplitResult:
+    """Split a proxy's URL, or raise a ValueError that names the wrong part of entry `number`."""
+    invalid_part = "its host"
+    with suppress(ValueError):  # Python's own message may contain the password.
+        parts = urlsplit(entry)
+        invalid_part = _find_invalid_part(parts)
+        if not invalid_part:
+            return parts
+    if "@" not in entry and _continues_credentials(later_entries):
+        problem = (
+            "a comma or a space cuts its user name or password in two; write them as %2C and %20"
         )
+    else:
+        problem = f"{invalid_part} is wrong; it {_FORMAT_HINT}"
+    message = f"number {number}: {problem}"
+    raise ValueError(message)
 
 
 def _continues_credentials(later_entries: list[str]) -> bool:
@@ -137,8 +139,8 @@ def _find_invalid_part(parts: SplitResult) -> str:
 def _parse_credentials(parts: SplitResult, number: int) -> tuple[bytes, bytes] | None:
     if parts.username is None:
         return None
-    credentials = unquote_to_bytes(parts.username), unquote_to_bytes(parts.password or "")
-    if not credentials[0] or max(map(len, credentials)) > MAX_CREDENTIAL_BYTES:
+    user, password = unquote_to_bytes(parts.username), unquote_to_bytes(parts.password or "")
+    if not user or max(len(user), len(password)) > MAX_CREDENTIAL_BYTES:
         message = f"number {number}: user and password may have {MAX_CREDENTIAL_BYTES} bytes each"
         raise ValueError(message)
-    return credentials
+    return user, password

@@ -32,7 +32,7 @@ DEFAULT_SEARCH_CEILING = 20
 """The default number of paid searches that a job may use without a user's agreement."""
 
 _UPSERT_LIMITS = text("""
-INSERT INTO facts (name, value) VALUES ('pace', :plan)
+INSERT INTO facts (name, value) VALUES ('pace', :limits)
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 _SELECT_LIMITS = text("SELECT value FROM facts WHERE name = 'pace'")
@@ -44,10 +44,13 @@ FROM facts WHERE name = 'pace'
 
 _DEFAULT_SEARCHES_PER_HOUR = 50
 """The hourly limit to assume if a provider does not report one."""
+_MIN_BURST = 2
 _MAX_BURST = 100
 _INTERACTIVE_RESERVE = 0.4
 """The fraction of a provider's burst that background jobs leave for interactive jobs."""
-_ADVICE_BY_HOLD = {
+_SEARCH_BUDGET_PERCENT = {Pool.BULK: 80, Pool.INTERACTIVE: 100}
+_PREVIEW_BUDGET_PERCENT = {Pool.BULK: 60, Pool.INTERACTIVE: 90}
+_ADVICE_BY_PAUSE = {
     QuotaPause.KEY: Advice.KEY,
     QuotaPause.USED_UP: Advice.USED_UP,
     QuotaPause.HOURLY: Advice.HOURLY,
@@ -100,7 +103,7 @@ class PaceLimits:
         per_hour = (quota.per_hour or _DEFAULT_SEARCHES_PER_HOUR) / len(self.egresses)
         burst = min(per_hour / 2, _MAX_BURST)
         rate = min((per_hour - burst) / 3600, self.rates.get(Lane.SEARCHES) or inf)
-        burst = max(burst, 2)
+        burst = max(burst, _MIN_BURST)
         return replace(
             self,
             rates={**self.rates, Lane.SEARCHES: rate},
@@ -115,8 +118,8 @@ class PaceLimits:
         """
         if self.per_day is None or (self.is_billed and lane.is_preview):
             return None
-        preview_pct, search_pct = (60, 80) if pool is Pool.BULK else (90, 100)
-        return max(self.per_day * (preview_pct if lane.is_preview else search_pct) // 100, 1)
+        percentages = _PREVIEW_BUDGET_PERCENT if lane.is_preview else _SEARCH_BUDGET_PERCENT
+        return max(self.per_day * percentages[pool] // 100, 1)
 
 
 @dataclass(frozen=True, slots=True)
@@ -162,7 +165,7 @@ class Pace:
     def advice(self) -> Advice | None:
         """What an operator can do, if a block or the provider makes work wait."""
         if self.hold:
-            return _ADVICE_BY_HOLD.get(self.hold)
+            return _ADVICE_BY_PAUSE.get(self.hold)
         return advice_for(self.block, of_previews=not self.provider_would_help)
 
     @property
@@ -171,21 +174,21 @@ class Pace:
         if self.quota and self.hold:
             return self.quota.explain(self.hold)
         if self.continues_at is None:
-            slow = _("The archive is read more slowly, because it recently refused our requests.")
-            return self.outage or (slow if self.is_slowed else "")
-        template = _("Today’s budget of requests for this work is used up. It continues on {}.")
-        if self.block:
-            template = _(
-                "The archive has blocked our requests. We leave it alone and try again on {}."
-            )
-            if self.provider_would_help:
-                template += " " + _("The operator can wait for that, or switch to a provider.")
+            if self.outage or not self.is_slowed:
+                return self.outage
+            return _("The archive is read more slowly, because it recently refused our requests.")
+        if not self.block:
+            template = _("Today’s budget of requests for this work is used up. It continues on {}.")
+            return template.format(format_moment(self.continues_at))
+        template = _("The archive has blocked our requests. We leave it alone and try again on {}.")
+        if self.provider_would_help:
+            template += " " + _("The operator can wait for that, or switch to a provider.")
         return template.format(format_moment(self.continues_at))
 
 
 def record_pace_limits(connection: Connection, limits: PaceLimits) -> None:
     """Store the workers' limits, so that the web process does not need the same settings."""
-    connection.execute(_UPSERT_LIMITS, {"plan": msgspec.json.encode(limits).decode()})
+    connection.execute(_UPSERT_LIMITS, {"limits": msgspec.json.encode(limits).decode()})
 
 
 def read_pace_limits(connection: Connection) -> PaceLimits | None:
@@ -235,27 +238,29 @@ def read_pace(
         blocks = read_block_statuses(connection, now, of_previews=lane.is_preview)
     statuses = [blocks.get(egress, BlockStatus()) for egress in limits.egresses]
 
-    # Only the egresses that are available soonest contribute to the rate. `rest` is an egress's
-    # remaining cooldown, and `factor` the fraction of its full rate that it may use.
-    soonest = min(statuses, key=lambda status: status.rest)
-    total_factor = sum(status.factor for status in statuses if status.rest == soonest.rest)
-    rate, daily_limit = limits.rates.get(lane), limits.allowance(lane, pool)
+    # Only the egresses that are available soonest contribute to the rate.
+    soonest = min(statuses, key=lambda status: status.cooldown)
+    usable = [status for status in statuses if status.cooldown == soonest.cooldown]
+    rate_multiple = sum(status.rate_fraction for status in usable)
+    rate = limits.rates.get(lane)
+
+    daily_limit = limits.allowance(lane, pool)
     left_today = max(daily_limit - requests_today(connection, now), 0) if daily_limit else 0
     until_midnight = next_midnight(now) - now
 
     # Requests wait for whichever ends last: the cooldown, a used-up budget or a pause of the quota.
-    wait = soonest.rest
+    wait = soonest.cooldown
     if daily_limit and not left_today:
         wait = max(wait, until_midnight)
     hold = quota.hold(is_automatic=is_automatic) if quota else None
     if quota and hold:
         wait = max(wait, quota.end_of(hold) - now)
     return Pace(
-        per_second=rate and rate * total_factor,
+        per_second=None if rate is None else rate * rate_multiple,
         continues_at=now + wait if wait else None,
         wait=wait,
-        block=soonest.reason if soonest.rest else "",
-        is_slowed=total_factor < len(statuses),
+        block=soonest.reason if soonest.cooldown else "",
+        is_slowed=rate_multiple < len(statuses),
         per_day=daily_limit,
         left_today=left_today,
         until_midnight=until_midnight,

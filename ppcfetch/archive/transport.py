@@ -22,14 +22,15 @@ from ppcfetch.infrastructure import http
 MAX_BODY_BYTES = 8 * 1024 * 1024
 """The default size limit for a response body. A page of 100 ads has about 50 KB."""
 
-HEADERS = ["accept: */*", "accept-encoding: gzip", "user-agent: ppcfetch"]
-FORM_HEADERS = [
-    "accept: */*",
-    "accept-encoding: gzip",
-    "content-type: application/x-www-form-urlencoded",
-    "user-agent: ppcfetch",
-    "x-same-domain: 1",
-]
+_GET_HEADERS = {"accept": "*/*", "accept-encoding": "gzip", "user-agent": "ppcfetch"}
+_FORM_HEADERS = {
+    "accept": "*/*",
+    "accept-encoding": "gzip",
+    "content-type": "application/x-www-form-urlencoded",
+    "user-agent": "ppcfetch",
+    "x-same-domain": "1",
+}
+_ALL_STATUSES = range(1000)
 _STATUSES_WITH_BODY = frozenset(
     {HTTPStatus.OK, HTTPStatus.BAD_REQUEST, HTTPStatus.INTERNAL_SERVER_ERROR}
 )
@@ -113,16 +114,17 @@ class Transport:
     def _exchange(
         self, client: http.HttpClient, request: ArchiveRequest, within: timedelta
     ) -> ArchiveResponse:
-        header_lines = HEADERS if request.form is None else FORM_HEADERS
-        request_headers = dict(line.split(": ") for line in header_lines) | dict(request.headers)
+        default_headers = _GET_HEADERS if request.form is None else _FORM_HEADERS
+        request_headers = {**default_headers, **request.headers}
         # Providers explain their errors in the body, so read it for every status.
-        body_statuses = range(1000) if request.secret else _STATUSES_WITH_BODY
+        body_statuses = _ALL_STATUSES if request.secret else _STATUSES_WITH_BODY
         prepared = http.HttpRequest(
             request.url, request_headers, request.form, request.max_bytes, read=body_statuses
         )
         response = self._send(client, request, prepared, within)
         status, headers = response.status, response.headers
-        if secret := request.secret:
+        secret = request.secret
+        if secret:
             headers = {
                 name: _redact(secret, value.encode()).decode() for name, value in headers.items()
             }

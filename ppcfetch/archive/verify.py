@@ -1,7 +1,8 @@
 """Tests with a few live requests whether Google's ad archive still behaves as this release expects.
 
 Our parsers rely on assumptions taken from recorded responses. Each probe in `ARCHIVE_PROBES`, at
-the end of this module, tests one assumption. Workers and `ppcfetch archive verify` run the probes.
+the end of this module, tests one assumption. The first probe fetches the page of ads that most
+others examine. Workers and `ppcfetch archive verify` run the probes.
 """
 
 import base64
@@ -14,6 +15,7 @@ from typing import Any, TypeVar
 
 from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query
 from ppcfetch.archive.client import ArchiveClient
+from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.order import last_shown_times, without_strays
 from ppcfetch.archive.pace import Lane
 from ppcfetch.archive.placements import placement_query
@@ -40,9 +42,13 @@ MIN_PRESENT_FRACTION = 0.75
 """The fraction of ads that must have a field for a probe to pass. Some ads always lack it."""
 
 _TYPE_WARNINGS = ("expected", "byte order mark", "row that is not an object", "well-formed id")
-# A decoded cursor begins with a 10-byte protobuf field, a number that encodes a time.
+"""Substrings of the parser's warnings that indicate a value of the wrong type."""
+
+# A decoded cursor begins with a 10-byte protobuf field that encodes the time of the last ad. The
+# number counts down from its value at the Unix epoch.
 _CURSOR_PATTERN = re.compile(rb"\x0a\x0a(.{10})\x12", re.DOTALL)
 _CURSOR_AT_EPOCH = 0x3FBCFFFFFFFFFFFFFF
+_CURSOR_TICKS_PER_SECOND = 4_000_000
 _CURSOR_TOLERANCE = timedelta(days=1)
 
 T = TypeVar("T")
@@ -52,10 +58,11 @@ ProbeOutcome = tuple[bool | None, str]
 
 @dataclass(frozen=True, slots=True)
 class ProbeResult:
-    """The result of one probe, with descriptions of the request and the response."""
+    """The result of one probe. The field names are the keys of the command's JSON output."""
 
     name: str
     asked: str
+    """A description of the request, such as "second page"."""
     expected: str
     found: str
     holds: bool | None
@@ -66,7 +73,7 @@ class ProbeResult:
 
 @dataclass(slots=True)
 class ProbeContext:
-    """The clients and state that probes share, including `first`, the first page of results."""
+    """The clients and state that the probes share."""
 
     archive: ArchiveClient
     previews: PreviewClient
@@ -74,7 +81,7 @@ class ProbeContext:
     """The domain to search for. It should have several hundred ads."""
     take_turn: Callable[[], str]
     """Waits until a request is allowed, and returns the egress (proxy or direct route) to use."""
-    first: ArchivePage = field(default_factory=lambda: ArchivePage((), None, None))
+    first_page: ArchivePage = field(default_factory=lambda: ArchivePage((), None, None))
     paced: Callable[[Lane, Callable[..., Any]], Any] | None = None
     """Sends a request within the workers' rate limits, in place of `take_turn`."""
     source: Source = GOOGLE
@@ -86,7 +93,7 @@ class ProbeContext:
     """Set if the probes dropped the site's country filter, because the domain used to verify empty
     results has no ads in that country. This does not mean that the archive has changed."""
 
-    def ask(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
+    def send(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
         """Call a client method under the rate limit, passing it the egress as `via`."""
         self.last_lane = lane
         if self.paced is None:
@@ -97,15 +104,16 @@ class ProbeContext:
     @property
     def ads(self) -> Sequence[Ad]:
         """The ads of the first page."""
-        return self.first.ads
+        return self.first_page.ads
 
     def search(self, query: Query, cursor: str | None = None) -> ArchivePage:
         """Return a page of a search."""
-        return self.ask(Lane.SEARCHES, self.archive.page, query, cursor)
+        return self.send(Lane.SEARCHES, self.archive.page, query, cursor)
 
     def count_warnings(self, *kinds: str) -> int:
         """Sum the counts of the first page's warnings that contain any of these substrings."""
-        counts = (warning.partition(" × ") for warning in self.first.warnings)
+        # A warning begins with its count: "2 × row without a name".
+        counts = (warning.partition(" × ") for warning in self.first_page.warnings)
         return sum(int(count) for count, _, text in counts if any(kind in text for kind in kinds))
 
 
@@ -130,7 +138,7 @@ def verify(context: ProbeContext, *, with_one_search: bool = False) -> list[Prob
             except PpcFetchError as error:
                 passed, observed = False, str(error)
         results.append(
-            ProbeResult(probe.name, probe.asked, probe.expected, observed, passed, probe.breaks)
+            ProbeResult(probe.name, probe.request, probe.expected, observed, passed, probe.breaks)
         )
         if not context.ads:
             skip_reason = "not checked"
@@ -152,33 +160,27 @@ def responds_as_expected(context: ProbeContext) -> bool:
 
 def _probe_first_page(context: ProbeContext) -> ProbeOutcome:
     try:
-        context.first = context.search(Query(context.domain))
+        context.first_page = context.search(Query(context.domain))
     except ControlHasNoAds as problem:
         context.control_problem = problem
         context.archive.only_country = None
-        context.first = context.search(Query(context.domain))
+        context.first_page = context.search(Query(context.domain))
     return bool(context.ads), f"{len(context.ads)} ads"
 
 
 def _probe_types(context: ProbeContext) -> ProbeOutcome:
     warnings = [
-        text for text in context.first.warnings if any(kind in text for kind in _TYPE_WARNINGS)
+        text for text in context.first_page.warnings if any(kind in text for kind in _TYPE_WARNINGS)
     ]
     return not warnings, "; ".join(warnings) or "as expected"
 
 
-def _most_ads_have(context: ProbeContext, get_value: Callable[[Ad], object]) -> ProbeOutcome:
-    count = sum(1 for ad in context.ads if get_value(ad))
-    return count >= MIN_PRESENT_FRACTION * len(context.ads), f"{count} of {len(context.ads)} ads"
-
-
 def _probe_fields(context: ProbeContext) -> ProbeOutcome:
-    return _most_ads_have(
-        context,
-        lambda ad: (
-            ad.advertiser_name and ad.format is not AdFormat.UNKNOWN and ad.days_shown is not None
-        ),
-    )
+    def has_fields(ad: Ad) -> bool:
+        has_format = ad.format is not AdFormat.UNKNOWN
+        return bool(ad.advertiser_name) and has_format and ad.days_shown is not None
+
+    return _most_ads_have(context, has_fields)
 
 
 def _probe_dates(context: ProbeContext) -> ProbeOutcome:
@@ -187,15 +189,16 @@ def _probe_dates(context: ProbeContext) -> ProbeOutcome:
 
 def _probe_days(context: ProbeContext) -> ProbeOutcome:
     """Test that each ad's number of days shown fits between its first and last dates."""
-    excess = [
-        ad.days_shown > (archive_day(ad.last_shown) - archive_day(ad.first_shown)).days + 1
-        for ad in context.ads
-        if ad.days_shown and ad.first_shown and ad.last_shown and ad.first_shown != RECORDS_BEGIN
-    ]
-    if not excess:
+    dated_count = excess_count = 0
+    for ad in context.ads:
+        if ad.days_shown and ad.first_shown and ad.last_shown and ad.first_shown != RECORDS_BEGIN:
+            dated_count += 1
+            if ad.days_shown > (archive_day(ad.last_shown) - archive_day(ad.first_shown)).days + 1:
+                excess_count += 1
+    if not dated_count:
         return None, "the ads have no dates"
     # Allow one exception: an out-of-order row has an outdated last day.
-    return sum(excess) <= 1, f"{sum(excess)} of {len(excess)} ads have more days than fit"
+    return excess_count <= 1, f"{excess_count} of {dated_count} ads have more days than fit"
 
 
 def _probe_overlay(context: ProbeContext) -> ProbeOutcome:
@@ -211,8 +214,8 @@ def _probe_previews(context: ProbeContext) -> ProbeOutcome:
 
 
 def _probe_domain(context: ProbeContext) -> ProbeOutcome:
-    foreign = context.count_warnings("row of another domain")
-    return not foreign, f"{foreign} ads of other domains" if foreign else "no others"
+    count = context.count_warnings("row of another domain")
+    return count == 0, f"{count} ads of other domains" if count else "no others"
 
 
 def _probe_order(context: ProbeContext) -> ProbeOutcome:
@@ -229,40 +232,43 @@ def _probe_page_size(context: ProbeContext) -> ProbeOutcome:
 
 
 def _probe_total(context: ProbeContext) -> ProbeOutcome:
-    total = context.first.total
+    total = context.first_page.total
     if total is None:
         return False, "no total"
     observed = f"{total.lower:,} to {total.upper:,}"
-    # A cursor implies at least one more ad.
-    return total.upper >= len(context.ads) + bool(context.first.next_cursor), observed
+    min_total = len(context.ads)
+    if context.first_page.next_cursor:  # A next page has at least one more ad.
+        min_total += 1
+    return total.upper >= min_total, observed
 
 
 def _probe_cursor(context: ProbeContext) -> ProbeOutcome:
     """Test that the cursor to the next page encodes the time of this page's last ad."""
-    cursor, times = context.first.next_cursor, last_shown_times(context.ads)
-    oldest = sorted(without_strays(times) or times)[:2]
-    if cursor is None or not oldest:
-        return None, "no cursor" if cursor is None else "the ads have no dates"
+    cursor = context.first_page.next_cursor
+    if cursor is None:
+        return None, "no cursor"
+    times = last_shown_times(context.ads)
+    if not times:
+        return None, "the ads have no dates"
     try:
         match = _CURSOR_PATTERN.match(base64.b64decode(cursor, validate=True))
     except ValueError:
         match = None
     if match is None:
         return False, "a cursor of another kind"
-    # A cursor encodes the last ad's time, counting down by 4,000,000 per second.
-    seconds = (_CURSOR_AT_EPOCH - int.from_bytes(match[1], "big")) / 4_000_000
+    seconds = (_CURSOR_AT_EPOCH - int.from_bytes(match[1], "big")) / _CURSOR_TICKS_PER_SECOND
     # The last row may have been left out, because it was damaged or belongs to another domain.
-    is_near = any(
-        abs(seconds - time.timestamp()) < _CURSOR_TOLERANCE.total_seconds() for time in oldest
-    )
+    oldest_two = sorted(without_strays(times) or times)[:2]
+    distance = min(abs(seconds - time.timestamp()) for time in oldest_two)
+    is_near = distance < _CURSOR_TOLERANCE.total_seconds()
     return is_near, "as expected" if is_near else "another time"
 
 
 def _probe_next_page(context: ProbeContext) -> ProbeOutcome:
-    if context.first.next_cursor is None:
+    if context.first_page.next_cursor is None:
         return False, "no cursor"
-    page = context.search(Query(context.domain), context.first.next_cursor)
-    if page.next_cursor == context.first.next_cursor:
+    page = context.search(Query(context.domain), context.first_page.next_cursor)
+    if page.next_cursor == context.first_page.next_cursor:
         return False, "the same cursor again"
     first_page_ids = {ad.creative_id for ad in context.ads}
     repeated = sum(ad.creative_id in first_page_ids for ad in page.ads)
@@ -287,18 +293,41 @@ def _probe_filter(placement: str, context: ProbeContext) -> ProbeOutcome:
 
 
 def _probe_details(context: ProbeContext) -> ProbeOutcome:
-    ad, fallback = context.ads[0], context.ads[-1]
+    def fetch_details(ad: Ad) -> AdDetails:
+        request = context.archive.details
+        return context.send(Lane.SEARCHES, request, ad.advertiser_id, ad.creative_id)
+
     try:
-        details = context.ask(
-            Lane.SEARCHES, context.archive.details, ad.advertiser_id, ad.creative_id
-        )
-    except PreviewGone:  # The archive has none for some of the ads that it lists.
-        details = context.ask(
-            Lane.SEARCHES, context.archive.details, fallback.advertiser_id, fallback.creative_id
-        )
+        details = fetch_details(context.ads[0])
+    except PreviewGone:  # The archive has no details for some of the ads that it lists.
+        details = fetch_details(context.ads[-1])
     countries = details.countries or {}
     dated_count = sum(exposure.last_day is not None for exposure in countries.values())
     return dated_count > 0, f"{len(countries)} countries, {dated_count} with the last day"
+
+
+def _probe_script(context: ProbeContext) -> ProbeOutcome:
+    def read(preview: Preview) -> ProbeOutcome:
+        ad = context.send(Lane.SCRIPTS, context.previews.read_script, preview)
+        return True, "words" if ad.words else "a picture"
+
+    return _try_preview(context, PreviewKind.SCRIPT, read)
+
+
+def _probe_picture(context: ProbeContext) -> ProbeOutcome:
+    def read(preview: Preview) -> ProbeOutcome:
+        picture = context.send(Lane.PICTURES, context.previews.read, preview).picture
+        return picture is not None, f"{picture.width} × {picture.height}" if picture else "nothing"
+
+    return _try_preview(context, PreviewKind.IMAGE, read)
+
+
+def _probe_web_page(context: ProbeContext) -> ProbeOutcome:
+    def read(preview: Preview) -> ProbeOutcome:
+        content = context.send(Lane.PICTURES, context.previews.read, preview)
+        return True, "words or a link" if content.words else "a page without words"
+
+    return _try_preview(context, PreviewKind.PAGE, read)
 
 
 def _probe_advertiser_ads(context: ProbeContext) -> ProbeOutcome:
@@ -308,7 +337,7 @@ def _probe_advertiser_ads(context: ProbeContext) -> ProbeOutcome:
 
 
 def _probe_profile(context: ProbeContext) -> ProbeOutcome:
-    profile = context.ask(Lane.SEARCHES, context.archive.advertiser, context.ads[0].advertiser_id)
+    profile = context.send(Lane.SEARCHES, context.archive.advertiser, context.ads[0].advertiser_id)
     if profile is None:
         return False, "an unknown ID"
     if not profile.name:
@@ -317,11 +346,10 @@ def _probe_profile(context: ProbeContext) -> ProbeOutcome:
 
 
 def _probe_name_search(context: ProbeContext) -> ProbeOutcome:
-    ad = next((ad for ad in context.ads if ad.advertiser_name), None)
-    if ad is None:
+    names = [ad.advertiser_name for ad in context.ads if ad.advertiser_name]
+    if not names:
         return None, "the ads have no names"
-    name = (ad.advertiser_name or "").lower()
-    matches = context.ask(Lane.SEARCHES, context.archive.suggestions, name)
+    matches = context.send(Lane.SEARCHES, context.archive.suggestions, names[0].lower())
     complete = sum(
         bool(entry.name and entry.country and entry.ads_max) for entry in matches.advertisers
     )
@@ -330,33 +358,14 @@ def _probe_name_search(context: ProbeContext) -> ProbeOutcome:
 
 def _probe_domain_search(context: ProbeContext) -> ProbeOutcome:
     label = context.domain.name.partition(".")[0]
-    matches = context.ask(Lane.SEARCHES, context.archive.suggestions, label)
+    matches = context.send(Lane.SEARCHES, context.archive.suggestions, label)
     count = sum(label in domain for domain in matches.domains)
     return count > 0, f"{count} domains"
 
 
-def _probe_script(context: ProbeContext) -> ProbeOutcome:
-    def read(preview: Preview) -> ProbeOutcome:
-        ad = context.ask(Lane.SCRIPTS, context.previews.read_script, preview)
-        return True, "words" if ad.words else "a picture"
-
-    return _try_preview(context, PreviewKind.SCRIPT, read)
-
-
-def _probe_picture(context: ProbeContext) -> ProbeOutcome:
-    def read(preview: Preview) -> ProbeOutcome:
-        picture = context.ask(Lane.PICTURES, context.previews.read, preview).picture
-        return picture is not None, f"{picture.width} × {picture.height}" if picture else "nothing"
-
-    return _try_preview(context, PreviewKind.IMAGE, read)
-
-
-def _probe_web_page(context: ProbeContext) -> ProbeOutcome:
-    def read(preview: Preview) -> ProbeOutcome:
-        content = context.ask(Lane.PICTURES, context.previews.read, preview)
-        return True, "words or a link" if content.words else "a page without words"
-
-    return _try_preview(context, PreviewKind.PAGE, read)
+def _most_ads_have(context: ProbeContext, get_value: Callable[[Ad], object]) -> ProbeOutcome:
+    count = sum(1 for ad in context.ads if get_value(ad))
+    return count >= MIN_PRESENT_FRACTION * len(context.ads), f"{count} of {len(context.ads)} ads"
 
 
 def _try_preview(
@@ -377,7 +386,7 @@ class _Probe:
     """A probe. `run` tests the archive; the other fields are copied into its `ProbeResult`."""
 
     name: str
-    asked: str
+    request: str
     expected: str
     run: Callable[[ProbeContext], ProbeOutcome]
     breaks: str
@@ -386,7 +395,7 @@ class _Probe:
     def needs_search(self) -> bool:
         """Whether the probe needs a search beyond the first page."""
         reads_preview = self.run in {_probe_script, _probe_picture, _probe_web_page}
-        return self.asked != _PAGE_1 and not reads_preview
+        return self.request != _PAGE_1 and not reads_preview
 
     def applies_to(self, source: Source) -> bool:
         """Return whether the probe is relevant to a source. Providers have their own cursors."""

@@ -39,7 +39,7 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
         probes = verify(session)
     if folder:
         recording = journal.recording(session.source, session.domain, session.refusal)
-        _save({**journal.answers, _RECORDING_FILE: recording.to_bytes()}, folder)
+        _save({**journal.bodies, _RECORDING_FILE: recording.to_bytes()}, folder)
     if as_json:
         print_json([asdict(probe) for probe in probes])
     else:

@@ -144,7 +144,7 @@ def _buckets(
         egresses=limits.egresses,
         rate_per_second=limits.rates[lane],
         clock=clock,
-        asker=consumer,
+        process_name=consumer,
         rules=rules,
         read_limits=partial(_provider_limits, database, limits, rules) if is_billed else None,
     )
@@ -180,7 +180,7 @@ def _bucket_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRul
         # With long cooldowns, a reduced rate recovers day by day instead of with each response.
         rules = RateRules(recovery=0, max_cooldown=limits.first_rest)
     # Limit the trial request after a cooldown: if its worker dies, all others wait for it.
-    rules = replace(rules, trial=min(rules.trial, settings.limits.lease / 2))
+    rules = replace(rules, trial_timeout=min(rules.trial_timeout, settings.limits.lease / 2))
     if lane is Lane.SCRIPTS:
         return replace(rules, burst=max(MIN_SCRIPT_BURST, limits.rates[lane] or 0))
     if lane is Lane.PICTURES:

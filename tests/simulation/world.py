@@ -36,7 +36,7 @@ RULES = RateRules(
     throttled_cooldown=timedelta(seconds=5.3),
     failed_cooldown=timedelta(seconds=2.3),
     max_cooldown=timedelta(seconds=17.4),
-    trial=timedelta(seconds=4.4),
+    trial_timeout=timedelta(seconds=4.4),
 )
 
 

@@ -24,7 +24,12 @@ def stop_checks(engine, cause):
         record_pace_limits(connection, plan)
         if cause == "block":
             record_block(
-                connection, DIRECT, of_previews=False, first=REST, asked=REST, reason="403"
+                connection,
+                DIRECT,
+                of_previews=False,
+                first_cooldown=REST,
+                retry_after=REST,
+                reason="403",
             )
             return
         choose_provider(connection, "serpapi")

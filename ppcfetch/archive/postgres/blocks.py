@@ -30,17 +30,19 @@ _SELECT_BLOCKS = text("SELECT * FROM blocks")
 # Adds a strike and starts a cooldown, which ends at `rest_until`.
 _RECORD_BLOCK = text("""
 INSERT INTO blocks (egress, of_previews, strikes, rest_until, reason)
-VALUES (:egress, :of_previews, 1, now() + greatest(:first, :asked), :reason)
+VALUES (:egress, :of_previews, 1, now() + greatest(:first_cooldown, :retry_after), :reason)
 ON CONFLICT (egress, of_previews) DO UPDATE SET
     tried_at = NULL, lifted_at = NULL, reason = excluded.reason,
     (strikes, rest_until) = (
         -- Each earlier strike doubles the cooldown. Counting at most 20 avoids an overflow.
-        SELECT before + 1,
-            greatest(excluded.rest_until, now() + least(:first * 2 ^ least(before, 20), :longest))
+        SELECT earlier.strikes + 1, greatest(
+            excluded.rest_until,
+            now() + least(:first_cooldown * 2 ^ least(earlier.strikes, 20), :max_cooldown)
+        )
         FROM (
             -- Earlier strikes no longer count once the probation has passed.
             SELECT CASE WHEN blocks.lifted_at < now() - :probation THEN 0 ELSE blocks.strikes END
-        ) earlier (before)
+        ) earlier (strikes)
     )
 -- Do nothing during a cooldown. Requests that were already in flight belong to the same block.
 WHERE blocks.rest_until <= now()
@@ -50,7 +52,7 @@ WHERE blocks.rest_until <= now()
 _START_TRIAL = text("""
 UPDATE blocks SET tried_at = now()
 WHERE egress = :egress AND of_previews = :of_previews AND rest_until <= now()
-    AND (tried_at > now() - :trial) IS NOT TRUE
+    AND (tried_at > now() - :timeout) IS NOT TRUE
 """)
 
 _LIFT_BLOCK = text("""
@@ -65,9 +67,9 @@ _DELETE_SEARCH_BLOCKS = text("DELETE FROM blocks WHERE NOT of_previews")
 class BlockStatus:
     """The current effect of blocks on an egress. The defaults mean "never blocked"."""
 
-    rest: timedelta = timedelta(0)
-    """The remaining cooldown."""
-    factor: float = 1.0
+    cooldown: timedelta = timedelta(0)
+    """How much longer the egress must not be used."""
+    rate_fraction: float = 1.0
     """The fraction of the full request rate that the egress may use."""
     needs_trial: bool = False
     """Whether no request has succeeded since the last block."""
@@ -90,8 +92,8 @@ def read_block_statuses(
     for block in search_blocks:
         status = statuses.get(block.egress, BlockStatus())
         wait = block.rest_until + EXTRA_PREVIEW_DELAY - now
-        if wait > status.rest:
-            statuses[block.egress] = replace(status, rest=wait, reason=block.reason)
+        if wait > status.cooldown:
+            statuses[block.egress] = replace(status, cooldown=wait, reason=block.reason)
     return statuses
 
 
@@ -100,8 +102,8 @@ def _status_of(block: Row[Any], now: datetime) -> BlockStatus:
     days_since_lifted = max((now - (block.lifted_at or now)) // PROBATION, 0)
     halvings = max(min(block.strikes, MAX_HALVINGS) - days_since_lifted, 0)
     return BlockStatus(
-        rest=max(block.rest_until - now, timedelta(0)),
-        factor=0.5**halvings,
+        cooldown=max(block.rest_until - now, timedelta(0)),
+        rate_fraction=0.5**halvings,
         needs_trial=block.lifted_at is None,
         reason=block.reason,
     )
@@ -112,19 +114,19 @@ def record_block(
     egress: str,
     *,
     of_previews: bool,
-    first: timedelta,
-    asked: timedelta,
+    first_cooldown: timedelta,
+    retry_after: timedelta,
     reason: str,
 ) -> None:
     """Record a block and start the egress's cooldown.
 
-    The cooldown is `first`, doubled for each earlier strike up to `MAX_BLOCK_COOLDOWN`. It is never
-    shorter than `asked`, the delay that the archive requested.
+    The cooldown is `first_cooldown`, doubled for each earlier strike up to `MAX_BLOCK_COOLDOWN`. It
+    is never shorter than `retry_after`, the delay that the archive requested.
     """
     durations = {
-        "first": first,
-        "asked": asked,
-        "longest": MAX_BLOCK_COOLDOWN,
+        "first_cooldown": first_cooldown,
+        "retry_after": retry_after,
+        "max_cooldown": MAX_BLOCK_COOLDOWN,
         "probation": PROBATION,
     }
     connection.execute(
@@ -133,10 +135,10 @@ def record_block(
 
 
 def claim_trial(
-    connection: Connection, egress: str, *, of_previews: bool, trial: timedelta = TRIAL_TIMEOUT
+    connection: Connection, egress: str, *, of_previews: bool, timeout: timedelta = TRIAL_TIMEOUT
 ) -> bool:
     """Try to reserve the single trial request after a cooldown; return whether that succeeded."""
-    parameters = {"egress": egress, "of_previews": of_previews, "trial": trial}
+    parameters = {"egress": egress, "of_previews": of_previews, "timeout": timeout}
     return bool(connection.execute(_START_TRIAL, parameters).rowcount)
 
 

@@ -1,21 +1,21 @@
 """Stores the country, if any, to which all of a database's ads are restricted.
 
 After a change of country, some stored ads would seem to be taken down and others to return. So the
-first check makes the choice final. No check mixes two countries: a worker reads the country after
-leasing a job, and the country cannot change while a job is leased.
+first check (a download of a domain's ads) makes the choice final. No check mixes two countries: a
+worker reads the country after leasing a job, and the country cannot change while a job is leased.
 """
 
 from sqlalchemy import Connection, text
 
 _SELECT_COUNTRY = text("SELECT value FROM facts WHERE name = 'only country'")
 
-# True if ads are stored, a job is running, or a check of the real archive has completed. A queued
-# check has read nothing yet, and the demo emulator's "no ads" means nothing.
+# A queued check does not count, because it has read nothing yet.
 _HAS_HAD_CHECK = text("""
 SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
     OR EXISTS (SELECT FROM jobs WHERE state = 'running')
-    OR EXISTS (SELECT FROM domains WHERE checked_at IS NOT NULL)
-        AND NOT EXISTS (SELECT FROM facts WHERE name = 'kind of ads' AND value = 'invented')
+    -- A check that found no ads counts too, unless it only asked the demo emulator.
+    OR (EXISTS (SELECT FROM domains WHERE checked_at IS NOT NULL)
+        AND NOT EXISTS (SELECT FROM facts WHERE name = 'kind of ads' AND value = 'invented'))
 """)
 
 _STOP_LEASING = text("LOCK TABLE jobs IN EXCLUSIVE MODE")
@@ -41,7 +41,9 @@ def is_country_final(connection: Connection) -> bool:
 
 def country_of_checks(connection: Connection, setting: str | None) -> str | None:
     """Return the country that the database has once a worker with this setting has started."""
-    return read_only_country(connection) or (None if is_country_final(connection) else setting)
+    if stored := read_only_country(connection):
+        return stored
+    return None if is_country_final(connection) else setting
 
 
 def choose_country(connection: Connection, code: str | None, *, replaces: bool) -> str | None:

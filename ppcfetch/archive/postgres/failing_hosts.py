@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from math import inf
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine, TextClause, text
 
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.clock import Clock
@@ -46,12 +46,7 @@ class HostFailures:
 
     def failed(self, host: str) -> None:
         """Count a request without a usable response."""
-        with (
-            suppress(DatabaseUnavailable),
-            translate_db_errors(),
-            self._database.begin() as connection,
-        ):
-            connection.execute(_ADD_FAILURE, {"host": host})
+        self._try_execute(_ADD_FAILURE, host)
         self._cleared_at.pop(host, None)
 
     def answered(self, host: str) -> None:
@@ -59,17 +54,18 @@ class HostFailures:
         now = self._clock.monotonic()
         if now - self._cleared_at.get(host, -inf) >= _CLEAR_INTERVAL_SECONDS:
             self._cleared_at[host] = now
-            with (
-                suppress(DatabaseUnavailable),
-                translate_db_errors(),
-                self._database.begin() as connection,
-            ):
-                connection.execute(_CLEAR_FAILURES, {"host": host})
+            self._try_execute(_CLEAR_FAILURES, host)
+
+    def _try_execute(self, statement: TextClause, host: str) -> None:
+        with (
+            suppress(DatabaseUnavailable),
+            translate_db_errors(),
+            self._database.begin() as connection,
+        ):
+            connection.execute(statement, {"host": host})
 
 
 def read_failing_hosts(connection: Connection) -> Sequence[FailingHost]:
     """Return the hosts whose last few requests have failed, unless none was tried for a month."""
-    return [
-        FailingHost(*row)
-        for row in connection.execute(_SELECT_FAILING_HOSTS, {"failures": _MIN_FAILURES})
-    ]
+    rows = connection.execute(_SELECT_FAILING_HOSTS, {"failures": _MIN_FAILURES})
+    return [FailingHost(row.host, row.failures, since=row.first_failed_at) for row in rows]

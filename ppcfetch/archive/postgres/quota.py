@@ -24,11 +24,12 @@ _AUTOMATIC_FRACTION = 0.8
 """Automatic checks together may use this fraction of a period's initial searches."""
 _RESERVE_FRACTION = 0.05
 """Automatic checks stop when only this fraction of the initial searches is left."""
-_LOW_FRACTION = 0.1
+_LOW_WARNING_FRACTION = 0.1
 _DEFAULT_PERIOD = timedelta(days=30)
 """A period lasts this long if the provider reports no renewal date."""
 _LONGEST_MONTH = timedelta(days=31)
 _HOURLY_LIMIT_DELAY = timedelta(minutes=10)
+_KEY_HASH_LENGTH = 16
 _COUNT_TOLERANCE = 10
 """Providers count approximately, so only a larger rise in searches left starts a new period."""
 
@@ -41,25 +42,27 @@ DELETE FROM quota WHERE source IS DISTINCT FROM CAST(:source AS text) OR key_has
 _INSERT_QUOTA = text("INSERT INTO quota (source) VALUES (:source) ON CONFLICT DO NOTHING")
 _SET_KEY_HASH = text("UPDATE quota SET key_hash = :key WHERE key_hash IS NULL")
 
-# Lets one worker poll every 5 minutes, or every minute while searching is impossible, so that work
-# resumes soon after a payment. A last poll (`asked_at`) that is null or in the future allows one
-# too.
+# Updates the row only if the next poll is due, so that only one worker polls. A poll is also due
+# if the time of the last poll, `asked_at`, is null or in the future.
 _RESERVE_POLL = text("""
 UPDATE quota SET asked_at = clock_timestamp()
 WHERE :force OR (
     clock_timestamp() - asked_at BETWEEN interval '0' AND CASE
         WHEN searches_left > 0 AND refusal IS DISTINCT FROM 'key' THEN interval '5 minutes'
+        -- Poll more often while searching is impossible, so that work resumes soon after a payment.
         ELSE interval '1 minute' END
 ) IS NOT true
 """)
 
-# Just after a search, keep the lower count: the provider may not have counted that search yet.
 _RECORD_ACCOUNT = text("""
 UPDATE quota SET
-    searches_left = CASE WHEN NOT :is_new AND searched_at > clock_timestamp() - interval '3 minutes'
-        THEN least(searches_left, :left) ELSE :left END,
-    reported_left = :left, per_month = :per_month, per_hour = :per_hour, renews_on = :renews_on,
-    renews_early = :renews_early, read_at = clock_timestamp(), refusal = nullif(refusal, 'key')
+    searches_left = CASE
+        -- Just after a search, keep the lower count, as the provider may not have counted it yet.
+        WHEN NOT :is_new_period AND searched_at > clock_timestamp() - interval '3 minutes'
+        THEN least(searches_left, :reported_left) ELSE :reported_left END,
+    reported_left = :reported_left, per_month = :per_month, per_hour = :per_hour,
+    renews_on = :renews_on, renews_early = :renews_early, read_at = clock_timestamp(),
+    refusal = nullif(refusal, 'key')  -- A successful poll proves that the key works.
 """)
 
 # Failed searches are free, although they were counted when they were sent. So cap the automatic
@@ -73,8 +76,9 @@ UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start
     automatic = 0
 """)
 
-# Deleting the users' budgets makes the scheduler divide the new period's searches afresh. Until it
-# has, the old, lengthened check intervals stay, or a rarely checked domain would count as stopped.
+# Deleting the users' budgets makes the scheduler divide the new period's searches among the users.
+# The check intervals that it had lengthened to fit the old budgets stay until then. Otherwise a
+# rarely checked domain would look as if its checks had stopped.
 _DELETE_USER_BUDGETS = text("DELETE FROM facts WHERE name = 'shares'")
 
 _SUBTRACT_SEARCHES = text("""
@@ -85,7 +89,7 @@ WHERE searches_left > 0 OR :searches < 0
 
 _MARK_USED_UP = text("UPDATE quota SET searches_left = 0")
 _RECORD_REFUSAL = text("""
-UPDATE quota SET refusal = :refusal, refused_until = clock_timestamp() + CAST(:rest AS interval)
+UPDATE quota SET refusal = :refusal, refused_until = clock_timestamp() + CAST(:delay AS interval)
 """)
 
 
@@ -155,7 +159,7 @@ class Quota:
     def is_low(self) -> bool:
         """Whether the plan is about to run out, or has."""
         plan_size = max(self.per_month or 0, self.left_at_start)
-        return self.ends_at is not None and self.searches_left <= plan_size * _LOW_FRACTION
+        return self.ends_at is not None and self.searches_left <= plan_size * _LOW_WARNING_FRACTION
 
     def hold(self, *, is_automatic: bool = False) -> QuotaPause | None:
         """Return why a search has to wait, or None if it may be sent."""
@@ -170,18 +174,18 @@ class Quota:
         is_throttled = self.refused_until is not None and self.refused_until > self.now
         return QuotaPause.HOURLY if is_throttled else None
 
-    def end_of(self, hold: QuotaPause) -> datetime:
+    def end_of(self, pause: QuotaPause) -> datetime:
         """Return when a pause ends or, if that is unknown, when the account is next polled."""
         next_poll = self.now + timedelta(minutes=1)
-        if hold is QuotaPause.HOURLY:
+        if pause is QuotaPause.HOURLY:
             return self.refused_until or next_poll
-        if hold in {QuotaPause.USED_UP, QuotaPause.SHARE_USED}:
+        if pause in {QuotaPause.USED_UP, QuotaPause.SHARE_USED}:
             return max(self.ends_at or next_poll, next_poll)
         return next_poll
 
-    def explain(self, hold: QuotaPause) -> str:
+    def explain(self, pause: QuotaPause) -> str:
         """Return a user-facing explanation of why work is waiting, and until when."""
-        match hold:
+        match pause:
             case QuotaPause.KEY:
                 return _(
                     "The provider does not accept our key. Checks keep their place and continue"
@@ -194,7 +198,7 @@ class Quota:
                     "The provider’s limit of searches for this hour is reached. Checks keep their"
                     " place and are tried again on {}."
                 )
-                return template.format(format_moment(self.end_of(hold)))
+                return template.format(format_moment(self.end_of(pause)))
             case QuotaPause.USED_UP:
                 template = _(
                     "The searches in our provider’s plan are used up. Checks keep their place and"
@@ -207,7 +211,7 @@ class Quota:
                 )
         if self.renews_on:
             return template.format(_("when the plan renews on {}").format(day(self.renews_on)))
-        if hold is QuotaPause.SHARE_USED:
+        if pause is QuotaPause.SHARE_USED:
             return template.format(_("on {}").format(day(self.ends_at)))
         return template.format(_("when searches are added"))
 
@@ -222,7 +226,8 @@ def read_quota(connection: Connection) -> Quota | None:
 
 def choose_provider(connection: Connection, source: str | None, key: str | None = None) -> bool:
     """Store which provider and key the workers use, if any; return whether that is a change."""
-    parameters = {"source": source, "key": key and sha256(key.encode()).hexdigest()[:16]}
+    key_hash = sha256(key.encode()).hexdigest()[:_KEY_HASH_LENGTH] if key else key
+    parameters = {"source": source, "key": key_hash}
     changed_rows = connection.execute(_DELETE_OTHER_ACCOUNT, parameters).rowcount
     if source is not None:
         changed_rows += connection.execute(_INSERT_QUOTA, parameters).rowcount
@@ -237,19 +242,26 @@ def reserve_account_poll(connection: Connection, *, force: bool = False) -> bool
 
 def record_provider_account(connection: Connection, account: ProviderAccount) -> None:
     """Store the result of a poll, and begin a new period if the plan has renewed or changed."""
-    if (quota := read_quota(connection)) is None:
+    quota = read_quota(connection)
+    if quota is None:
         return
     renews_on = _plausible_renewal_date(account, today=quota.now.astimezone(UTC).date())
-    remaining = max(account.searches_left, 0)
+    reported_left = max(account.searches_left, 0)
     is_new_period = (
         quota.ends_at is None
         or quota.ends_at <= quota.now
         or (renews_on, account.per_month) != (quota.renews_on, quota.per_month)
-        or remaining > quota.reported_left + _COUNT_TOLERANCE
+        or reported_left > quota.reported_left + _COUNT_TOLERANCE
     )
-    reported = {"per_month": account.per_month, "per_hour": account.per_hour, "left": remaining}
-    renewal = {"renews_on": renews_on, "renews_early": account.renews_early}
-    connection.execute(_RECORD_ACCOUNT, {**reported, **renewal, "is_new": is_new_period})
+    parameters = {
+        "reported_left": reported_left,
+        "per_month": account.per_month,
+        "per_hour": account.per_hour,
+        "renews_on": renews_on,
+        "renews_early": account.renews_early,
+        "is_new_period": is_new_period,
+    }
+    connection.execute(_RECORD_ACCOUNT, parameters)
     if is_new_period:
         ends_at = quota.now + _DEFAULT_PERIOD
         if renews_on is not None:
@@ -278,13 +290,13 @@ def count_searches(connection: Connection, searches: int, *, is_automatic: bool)
 
 
 def record_provider_refusal(
-    connection: Connection, hold: QuotaPause, retry_after: timedelta | None = None
+    connection: Connection, pause: QuotaPause, retry_after: timedelta | None = None
 ) -> None:
     """Record that the provider refused a request, and any delay that it asked for."""
-    if hold is QuotaPause.USED_UP:
+    if pause is QuotaPause.USED_UP:
         connection.execute(_MARK_USED_UP)
         return
     delay = None
-    if hold is QuotaPause.HOURLY:
+    if pause is QuotaPause.HOURLY:
         delay = min(retry_after or _HOURLY_LIMIT_DELAY, timedelta(hours=1))
-    connection.execute(_RECORD_REFUSAL, {"refusal": hold.value, "rest": delay})
+    connection.execute(_RECORD_REFUSAL, {"refusal": pause.value, "delay": delay})

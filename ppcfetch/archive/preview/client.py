@@ -9,7 +9,6 @@ import time
 from collections.abc import Callable, Sequence
 from datetime import UTC, datetime, timedelta
 from http import HTTPStatus
-from types import TracebackType
 from typing import Self
 from urllib.parse import urlsplit
 
@@ -20,7 +19,7 @@ from ppcfetch.archive.egress import DIRECT, Proxy
 from ppcfetch.archive.preview.hosts import PREVIEW_URL_PREFIXES, is_picture
 from ppcfetch.archive.preview.picture import MAX_BYTES as MAX_PICTURE_BYTES
 from ppcfetch.archive.preview.picture import reencode_picture
-from ppcfetch.archive.preview.script import ScriptedAd, read_bundle, read_script
+from ppcfetch.archive.preview.script import ScriptedAd, read_script, read_web_page
 from ppcfetch.archive.transport import ArchiveRequest, ArchiveResponse, Transport
 from ppcfetch.archive.wire.refusal import raise_for_archive_error
 from ppcfetch.errors import (
@@ -40,6 +39,7 @@ _SCRIPT_URL_PREFIX = "https://displayads-formats.googleusercontent.com/ads/previ
 _GONE_STATUSES = frozenset({HTTPStatus.BAD_REQUEST, HTTPStatus.NOT_FOUND, HTTPStatus.GONE})
 """The statuses of a preview that is gone. A script URL with an expired signature gives 400."""
 _HTML_PREFIXES = (b"<!doctype html", b"<html")
+_HTML_PREFIX_LENGTH = max(map(len, _HTML_PREFIXES))
 _YOUTUBE_MIRROR_PATTERN = re.compile(r"^https://i[1-9]\.ytimg\.com/")
 _CAPTCHA_TEXT = b"detected unusual traffic from your computer network"
 
@@ -55,7 +55,7 @@ class PreviewClient:
         connect: Callable[[Proxy | None], Transport] = Transport,
         deadline: timedelta = timedelta(seconds=30),
         now: Callable[[], datetime] = lambda: datetime.now(UTC),
-        pictures: Callable[[str, Callable[[], Picture]], Picture] = lambda _url, check: check(),
+        pictures: Callable[[str, Callable[[], Picture]], Picture] = lambda _url, fetch: fetch(),
         on_extra: Callable[[str], None] = lambda _via: None,
         on_response: Callable[[str], None] = lambda _host: None,
         on_failure: Callable[[str], None] = lambda _host: None,
@@ -78,7 +78,8 @@ class PreviewClient:
         self._now = now
         self._cached_picture = pictures
         self._on_extra = on_extra
-        self._on_response, self._on_failure = on_response, on_failure
+        self._on_response = on_response
+        self._on_failure = on_failure
 
     def read(self, preview: Preview, *, via: str) -> AdContent:
         """Download a preview and, in a second request, any main picture that it links to.
@@ -91,19 +92,18 @@ class PreviewClient:
         if preview.kind is PreviewKind.NONE:
             return AdContent()
         if preview.kind is PreviewKind.IMAGE:
-            return AdContent(picture=self._fetch_picture(url, via, deadline, has_text=True))
-        check = self._fetch_page if preview.kind is PreviewKind.PAGE else self._fetch_script
-        ad = check(url, via, deadline)
+            return AdContent(picture=self._fetch_picture(url, via, deadline, is_linked=False))
+        fetch_ad = self._fetch_page if preview.kind is PreviewKind.PAGE else self._fetch_script
+        ad = fetch_ad(url, via, deadline)
         if ad.picture_url is None:
             return AdContent(ad.words)
         try:
-            return AdContent(
-                ad.words, self._fetch_picture(ad.picture_url, via, deadline, has_text=False)
-            )
+            picture = self._fetch_picture(ad.picture_url, via, deadline, is_linked=True)
         except (PreviewGone, PreviewUnreadable):
             if ad.words is None:
                 raise
             return AdContent(ad.words)
+        return AdContent(ad.words, picture)
 
     def read_script(self, preview: Preview, *, via: str) -> ScriptedAd:
         """Download and parse a preview script, without downloading its picture.
@@ -121,38 +121,31 @@ class PreviewClient:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self,
-        kind: type[BaseException] | None,
-        error: BaseException | None,
-        trace: TracebackType | None,
-    ) -> None:
+    def __exit__(self, *_exc_info: object) -> None:
         self.close()
 
     def _fetch_script(self, url: str, via: str, deadline: float) -> ScriptedAd:
         if not url.startswith(_SCRIPT_URL_PREFIX):
             raise PreviewUnreadable(_("Its preview is not on a known host of the archive."))
-        return read_script(
-            self._download(ArchiveRequest(url, max_bytes=MAX_SCRIPT_BYTES), via, deadline)
-        )
+        request = ArchiveRequest(url, max_bytes=MAX_SCRIPT_BYTES)
+        return read_script(self._download(request, via, deadline))
 
     def _fetch_page(self, url: str, via: str, deadline: float) -> ScriptedAd:
         if not url.startswith(PREVIEW_URL_PREFIXES[PreviewKind.PAGE]):
             raise PreviewUnreadable(_("Its preview is not on a known host of the archive."))
         request = ArchiveRequest(url, max_bytes=MAX_SCRIPT_BYTES)
-        return read_bundle(self._download(request, via, deadline, is_page=True))
+        return read_web_page(self._download(request, via, deadline, is_page=True))
 
-    def _fetch_picture(self, url: str, via: str, deadline: float, *, has_text: bool) -> Picture:
-        """Return a picture. `has_text` marks a picture that is itself the whole preview."""
+    def _fetch_picture(self, url: str, via: str, deadline: float, *, is_linked: bool) -> Picture:
+        """Return a picture. It is either linked from a script or page, or is the whole preview."""
         if not is_picture(url):
             raise PreviewUnreadable(_("Its picture is not on a known host of the archive."))
 
         def fetch() -> Picture:
-            # A picture that a script or page links to is the call's second request.
-            if not has_text:
+            if is_linked:
                 self._on_extra(via)
             body = self._download(ArchiveRequest(url, max_bytes=MAX_PICTURE_BYTES), via, deadline)
-            return reencode_picture(body, has_text=has_text)
+            return reencode_picture(body, has_text=not is_linked)
 
         # YouTube's mirror hosts serve the same thumbnails, so they share a cache key.
         return self._cached_picture(_YOUTUBE_MIRROR_PATTERN.sub("https://i.ytimg.com/", url), fetch)
@@ -193,6 +186,6 @@ class PreviewClient:
             raise_for_archive_error(response, now=self._now())
         if not response.body:
             raise ArchiveUnavailable("the archive answers with an empty preview")
-        is_html = response.body.lstrip()[:14].lower().startswith(_HTML_PREFIXES)
+        is_html = response.body.lstrip()[:_HTML_PREFIX_LENGTH].lower().startswith(_HTML_PREFIXES)
         if is_html and (not is_page or _CAPTCHA_TEXT in response.body):
             raise ArchiveBlocked("the archive answers with a web page instead of a preview")

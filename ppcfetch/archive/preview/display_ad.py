@@ -2,6 +2,7 @@
 
 import re
 from html import unescape as resolve_entities
+from itertools import islice
 from urllib.parse import unquote
 
 from ppcfetch.archive.content import Words
@@ -9,9 +10,8 @@ from ppcfetch.archive.preview.hosts import is_picture
 from ppcfetch.archive.preview.javascript import JS_STRING_PATTERN, unescape
 from ppcfetch.archive.preview.sanitising import clean_ad_text, web_link
 
-MAX_PARTS = 1_000
-"""At most this many fields of an ad are read."""
-MAX_PART_LENGTH = 4_000
+MAX_FIELDS = 1_000
+MAX_FIELD_LENGTH = 4_000
 """Fields are truncated to this length, which also bounds the number in an entity ``&#999…``."""
 
 _AD_DATA_PATTERN = re.compile(r"<script[^<>]{0,200}+>\s*+var adData\s*+=")
@@ -72,12 +72,10 @@ def poster_video_id(url: str) -> str | None:
 def _parse_fields(html: str, start: int, end: int) -> dict[str, str]:
     """Return the first non-empty string value for each field name in `html[start:end]`."""
     fields: dict[str, str] = {}
-    for count, match in enumerate(_FIELD_PATTERN.finditer(html, start, end), 1):
+    for match in islice(_FIELD_PATTERN.finditer(html, start, end), MAX_FIELDS):
         name, value = match.groups()
         if value and name not in fields:
-            fields[name] = unescape(value[:MAX_PART_LENGTH])
-        if count == MAX_PARTS:
-            break
+            fields[name] = unescape(value[:MAX_FIELD_LENGTH])
     return fields
 
 

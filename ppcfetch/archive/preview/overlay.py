@@ -21,27 +21,33 @@ MAX_BYTES = 64 * 1024
 _OVERLAY_PATTERN = re.compile(r"[?&]overlay=(?:=|%3[Dd])([A-Za-z0-9_-]++)")
 _GZIP_WBITS = 16 + zlib.MAX_WBITS
 _EXTENSIONS = "additionalSearchAdData"
+"""The name of the part that holds the business name and the sitelinks."""
+
+# Paths of protobuf field numbers within a part: (2, 1) is field 1 inside field 2.
+_TEXT_PATH = (2, 1)
+_BUSINESS_PATH = (2, 4, 131, 2, 1)
+_SITELINK_PATHS = ((2, 4, 4, 1), (2, 4, 3, 1))
 
 
 def read_overlay(url: str) -> ScriptedAd | None:
     """Return the text ad or video encoded in a preview script's URL; None if it has neither."""
     parts = overlay_parts(url)
 
-    def all_texts(name: str, *path: int) -> list[str]:
-        return list(filter(None, map(clean_ad_text, texts(parts.get(name, b""), 2, *path))))
+    def all_texts(name: str, path: tuple[int, ...]) -> list[str]:
+        cleaned = map(clean_ad_text, texts(parts.get(name, b""), *path))
+        return [text for text in cleaned if text]
 
-    def first_text(name: str, *path: int) -> str | None:
-        return next(iter(all_texts(name, *path)), None)
+    def first_text(name: str, path: tuple[int, ...] = _TEXT_PATH) -> str | None:
+        return next(iter(all_texts(name, path)), None)
 
-    # The numbers are paths of protobuf fields within a value: 4, 3, 1 is field 1 in 3 in 4.
-    video_id = first_text("externalVideoId", 1)
+    video_id = first_text("externalVideoId")
     poster = poster_url(video_id)
-    sitelinks = all_texts(_EXTENSIONS, 4, 4, 1) + all_texts(_EXTENSIONS, 4, 3, 1)
+    sitelinks = [text for path in _SITELINK_PATHS for text in all_texts(_EXTENSIONS, path)]
     ad_text = Words(
-        headline=first_text("headline", 1),
-        description=first_text("description", 1),
-        display_url=first_text("visurl", 1),
-        business=first_text(_EXTENSIONS, 4, 131, 2, 1),
+        headline=first_text("headline"),
+        description=first_text("description"),
+        display_url=first_text("visurl"),
+        business=first_text(_EXTENSIONS, _BUSINESS_PATH),
         sitelinks=tuple(sitelinks[:MAX_SITELINKS]),
         video_id=video_id if poster else None,
     )
@@ -54,7 +60,8 @@ def overlay_parts(url: str) -> dict[str, bytes]:
 
 
 def _unpack(url: str) -> bytes:
-    if not (match := _OVERLAY_PATTERN.search(url)):
+    match = _OVERLAY_PATTERN.search(url)
+    if not match:
         return b""
     try:
         unpacker = zlib.decompressobj(_GZIP_WBITS)

@@ -18,18 +18,18 @@ from ppcfetch.formatting import _
 
 MAX_BYTES = 5 * 1024 * 1024
 MAX_PIXELS = 4_000_000
-MAX_PARTS = 64
+MAX_JPEG_SEGMENTS = 64
 """The limit on a JPEG's scans, and on its metadata segments. Up to 10 are usual, and thousands take
 30 seconds to decode."""
-LONGEST_SIDE = 800
-MAX_SHARP_BYTES = 100_000
+MAX_SIDE = 800
+MAX_LOSSLESS_BYTES = 100_000
 
 _FORMATS = ("PNG", "JPEG", "GIF", "WEBP")
 _JPEG_MAGIC = b"\xff\xd8"
 _JPEG_MARKERS = (b"\xff\xda", b"\xff\xe1")
 """The bytes that begin a scan and a metadata segment."""
-_HASH_GRID = (9, 8)
-_SIGN_BIT = 63
+_HASH_COLUMNS, _HASH_ROWS = 9, 8
+"""Comparing neighbouring cells in each row gives 8 × 8 bits."""
 
 # Raise instead of printing a warning, which would put non-JSON lines into our log.
 warnings.simplefilter("error", Image.DecompressionBombWarning)
@@ -38,12 +38,12 @@ warnings.simplefilter("error", Image.DecompressionBombWarning)
 def reencode_picture(body: bytes, *, has_text: bool) -> Picture:
     """Return a picture of any supported format as WebP, with at most 800 pixels a side.
 
-    With `has_text`, the encoding is lossless, unless the result exceeds `MAX_SHARP_BYTES`.
+    With `has_text`, the encoding is lossless, unless the result exceeds `MAX_LOSSLESS_BYTES`.
     Raises: PreviewUnreadable.
     """
     image = _decode(body)
     encoded = _encode(image, lossless=True) if has_text else b""
-    if not encoded or len(encoded) > MAX_SHARP_BYTES:
+    if not encoded or len(encoded) > MAX_LOSSLESS_BYTES:
         encoded = _encode(image, lossless=False)
     return Picture(
         encoded, image.width, image.height, sha256(encoded).digest(), _difference_hash(image)
@@ -53,10 +53,10 @@ def reencode_picture(body: bytes, *, has_text: bool) -> Picture:
 def shrink_picture(image: Image.Image) -> Image.Image:
     """Return an image with 1 to 800 pixels a side. The given image may be changed."""
     # Since Pillow 13.1, `thumbnail` can round a very thin side down to no pixels.
-    if min(image.size) * LONGEST_SIDE < max(image.size):
-        line = (LONGEST_SIDE, 1) if image.width > image.height else (1, LONGEST_SIDE)
+    if min(image.size) * MAX_SIDE < max(image.size):
+        line = (MAX_SIDE, 1) if image.width > image.height else (1, MAX_SIDE)
         return image.resize(line, Image.Resampling.LANCZOS)
-    image.thumbnail((LONGEST_SIDE, LONGEST_SIDE), Image.Resampling.LANCZOS)
+    image.thumbnail((MAX_SIDE, MAX_SIDE), Image.Resampling.LANCZOS)
     return image
 
 
@@ -69,7 +69,7 @@ def _decode(body: bytes) -> Image.Image:
 def open_picture(body: bytes, max_pixels: int) -> Iterator[Image.Image]:
     """Open a picture if it is small enough to decode. Raises: PreviewUnreadable on failure."""
     is_too_complex = (
-        body.startswith(_JPEG_MAGIC) and max(map(body.count, _JPEG_MARKERS)) > MAX_PARTS
+        body.startswith(_JPEG_MAGIC) and max(map(body.count, _JPEG_MARKERS)) > MAX_JPEG_SEGMENTS
     )
     if len(body) > MAX_BYTES or is_too_complex:
         raise PreviewUnreadable(_("Its picture is too large."))
@@ -104,9 +104,9 @@ def _encode(image: Image.Image, *, lossless: bool) -> bytes:
 
 def _difference_hash(image: Image.Image) -> int:
     """Return a signed 64-bit hash. Each bit says whether a cell is darker than the next one."""
-    small = image.convert("L").resize(_HASH_GRID, Image.Resampling.LANCZOS)
-    rows = [small.crop((0, row, 9, row + 1)).tobytes() for row in range(8)]
+    small = image.convert("L").resize((_HASH_COLUMNS, _HASH_ROWS), Image.Resampling.LANCZOS)
+    rows = [small.crop((0, row, _HASH_COLUMNS, row + 1)).tobytes() for row in range(_HASH_ROWS)]
     bits = (left < right for row in rows for left, right in pairwise(row))
     unsigned = sum(bit << index for index, bit in enumerate(bits))
     # Reinterpret the bits as two's complement, so that they fit PostgreSQL's bigint.
-    return unsigned - (unsigned >> _SIGN_BIT << (_SIGN_BIT + 1))
+    return int.from_bytes(unsigned.to_bytes(8), signed=True)

@@ -5,6 +5,7 @@ Malformed data raises nothing: the fields that follow it are left out.
 
 from collections.abc import Iterator
 
+_VARINT = 0
 _LENGTH_DELIMITED = 2
 """The wire type of strings and nested messages."""
 _FIXED_SIZES = {1: 8, 5: 4}
@@ -36,9 +37,9 @@ def _iter_fields(message: bytes) -> Iterator[tuple[int, bytes]]:
         if offset >= len(message):
             return
         key, offset = _read_varint(message, offset)
-        # The lowest three bits are the wire type (0 for a varint), the others the field number.
-        wire_type = key & 7
-        if wire_type == 0:
+        # The lowest three bits are the wire type, and the others the field number.
+        field_number, wire_type = key >> 3, key & 0b111
+        if wire_type == _VARINT:
             _, offset = _read_varint(message, offset)
         elif wire_type in _FIXED_SIZES:
             offset += _FIXED_SIZES[wire_type]
@@ -46,7 +47,7 @@ def _iter_fields(message: bytes) -> Iterator[tuple[int, bytes]]:
             length, offset = _read_varint(message, offset)
             if length > len(message) - offset:
                 return
-            yield key >> 3, message[offset : offset + length]
+            yield field_number, message[offset : offset + length]
             offset += length
         else:
             return

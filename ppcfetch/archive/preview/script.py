@@ -29,6 +29,7 @@ _LANGUAGE_PATTERN = re.compile(
     r'<html[^<>]{0,200}?\slang="([A-Za-z]{2,3}(?:-[A-Za-z0-9]{2,8}){0,3})"'
 )
 _LANGUAGE_SEARCH_LENGTH = 2_048
+_NO_TEXT = Words()
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,7 +56,7 @@ def read_script(body: bytes) -> ScriptedAd:
     return _parse_html(content)
 
 
-def read_bundle(body: bytes) -> ScriptedAd:
+def read_web_page(body: bytes) -> ScriptedAd:
     """Parse a preview that is a web page. Most are drawn by scripts, so the result may be empty."""
     try:
         return _parse_html(body.decode("utf-8", "replace"))
@@ -67,10 +68,10 @@ def _find_draw_call(text: str) -> tuple[str, str]:
     """Return the last draw call's kind ("Html" or "Image") and its HTML or picture URL."""
     calls = deque(_DRAW_CALL_PATTERN.finditer(text), maxlen=MAX_CALLS)
     for call in reversed(calls):
-        # The first two arguments are IDs of HTML elements.
-        content = _string_argument(text, call.end(), index=2)
-        if content is not None:
-            return call[1], unescape(content)
+        arguments = _string_arguments(text, call.end(), count=3)
+        if arguments is not None:
+            # The first two arguments are IDs of HTML elements.
+            return call[1], unescape(arguments[2])
     if calls:
         raise PreviewUnreadable(_("Its preview is incomplete."))
     if _FINAL_CALLBACK in text:
@@ -78,27 +79,26 @@ def _find_draw_call(text: str) -> tuple[str, str]:
     raise PreviewUnreadable(_("Its preview is in an unknown format."))
 
 
-def _string_argument(text: str, offset: int, index: int) -> str | None:
-    """Return string argument `index` of the argument list at `offset`; None if it is malformed."""
-    for to_skip in range(index, -1, -1):
+def _string_arguments(text: str, offset: int, count: int) -> list[str] | None:
+    """Return `count` strings from `offset`, each followed by a comma; None if malformed."""
+    arguments = []
+    for _index in range(count):
         string = JS_STRING_PATTERN.match(text, offset)
-        comma = string and _COMMA_PATTERN.match(text, string.end())
+        comma = _COMMA_PATTERN.match(text, string.end()) if string else None
         if not string or not comma:
             return None
-        if not to_skip:
-            return string[1]
+        arguments.append(string[1])
         offset = comma.end()
-    return None
+    return arguments
 
 
 def _parse_html(html: str) -> ScriptedAd:
     """Try the parser for each kind of ad in turn. Raises: PreviewUnreadable if none matches."""
-    no_text = Words()
     parsed = read_display_ad(html) or read_shopping_ad(html)
-    ad_text, picture = parsed or (read_text_ad(html) or no_text, None)
-    if ad_text == no_text and not picture:  # The general HTML parser is the last resort.
-        ad_text, picture = read_html_ad(html) or (no_text, None)
-    if ad_text == no_text:
+    ad_text, picture = parsed or (read_text_ad(html) or _NO_TEXT, None)
+    if ad_text == _NO_TEXT and not picture:  # The general HTML parser is the last resort.
+        ad_text, picture = read_html_ad(html) or (_NO_TEXT, None)
+    if ad_text == _NO_TEXT:
         if not picture:
             raise PreviewUnreadable(_("Its preview is in an unknown format."))
         return ScriptedAd(None, picture)

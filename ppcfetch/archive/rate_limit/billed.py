@@ -43,8 +43,9 @@ class BilledRateLimiter(PoliteRateLimiter):
                 quota = read_quota(connection)
         except DatabaseUnavailable:
             return DATABASE_DOWN_DELAY
-        # `hold()` gives the reason, if any, why no search may be sent, such as a used-up plan.
-        return _RETRY_DELAY if quota is None or quota.hold() else super().acquire(pool)
+        if quota is None or quota.hold():  # Searches are paused, say because the plan is used up.
+            return _RETRY_DELAY
+        return super().acquire(pool)
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failed call. A provider's refusal causes no cooldown; the job queues again."""
@@ -59,17 +60,17 @@ class BilledRateLimiter(PoliteRateLimiter):
 
 
 def update_quota(
-    database: Engine, read: Callable[[], ProviderAccount], *, force: bool = False
+    database: Engine, read_account: Callable[[], ProviderAccount], *, force: bool = False
 ) -> None:
-    """Poll the provider's account with `read` (a free request), unless a worker did so recently.
+    """Poll the provider's account, which is a free request, unless a worker did so recently.
 
-    Raises: DatabaseUnavailable, and the errors of `read` other than a refusal.
+    Raises: DatabaseUnavailable, and the errors of `read_account` other than a refusal.
     """
     with translate_db_errors(), database.begin() as connection:
         if not reserve_account_poll(connection, force=force):
             return
     try:
-        account = read()
+        account = read_account()
     except ProviderRefused as refusal:
         _record_refusal(database, refusal)
         return
@@ -78,11 +79,11 @@ def update_quota(
 
 
 def _record_refusal(database: Engine, refusal: ProviderRefused) -> None:
-    hold = QuotaPause.USED_UP
+    pause = QuotaPause.USED_UP
     if isinstance(refusal, KeyRefused):
-        hold = QuotaPause.KEY
+        pause = QuotaPause.KEY
     elif isinstance(refusal, HourlyLimitReached):
-        hold = QuotaPause.HOURLY
-    structlog.get_logger().warning("provider.refused", reason=hold.value)
+        pause = QuotaPause.HOURLY
+    structlog.get_logger().warning("provider.refused", reason=pause.value)
     with translate_db_errors(), database.begin() as connection:
-        record_provider_refusal(connection, hold, refusal.retry_after)
+        record_provider_refusal(connection, pause, refusal.retry_after)

@@ -1,17 +1,20 @@
 """Adds long cooldowns and a daily request budget to the Redis rate limiter for the ad archive.
 
 When the archive blocks an egress (a proxy, or the direct connection), the egress cools down. One
-trial request then tests whether the block is over. Fields call a cooldown a `rest`.
+trial request then tests whether the block is over.
 
 Cooldowns and the budget are stored in PostgreSQL and checked for each request that Redis allows, so
 they survive a restart or the loss of Redis's data.
 """
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from dataclasses import replace
 from datetime import timedelta
 from math import inf
 
 import structlog
+from sqlalchemy import Connection
 
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.pace import Lane, PaceLimits
@@ -37,7 +40,7 @@ from ppcfetch.pool import Pool
 
 DATABASE_DOWN_DELAY = timedelta(seconds=2)
 """The retry delay while the database is down. No request is sent without checking the limits."""
-RECHECK_SECONDS = 300.0
+_BUDGET_RECHECK_SECONDS = 300.0
 """An exhausted budget is cached for this long before the database is queried again."""
 _END_OUTAGE_INTERVAL_SECONDS = 2.0
 """Successes delete the stored outage at most this often, since any process may have recorded an
@@ -45,7 +48,7 @@ outage. Deleting more often is needless, because no cooldown is shorter."""
 
 
 class PoliteRateLimiter:
-    """A thread-safe `RateLimiter` for one lane: searches, pictures or scripts."""
+    """A thread-safe `RateLimiter` for one kind of request: searches, pictures or scripts."""
 
     def __init__(
         self,
@@ -61,6 +64,7 @@ class PoliteRateLimiter:
         self._lane = lane
         self._limits = limits
         self._clock = clock
+        self._first_cooldown = limits.first_rest  # None turns long cooldowns off.
         self._outage_ended_at = -inf
         self._egresses_on_trial: set[str] = set()
         self._exhausted_budgets: dict[Pool, tuple[float, float]] = {}
@@ -68,82 +72,56 @@ class PoliteRateLimiter:
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait."""
-        # `first_rest` is the first cooldown after a block; None turns long cooldowns off.
-        if not (self._limits.first_rest or self._limits.per_day or self._limits.is_billed):
+        if not (self._first_cooldown or self._limits.per_day or self._limits.is_billed):
             return self._redis_limiter.acquire(pool)
-        # While the budget is known to be used up, return the time to its reset without a query.
-        if pool in self._exhausted_budgets:
-            found_at, seconds_to_reset = self._exhausted_budgets[pool]
-            age = self._clock.monotonic() - found_at
-            if age < min(seconds_to_reset, RECHECK_SECONDS):
-                return timedelta(seconds=seconds_to_reset - age)
-        # If Redis picks an egress that is still blocked, restore its cooldown and try another.
-        while isinstance(permit := self._redis_limiter.acquire(pool), Permit):
+        cached_wait = self._cached_budget_wait(pool)
+        if cached_wait is not None:
+            return cached_wait
+        while True:
+            permit = self._redis_limiter.acquire(pool)
+            if not isinstance(permit, Permit):
+                return permit
             try:
-                status, budget_wait = self._check_blocks_and_budget(permit.egress, pool)
+                block, budget_wait = self._check_blocks_and_budget(permit.egress, pool)
             except DatabaseUnavailable:
                 return DATABASE_DOWN_DELAY
             if budget_wait:
                 self._exhausted_budgets[pool] = self._clock.monotonic(), budget_wait.total_seconds()
                 return budget_wait
-            if self._limits.first_rest:
-                self._redis_limiter.impose(permit.egress, status.rest, status.factor, status.reason)
-            if not status.rest:
-                break
-        return permit
+            # If Redis picked an egress that is still blocked, restore its cooldown and try another.
+            if self._first_cooldown:
+                self._redis_limiter.apply_block(permit.egress, block)
+            if not block.cooldown:
+                return permit
 
     def succeeded(self, permit: Permit) -> None:
         """Report a successful call, which ends any outage and, after a trial, lifts the block."""
         if self.is_on_trial(permit.egress):
             self._egresses_on_trial.discard(permit.egress)
-            with (
-                suppress(DatabaseUnavailable),
-                translate_db_errors(),
-                self._database.begin() as connection,
-            ):
+            with suppress(DatabaseUnavailable), self._transaction() as connection:
                 lift_block(connection, permit.egress, of_previews=self._lane.is_preview)
         self._redis_limiter.succeeded(permit)
         now = self._clock.monotonic()
         if now - self._outage_ended_at >= _END_OUTAGE_INTERVAL_SECONDS:
             self._outage_ended_at = now
-            with (
-                suppress(DatabaseUnavailable),
-                translate_db_errors(),
-                self._database.begin() as connection,
-            ):
+            with suppress(DatabaseUnavailable), self._transaction() as connection:
                 end_outage(connection, self._lane)
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failure. Return the wait for a free egress, or None if this one stays usable."""
         self._egresses_on_trial.discard(permit.egress)
-        first_cooldown = self._limits.first_rest
-        if first_cooldown is None or not is_refusal(error):
+        if self._first_cooldown is None or not is_refusal(error):
             return self._back_off(permit, error)
-        egress, of_previews = permit.egress, self._lane.is_preview
-        delay, reason = error.retry_after or ZERO_DELAY, str(error)[:MAX_REASON_LENGTH]
-        # The fallback if the database is down: the first cooldown, then half the rate.
-        status = BlockStatus(max(first_cooldown, delay), factor=0.5)
-        with (
-            suppress(DatabaseUnavailable),
-            translate_db_errors(),
-            self._database.begin() as connection,
-        ):
-            record_block(
-                connection,
-                egress,
-                of_previews=of_previews,
-                first=first_cooldown,
-                asked=delay,
-                reason=reason,
-            )
-            now = database_time(connection)
-            status = read_block_statuses(connection, now, of_previews=of_previews)[egress]
-        seconds = round(status.rest.total_seconds())
+        egress, reason = permit.egress, str(error)[:MAX_REASON_LENGTH]
+        retry_after = error.retry_after or ZERO_DELAY
+        block = self._store_block(egress, reason, self._first_cooldown, retry_after)
+        seconds = round(block.cooldown.total_seconds())
         structlog.get_logger().warning(
             "egress.blocked", egress=egress, lane=self._lane, rest_seconds=seconds, reason=reason
         )
-        self._redis_limiter.impose(egress, status.rest, status.factor, reason)
-        return self._redis_limiter.failed(permit, ArchiveBlocked(reason, retry_after=status.rest))
+        self._redis_limiter.apply_block(egress, replace(block, reason=reason))
+        blocked = ArchiveBlocked(reason, retry_after=block.cooldown)
+        return self._redis_limiter.failed(permit, blocked)
 
     def suspect(self, permit: Permit, error: ArchiveUnreadable) -> None:
         """Cool down an egress that gave an unparsable response, unless it is the only egress."""
@@ -153,26 +131,47 @@ class PoliteRateLimiter:
         """Count a follow-up request that was sent without a permit, delaying later requests."""
         self._redis_limiter.charge(egress)
         if self._limits.per_day:
-            with (
-                suppress(DatabaseUnavailable),
-                translate_db_errors(),
-                self._database.begin() as connection,
-            ):
+            with suppress(DatabaseUnavailable), self._transaction() as connection:
                 count_request(connection, database_time(connection))
 
     def is_on_trial(self, egress: str) -> bool:
         """Return whether this process is sending the egress's trial request."""
         return egress in self._egresses_on_trial
 
+    def _cached_budget_wait(self, pool: Pool) -> timedelta | None:
+        """Return the time until the budget resets, if it was recently found to be exhausted."""
+        if pool not in self._exhausted_budgets:
+            return None
+        checked_at, seconds_to_reset = self._exhausted_budgets[pool]
+        age = self._clock.monotonic() - checked_at
+        is_fresh = age < min(seconds_to_reset, _BUDGET_RECHECK_SECONDS)
+        return timedelta(seconds=seconds_to_reset - age) if is_fresh else None
+
+    def _store_block(
+        self, egress: str, reason: str, first_cooldown: timedelta, retry_after: timedelta
+    ) -> BlockStatus:
+        """Record a block in the database, and return the resulting cooldown and slowdown."""
+        of_previews = self._lane.is_preview
+        # The fallback if the database is down: the first cooldown, then half the rate.
+        block = BlockStatus(max(first_cooldown, retry_after), rate_fraction=0.5)
+        with suppress(DatabaseUnavailable), self._transaction() as connection:
+            record_block(
+                connection,
+                egress,
+                of_previews=of_previews,
+                first_cooldown=first_cooldown,
+                retry_after=retry_after,
+                reason=reason,
+            )
+            now = database_time(connection)
+            block = read_block_statuses(connection, now, of_previews=of_previews)[egress]
+        return block
+
     def _back_off(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Apply the ordinary short backoff, and record an outage if no egress remains usable."""
         if cooldown := self._redis_limiter.failed(permit, error):
             self._outage_ended_at = -inf
-            with (
-                suppress(DatabaseUnavailable),
-                translate_db_errors(),
-                self._database.begin() as connection,
-            ):
+            with suppress(DatabaseUnavailable), self._transaction() as connection:
                 record_outage(connection, self._lane, error, cooldown)
         return cooldown
 
@@ -182,25 +181,30 @@ class PoliteRateLimiter:
         The request is counted, and any trial reserved, only if the request may be sent now.
         """
         limits, of_previews = self._limits, self._lane.is_preview
-        trial_timeout = self._redis_limiter.trial
+        trial_timeout = self._redis_limiter.trial_timeout
         with translate_db_errors(), self._database.connect() as connection:
             now = database_time(connection)
-            status = BlockStatus()
-            if limits.first_rest:
+            block = BlockStatus()
+            if self._first_cooldown:
                 statuses = read_block_statuses(connection, now, of_previews=of_previews)
-                status = statuses.get(egress, status)
-            if status.rest:
-                return status, ZERO_DELAY
+                block = statuses.get(egress, block)
+            if block.cooldown:
+                return block, ZERO_DELAY
             # If another call is already testing the egress, wait as if it were cooling down.
-            if status.needs_trial and not claim_trial(
-                connection, egress, of_previews=of_previews, trial=trial_timeout
+            if block.needs_trial and not claim_trial(
+                connection, egress, of_previews=of_previews, timeout=trial_timeout
             ):
-                return BlockStatus(trial_timeout, status.factor, reason=status.reason), ZERO_DELAY
+                return replace(block, cooldown=trial_timeout, needs_trial=False), ZERO_DELAY
             daily_limit = limits.allowance(self._lane, pool)
             if limits.per_day and not count_request(connection, now, daily_limit):
-                return status, next_midnight(now) - now
+                return block, next_midnight(now) - now
             # Each early return above rolls back, which also releases a claimed trial.
             connection.commit()
-        if status.needs_trial:
+        if block.needs_trial:
             self._egresses_on_trial.add(egress)
-        return status, ZERO_DELAY
+        return block, ZERO_DELAY
+
+    @contextmanager
+    def _transaction(self) -> Iterator[Connection]:
+        with translate_db_errors(), self._database.begin() as connection:
+            yield connection

@@ -43,7 +43,7 @@ class Journal:
 
     def __init__(self, max_requests: int = MAX_REQUESTS) -> None:
         self.requests = 0
-        self.answers: dict[str, bytes] = {}
+        self.bodies: dict[str, bytes] = {}
         """Response bodies by file name, such as ``01-SearchCreatives.json``."""
         self._max_requests = max_requests
         self._entries: list[_RawExchange] = []
@@ -55,22 +55,22 @@ class Journal:
             self._redactor.add_proxy(proxy)
         return _RecordingTransport(self, proxy, self._add_entry)
 
-    def begin(self) -> None:
+    def count_request(self) -> None:
         """Count a request. Raises: ArchiveUnavailable if there were too many."""
         if self.requests >= self._max_requests:
             raise _LimitReached(f"not requested: {self._max_requests} requests are the limit")
         self.requests += 1
 
-    def keep(self, request: ArchiveRequest, response: ArchiveResponse) -> None:
-        """Add a non-empty response body to `answers`, redacted unless it is an ad's preview."""
+    def save_body(self, request: ArchiveRequest, response: ArchiveResponse) -> None:
+        """Add a non-empty response body to `bodies`, redacted unless it is an ad's preview."""
         if not response.body:
             return
         name = f"{self.requests:02}-{urlsplit(request.url).path.rpartition('/')[2]}"
         if _is_for_preview(request):
-            self.answers[name[:MAX_NAME_LENGTH]] = response.body
+            self.bodies[name[:MAX_NAME_LENGTH]] = response.body
         else:
             name = f"{name.removesuffix('.json')}.json"
-            self.answers[name] = self._redactor.body(request, response.body)
+            self.bodies[name] = self._redactor.body(request, response.body)
 
     def recording(
         self, source: Source, domain: DomainName, error: BaseException | None
@@ -133,9 +133,9 @@ class _RecordingTransport(Transport):
 
     @contextmanager
     def exchange(self, request: ArchiveRequest, *, within: timedelta) -> Iterator[ArchiveResponse]:
-        self._journal.begin()
+        self._journal.count_request()
         with super().exchange(request, within=within) as response:
-            self._journal.keep(request, response)
+            self._journal.save_body(request, response)
             yield response
 
     def _send(

@@ -3,14 +3,14 @@
 An empty result is verified with a control query, a search for a domain known to have ads. If ads
 were expected, the search is first retried; both requests bypass SerpApi's cache. Otherwise the
 control query is skipped if this worker has seen ads within an hour. An unrecognised response is
-always an error, never "no ads". An egress, named by `via`, is a proxy or the direct connection.
+always an error, never "no ads".
 
 Providers echo the API key, so the transport strips it from every response before parsing. Redirects
-and links in responses are never followed.
+and links in responses are never followed. `via` names the proxy or direct connection to use.
 
 A search, its retry and its control query share one timeout, which ends one lease period before the
-job would count as stalled. A worker has only 60 seconds to shut down, so it then abandons a slow
-search after 30 seconds and loses at most that search.
+job would count as stalled. A worker has only 60 seconds to shut down, so during shutdown it
+abandons a slow search after 30 seconds. At most that search is lost.
 """
 
 import time
@@ -23,7 +23,7 @@ from math import inf
 from typing import Any, NoReturn, TypeVar
 from urllib.parse import urlencode
 
-from ppcfetch.archive.ad import Advertiser, ArchivePage, Query, TotalRange
+from ppcfetch.archive.ad import Advertiser, ArchivePage, Query
 from ppcfetch.archive.client import ArchiveClient, Route
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.only_country import country_phrase
@@ -82,27 +82,25 @@ class ProviderClient(ArchiveClient, ABC):
 
         `stop_within` is how long requests may continue after `hurry` is called.
         """
-        defaults: dict[str, Any] = {
-            "deadline": source.deadline,
-            "control_ttl": _CONTROL_QUERY_TTL,
-        }
-        super().__init__(source.address, **(defaults | options))
+        options.setdefault("deadline", source.deadline)
+        options.setdefault("control_ttl", _CONTROL_QUERY_TTL)
+        super().__init__(source.address, **options)
         self.source = source
         self._key = key
         self._pay = pay
         self._stop_within = stop_within
         self._give_up_at = inf
-        self._next_cooldown, self._wasted_searches = _FIRST_COOLDOWN, 0
+        self._next_cooldown = _FIRST_COOLDOWN
+        self._wasted_searches = 0
 
     def account(self, *, via: str | None = None) -> ProviderAccount:
         """Request the account's remaining searches. This is free, and works with none left.
 
         Raises: KeyRefused, ArchiveUnavailable, ArchiveChanged.
         """
-        egress = self._egresses[via or next(iter(self._egresses))]
-        return self._account(
-            self._getter(egress, time.monotonic() + ARCHIVE_TIMEOUT.total_seconds())
-        )
+        route = self._route(via)
+        deadline = time.monotonic() + ARCHIVE_TIMEOUT.total_seconds()
+        return self._fetch_account(self._getter(route, deadline))
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:  # noqa: ARG002 - for providers that have them
         """Raise NotOffered, unless the provider overrides this."""
@@ -130,7 +128,7 @@ class ProviderClient(ArchiveClient, ABC):
         self._give_up_at = time.monotonic() + self._stop_within.total_seconds()
 
     @abstractmethod
-    def _account(self, get: Get[ProviderAccount]) -> ProviderAccount:
+    def _fetch_account(self, get: Get[ProviderAccount]) -> ProviderAccount:
         """Request the account."""
 
     @abstractmethod
@@ -143,46 +141,45 @@ class ProviderClient(ArchiveClient, ABC):
     def _credentials(self) -> tuple[Parameters, Mapping[str, str]]:
         """Return the parameters and the headers that carry the key."""
 
-    def _verified_page(
-        self, egress: Route, query: Query, cursor: str | None, deadline: float
+    def _fetch_verified_page(
+        self, route: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
-        """Request a page. If empty, verify that, after an uncached retry if ads were expected."""
-        page = self._page(egress, query, cursor, deadline)
+        """Request a page. If it is empty, verify that, after a retry if ads were expected."""
+        page = self._fetch_page(route, query, cursor, deadline)
         # A caller that retries by itself needs neither our retry nor a fresh control query.
         if cursor is not None and query.is_retried:
-            query = replace(query, expects_ads=False)
-        elif is_empty_response(page) and (query.expects_ads or query.repeats_if_empty or cursor):
-            self._on_extra(egress.name)
-            page = self._page(egress, replace(query, bypasses_cache=True), cursor, deadline)
-        if not is_empty_response(page):
-            return page
-        self._confirm_no_ads(egress, deadline, afresh=query.expects_ads)
-        return page if cursor is not None else replace(page, total=TotalRange(0, 0))
+            return self._confirm_if_empty(route, page, cursor, deadline, force=False)
+        if is_empty_response(page) and (query.expects_ads or query.repeats_if_empty or cursor):
+            self._on_extra(route.name)
+            page = self._fetch_page(route, replace(query, bypasses_cache=True), cursor, deadline)
+        return self._confirm_if_empty(route, page, cursor, deadline, force=query.expects_ads)
 
-    def _page(
+    def _fetch_page(
         self,
-        egress: Route,
+        route: Route,
         query: Query,
         cursor: str | None,
         deadline: float,
         *,
         any_domain: bool = False,
     ) -> ArchivePage:
-        if (country := self.only_country) and not self.source.can_search(country):
+        country = self.only_country
+        if country and not self.source.can_search(country):
             raise NotOffered(f"{self.source.title} cannot search in {country_phrase(country)}")
         if any_domain:  # the control query, for which a cached response proves nothing
             query = replace(query, bypasses_cache=True)
-        page = self._search(self._getter(egress, deadline), query, cursor, any_domain=any_domain)
+        page = self._search(self._getter(route, deadline), query, cursor, any_domain=any_domain)
         # Finding ads proves that the provider works, so it counts as a successful control query.
-        if page.ads and self.only_country in {None, query.region}:
-            egress.control.remember()
-            self._next_cooldown, self._wasted_searches = _FIRST_COOLDOWN, 0
+        if page.ads and country in {None, query.region}:
+            route.control.remember()
+            self._next_cooldown = _FIRST_COOLDOWN
+            self._wasted_searches = 0
         return page
 
-    def _confirm_no_ads(self, egress: Route, deadline: float, *, afresh: bool) -> None:
+    def _confirm_no_ads(self, route: Route, deadline: float, *, force: bool) -> None:
         """Run the control query, treating an empty or unparsable result as a provider outage."""
         try:
-            super()._confirm_no_ads(egress, deadline, afresh=afresh)
+            super()._confirm_no_ads(route, deadline, force=force)
         except ArchiveBlocked as error:
             # An empty control query raises exactly this class. Subclasses are other failures.
             if type(error) is not ArchiveBlocked:
@@ -200,7 +197,7 @@ class ProviderClient(ArchiveClient, ABC):
         self._next_cooldown = min(cooldown * 2, _MAX_COOLDOWN)
         raise ArchiveUnavailable(reason, retry_after=cooldown) from cause
 
-    def _getter(self, egress: Route, deadline: float) -> Get[Any]:
+    def _getter(self, route: Route, deadline: float) -> Get[Any]:
         """Return a `Get` function that charges for requests, and stops at a monotonic deadline."""
 
         def get(path: str, parameters: Parameters, parse: Callable[[bytes], _T]) -> _T:
@@ -210,10 +207,9 @@ class ProviderClient(ArchiveClient, ABC):
             searches = self._cost_in_searches(parameters)
             # Pay first. Refund if the provider returns an HTTP error, or is never reached.
             refund = self._pay(searches) if self._pay and searches else lambda: None
+            request = self._build_request(path, parameters)
             try:
-                with egress.transport.exchange(
-                    self._build_request(path, parameters), within=timeout
-                ) as response:
+                with route.transport.exchange(request, within=timeout) as response:
                     if response.status != HTTPStatus.OK:
                         refund()
                     raise_for_provider_error(response, provider=self.source.title, now=self._now())
@@ -249,11 +245,9 @@ class ProviderClient(ArchiveClient, ABC):
     def _build_request(self, path: str, parameters: Parameters) -> ArchiveRequest:
         key_parameters, headers = self._credentials()
         query = urlencode({**parameters, **key_parameters})
+        url = f"{self._address}{path}?{query}" if query else self._address + path
         return ArchiveRequest(
-            f"{self._address}{path}{'?' if query else ''}{query}",
-            headers=headers,
-            secret=self._key,
-            is_abandoned=self._has_given_up,
+            url, headers=headers, secret=self._key, is_abandoned=self._has_given_up
         )
 
     def _has_given_up(self) -> bool:

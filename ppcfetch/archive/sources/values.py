@@ -34,12 +34,12 @@ class ListedAd(WireRow, frozen=True):
 
 
 class _ProviderRowReader(RowReader):
-    def _preview(self, row: WireRow) -> Preview:
+    def _parse_preview(self, row: WireRow) -> Preview:
         if isinstance(row, ListedAd) and row.preview:
             return checked_preview(row.preview, self.anomalies)
-        return super()._preview(row)
+        return super()._parse_preview(row)
 
-    def _refuse(self, _row: WireRow | None) -> NoReturn:
+    def _raise_unreadable(self, _row: WireRow | None) -> NoReturn:
         raise ArchiveUnreadable("no ad of the page has well-formed IDs", field="ad_creatives[0]")
 
 
@@ -58,9 +58,8 @@ def build_provider_page(
     """
     lower, upper = (None, None) if total is None else (str(_lower_bound(total)), str(total))
     wire_page = WirePage(list(rows), next_cursor, lower, upper)
-    return build_archive_page(
-        wire_page, _ProviderRowReader(now, query.domain.name if query else None, anomalies)
-    )
+    reader = _ProviderRowReader(now, query.domain.name if query else None, anomalies)
+    return build_archive_page(wire_page, reader)
 
 
 def require_cursor(page: ArchivePage, field: str) -> None:

@@ -102,8 +102,8 @@ class _Labels(msgspec.Struct):
 
 
 class _Creative(msgspec.Struct):
-    # `decode_as` drops invalid values in these fields instead of rejecting the response.
-    descriptive: ClassVar = ("variants", "audience", "labels", "countries", "total", "payer")
+    # An invalid value in these fields is dropped, instead of failing the whole response.
+    non_essential: ClassVar = ("variants", "audience", "labels", "countries", "total", "payer")
 
     variants: list[WireContent] | None = field(name="5", default=None)
     audience: _Audience | None = field(name="13", default=None)
@@ -162,11 +162,11 @@ def _parse_countries(regions: Iterable[_WireExposure] | None) -> dict[str, Expos
 
 
 def _parse_exposure(exposure: _WireExposure) -> Exposure:
-    platforms = {
-        PLATFORMS[platform.place]: impressions
-        for platform in exposure.platforms or ()
-        if platform.place in PLATFORMS and (impressions := _parse_impressions(platform))
-    }
+    platforms = {}
+    for platform in exposure.platforms or ():
+        impressions = _parse_impressions(platform)
+        if impressions and platform.place in PLATFORMS:
+            platforms[PLATFORMS[platform.place]] = impressions
     return Exposure(
         first_day=parse_yyyymmdd(exposure.first_day),
         last_day=parse_yyyymmdd(exposure.last_day),
@@ -179,29 +179,29 @@ def _parse_exposure(exposure: _WireExposure) -> Exposure:
 
 def _parse_impressions(exposure: _WireExposure) -> Impressions | None:
     """Return the range of impressions, if any. Small counts come without a lower bound."""
-    lower, upper = (
-        int(count) if count and COUNT_PATTERN.fullmatch(count) else None
-        for count in (exposure.lower, exposure.upper)
-    )
+    lower, upper = _parse_count(exposure.lower), _parse_count(exposure.upper)
     return None if lower is None and upper is None else Impressions(lower, upper)
+
+
+def _parse_count(text: str | None) -> int | None:
+    return int(text) if text and COUNT_PATTERN.fullmatch(text) else None
 
 
 def parse_yyyymmdd(number: int | None) -> date | None:
     """Parse a date written as a number, such as 20261130; None if it is missing or invalid."""
     with suppress(ValueError, OverflowError):
         year, month_day = divmod(number or 0, 10_000)
-        return date(year, *divmod(month_day, 100))
+        month, day = divmod(month_day, 100)
+        return date(year, month, day)
     return None
 
 
 def _parse_audience(audience: _Audience | None) -> dict[Criterion, AudienceSelection] | None:
     if audience is None or audience.criteria is None:
         return None
-    uses = {
-        criterion: getattr(audience.criteria, criterion.name.lower()) for criterion in Criterion
-    }
-    return {
-        criterion: AudienceSelection(use.included, use.excluded)
-        for criterion, use in uses.items()
-        if use
-    }
+    selections = {}
+    for criterion in Criterion:
+        use = getattr(audience.criteria, criterion.name.lower())
+        if use:
+            selections[criterion] = AudienceSelection(use.included, use.excluded)
+    return selections

@@ -83,10 +83,8 @@ class _SuggestionsResponse(msgspec.Struct):
 
 def advertiser_request(advertiser_id: str) -> WireRequest[Advertiser | None]:
     """Build the request for an advertiser's profile."""
-    request = encode_form({"1": advertiser_id, "3": _COMMERCIAL_FILTER})
-    return WireRequest(
-        ADVERTISER_PATH, request, partial(read_advertiser, advertiser_id=advertiser_id)
-    )
+    form = encode_form({"1": advertiser_id, "3": _COMMERCIAL_FILTER})
+    return WireRequest(ADVERTISER_PATH, form, partial(read_advertiser, advertiser_id=advertiser_id))
 
 
 def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
@@ -113,10 +111,8 @@ def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
 
 def suggestions_request(text: str) -> WireRequest[Suggestions | None]:
     """Build the request for advertisers and domains whose names contain `text`."""
-    request = encode_form(
-        {"1": text, "2": SUGGESTION_LIMIT, "3": SUGGESTION_LIMIT, "5": _COMMERCIAL_FILTER}
-    )
-    return WireRequest(SUGGESTIONS_PATH, request, read_suggestions)
+    request = {"1": text, "2": SUGGESTION_LIMIT, "3": SUGGESTION_LIMIT, "5": _COMMERCIAL_FILTER}
+    return WireRequest(SUGGESTIONS_PATH, encode_form(request), read_suggestions)
 
 
 def read_suggestions(body: bytes) -> Suggestions | None:

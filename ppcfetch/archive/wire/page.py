@@ -64,9 +64,8 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
     anomalies = Anomalies()
     response = decode(body, anomalies)
     raise_for_error_body(response)
-    return build_archive_page(
-        response, RowReader(now, query.domain.name if query else None, anomalies)
-    )
+    reader = RowReader(now, query.domain.name if query else None, anomalies)
+    return build_archive_page(response, reader)
 
 
 def build_archive_page(response: WirePage, reader: RowReader) -> ArchivePage:

@@ -6,6 +6,7 @@ counted in an `Anomalies` object, which produces the page's warnings.
 """
 
 import re
+from typing import NamedTuple
 
 from bs4 import BeautifulSoup, Tag
 from bs4.exceptions import ParserRejectedMarkup
@@ -31,8 +32,13 @@ _PIXELS_PATTERN = re.compile(r"\s*([0-9]{1,5})(?:px)?\s*", re.IGNORECASE | re.AS
 _MAX_DIGITS = 5
 _NO_PREVIEW = Preview(PreviewKind.NONE)
 
-ImgAttributes = tuple[str | None, str | None, str | None]
-"""The raw src, width and height attributes of an ``<img>`` or ``<iframe>``."""
+
+class ImgAttributes(NamedTuple):
+    """The raw attributes of an ``<img>`` or ``<iframe>``."""
+
+    src: str | None
+    width: str | None
+    height: str | None
 
 
 def read_preview(content: WireContent | None, anomalies: Anomalies) -> Preview:
@@ -42,9 +48,9 @@ def read_preview(content: WireContent | None, anomalies: Anomalies) -> Preview:
         return _NO_PREVIEW
     if content.inline and content.inline.markup:
         return _parse_markup(content.inline.markup, anomalies)
-    for script in (content.script, content.older):
-        if script and script.address:
-            return checked_preview(Preview(PreviewKind.SCRIPT, script.address), anomalies)
+    for script in (content.script, content.older_video):
+        if script and script.url:
+            return checked_preview(Preview(PreviewKind.SCRIPT, script.url), anomalies)
     anomalies.note("row without content")
     return _NO_PREVIEW
 
@@ -65,14 +71,15 @@ def _parse_element(tag: str, markup: str) -> ImgAttributes | None:
     element = soup.find(tag)
     if not isinstance(element, Tag):
         return None
-    src, width, height = (element.get(name) for name in ("src", "width", "height"))
-    return _str_or_none(src), _str_or_none(width), _str_or_none(height)
+    return ImgAttributes(
+        _attribute(element, "src"), _attribute(element, "width"), _attribute(element, "height")
+    )
 
 
 def read_usual_img(markup: str) -> ImgAttributes | None:
     """Parse the archive's usual ``<img>`` form, as a fast path for `read_img`; otherwise None."""
     match = _USUAL_IMG_PATTERN.fullmatch(markup)
-    return (match["src"], match["width"], match["height"]) if match else None
+    return ImgAttributes(match["src"], match["width"], match["height"]) if match else None
 
 
 def _parse_markup(markup: str, anomalies: Anomalies) -> Preview:
@@ -83,13 +90,11 @@ def _parse_markup(markup: str, anomalies: Anomalies) -> Preview:
         attributes = read_img(markup)
     if attributes is None:
         kind, attributes = PreviewKind.PAGE, _parse_element("iframe", markup)
-    if attributes is None or attributes[0] is None:
+    if attributes is None or attributes.src is None:
         anomalies.note("inline content without a picture")
         return _NO_PREVIEW
-    src, width, height = attributes
-    return checked_preview(
-        Preview(kind, src, width=_parse_pixels(width), height=_parse_pixels(height)), anomalies
-    )
+    width, height = _parse_pixels(attributes.width), _parse_pixels(attributes.height)
+    return checked_preview(Preview(kind, attributes.src, width, height), anomalies)
 
 
 def checked_preview(preview: Preview, anomalies: Anomalies) -> Preview:
@@ -97,11 +102,11 @@ def checked_preview(preview: Preview, anomalies: Anomalies) -> Preview:
     url = preview.url or ""
     if len(url) > MAX_ADDRESS_LENGTH or not _is_web_url(url):
         anomalies.note("preview that is not a web link")
-    elif not url.startswith(PREVIEW_URL_PREFIXES[preview.kind]):
+        return _NO_PREVIEW
+    if not url.startswith(PREVIEW_URL_PREFIXES[preview.kind]):
         anomalies.note("preview outside the archive's own hosts")
-    else:
-        return preview
-    return _NO_PREVIEW
+        return _NO_PREVIEW
+    return preview
 
 
 def _is_web_url(url: str) -> bool:
@@ -115,7 +120,8 @@ def _is_web_url(url: str) -> bool:
     )
 
 
-def _str_or_none(value: object) -> str | None:
+def _attribute(element: Tag, name: str) -> str | None:
+    value = element.get(name)
     return value if isinstance(value, str) else None
 
 
@@ -123,7 +129,7 @@ def _parse_pixels(text: str | None) -> int | None:
     """Parse a size such as ``300`` or ``300px``; None if it is zero, missing or invalid."""
     if text is None:
         return None
-    if len(text) <= _MAX_DIGITS and text.isascii() and text.isdecimal():
+    if len(text) <= _MAX_DIGITS and text.isascii() and text.isdecimal():  # the fast path
         return int(text) or None
     match = _PIXELS_PATTERN.fullmatch(text)
     return (int(match[1]) or None) if match else None

@@ -4,7 +4,7 @@ The format is known from recorded traffic: 64-bit numbers are strings, flags are
 any key can be missing. Numbers sent as text, and text sent as numbers, are converted.
 
 Any other invalid value raises ArchiveUnreadable, unless the struct lists the field in
-`descriptive`. Such fields are not essential, so only the innermost invalid value is dropped.
+`non_essential`. In such a field, the innermost invalid value is dropped instead.
 Repairs are counted in an `Anomalies` object, which turns them into warnings.
 """
 
@@ -34,13 +34,13 @@ class Moment(msgspec.Struct, gc=False, frozen=True):
     nanos: int | None = field(name="2", default=None)
 
 
-class Linked(msgspec.Struct, gc=False, frozen=True):
+class LinkedContent(msgspec.Struct, gc=False, frozen=True):
     """Content at a URL: a script, or an older kind of video ad."""
 
-    address: str | None = field(name="4", default=None)
+    url: str | None = field(name="4", default=None)
 
 
-class Inline(msgspec.Struct, gc=False, frozen=True):
+class InlineContent(msgspec.Struct, gc=False, frozen=True):
     """Content as HTML: an ``<img>`` with the archived picture."""
 
     markup: str | None = field(name="2", default=None)
@@ -49,15 +49,15 @@ class Inline(msgspec.Struct, gc=False, frozen=True):
 class WireContent(msgspec.Struct, gc=False, frozen=True):
     """An ad's preview. One of the three fields is set."""
 
-    script: Linked | None = field(name="1", default=None)
-    older: Linked | None = field(name="2", default=None)
-    inline: Inline | None = field(name="3", default=None)
+    script: LinkedContent | None = field(name="1", default=None)
+    older_video: LinkedContent | None = field(name="2", default=None)
+    inline: InlineContent | None = field(name="3", default=None)
 
 
 class WireRow(msgspec.Struct, gc=False, frozen=True):
     """One ad in the search results. `advertiser` and `creative` are the advertiser and ad IDs."""
 
-    descriptive: ClassVar = ("content", "format", "name", "days")
+    non_essential: ClassVar = ("content", "format", "name", "days")
 
     advertiser: str | None = field(name="1", default=None)
     creative: str | None = field(name="2", default=None)
@@ -84,7 +84,7 @@ class WirePage(msgspec.Struct, gc=False, frozen=True):
     status: int | None = field(name="9", default=None)
 
 
-Struct = TypeVar("Struct", bound=msgspec.Struct)
+StructT = TypeVar("StructT", bound=msgspec.Struct)
 
 
 class EmptyBody(ArchiveUnavailable):
@@ -101,8 +101,8 @@ def decode(body: bytes, anomalies: Anomalies) -> WirePage:
     return decode_as(WirePage, body, anomalies)
 
 
-def decode_as(kind: type[Struct], body: bytes, anomalies: Anomalies) -> Struct:
-    """Decode a response body into the struct type `kind`, counting repairs in `anomalies`.
+def decode_as(struct_type: type[StructT], body: bytes, anomalies: Anomalies) -> StructT:
+    """Decode a response body into a struct, counting repairs in `anomalies`.
 
     Raises: EmptyBody; ArchiveUnavailable for damaged JSON; ArchiveUnreadable, with the path of the
     field, for JSON of another structure.
@@ -113,22 +113,22 @@ def decode_as(kind: type[Struct], body: bytes, anomalies: Anomalies) -> Struct:
     if body.lstrip().startswith(_BOM):
         anomalies.note("byte order mark before the answer")
     try:
-        decoded: Struct = _decoder(kind).decode(text)
+        decoded: StructT = _decoder(struct_type).decode(text)
         return decoded
     except RecursionError as exc:
         _raise_too_deep(exc)
     except msgspec.DecodeError as exc:
-        return _decode_tolerantly(kind, text, exc, anomalies)
+        return _decode_tolerantly(struct_type, text, exc, anomalies)
 
 
 @cache
-def _decoder(struct_type: type[Struct]) -> msgspec.json.Decoder[Struct]:
+def _decoder(struct_type: type[StructT]) -> msgspec.json.Decoder[StructT]:
     return msgspec.json.Decoder(struct_type)
 
 
 def _decode_tolerantly(
-    struct_type: type[Struct], text: bytes, strict_error: msgspec.DecodeError, anomalies: Anomalies
-) -> Struct:
+    struct_type: type[StructT], text: bytes, strict_error: msgspec.DecodeError, anomalies: Anomalies
+) -> StructT:
     """Decode legal JSON that the strict decoder refused.
 
     Rows that are not objects become None, and numbers and text are converted.
@@ -140,8 +140,8 @@ def _decode_tolerantly(
     except ValueError:
         _raise_archive_error(strict_error)
     # Key "1" holds the rows of a listing.
-    if isinstance(data, dict) and isinstance(rows := data.get("1"), list):
-        data["1"] = [row if isinstance(row, dict) else None for row in rows]
+    if isinstance(data, dict) and isinstance(data.get("1"), list):
+        data["1"] = [row if isinstance(row, dict) else None for row in data["1"]]
     try:
         return msgspec.convert(_repair(data, struct_type, anomalies), struct_type)
     except msgspec.ValidationError as exc:
@@ -166,40 +166,42 @@ def _raise_archive_error(error: msgspec.DecodeError) -> NoReturn:
     raise ArchiveUnreadable(message, field=name) from error
 
 
-def _repair(value: Any, expected: Any, anomalies: Anomalies, droppable: str = "") -> Any:
+def _repair(value: Any, expected: Any, anomalies: Anomalies, droppable_in: str = "") -> Any:
     """Recursively convert numbers and text in decoded JSON to the expected type.
 
-    `droppable` is the name of the enclosing `descriptive` field, if any. Inside such a field, a
-    value that cannot be converted is dropped, or becomes ``{}`` in a list. Elsewhere it is
-    unchanged.
+    `droppable_in` names the enclosing `non_essential` field, if any. Inside such a field, a value
+    that cannot be converted is dropped, or becomes ``{}`` in a list. Elsewhere it is unchanged.
     """
     # Split a union such as `Moment | None` into its members.
     types = get_args(expected) or (expected,)
     if isinstance(value, dict):
-        value = _repair_object(value, types, anomalies, droppable)
+        value = _repair_object(value, types, anomalies, droppable_in)
     elif isinstance(value, list):
         item_types = [get_args(type_)[0] for type_ in types if get_origin(type_) is list]
         for item_type in item_types:
-            items = [_repair(item, item_type, anomalies, droppable) for item in value]
+            items = [_repair(item, item_type, anomalies, droppable_in) for item in value]
             value = [{} if item is _DROPPED else item for item in items]
     elif value is not None and type(value) not in types:
         value = _coerce_scalar(value, types, anomalies)
-    if droppable and not _matches_type(value, expected):
-        anomalies.note(f"unexpected value left out of {droppable}")
+    if droppable_in and not _matches_type(value, expected):
+        anomalies.note(f"unexpected value left out of {droppable_in}")
         return _DROPPED
     return value
 
 
 def _repair_object(
-    data: dict[str, Any], types: tuple[Any, ...], anomalies: Anomalies, droppable: str
+    data: dict[str, Any], types: tuple[Any, ...], anomalies: Anomalies, droppable_in: str
 ) -> dict[str, Any]:
     """Repair the values of a JSON object that any of the structs in `types` has a field for."""
     repaired = dict(data)
     for struct_type in types:
-        for key, field_type, descriptive_name in _struct_fields(struct_type):
+        non_essential = getattr(struct_type, "non_essential", ())
+        for info in _struct_fields(struct_type):
+            key = info.encode_name
             if key in repaired:
-                enclosing = droppable or descriptive_name
-                repaired[key] = _repair(repaired[key], field_type, anomalies, enclosing)
+                own_name = info.name if info.name in non_essential else ""
+                enclosing = droppable_in or own_name
+                repaired[key] = _repair(repaired[key], info.type, anomalies, enclosing)
     return {key: value for key, value in repaired.items() if value is not _DROPPED}
 
 
@@ -212,15 +214,9 @@ def _matches_type(value: Any, expected: Any) -> bool:
 
 
 @cache
-def _struct_fields(type_: Any) -> tuple[tuple[str, Any, str], ...]:
-    """Return (JSON key, type, name) for each field. The name is "" unless it is `descriptive`."""
-    if not (isinstance(type_, type) and issubclass(type_, msgspec.Struct)):
-        return ()
-    descriptive = getattr(type_, "descriptive", ())
-    return tuple(
-        (info.encode_name, info.type, info.name if info.name in descriptive else "")
-        for info in structs.fields(type_)
-    )
+def _struct_fields(type_: Any) -> tuple[structs.FieldInfo, ...]:
+    is_struct = isinstance(type_, type) and issubclass(type_, msgspec.Struct)
+    return structs.fields(type_) if is_struct else ()
 
 
 def _coerce_scalar(value: str | float, types: tuple[Any, ...], anomalies: Anomalies) -> str | float:
@@ -230,7 +226,8 @@ def _coerce_scalar(value: str | float, types: tuple[Any, ...], anomalies: Anomal
         return str(int(value)) if str in types else int(value)
     if isinstance(value, int | float) and str in types:
         anomalies.note("number where text was expected")
-        return str(int(value)) if value == value // 1 else str(value)
+        is_whole = value == value // 1
+        return str(int(value)) if is_whole else str(value)
     if isinstance(value, str) and int in types and _INTEGER_PATTERN.fullmatch(value):
         anomalies.note("text where a number was expected")
         return int(value)

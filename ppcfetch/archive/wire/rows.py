@@ -53,17 +53,18 @@ class RowReader:
         Raises: ArchiveUnreadable if none of the rows can be read.
         """
         rows = list(rows)
-        ads: dict[tuple[str, str], Ad] = {}
         parsed = list(self._parse_rows(rows))
         self.dropped = len(rows) - len(parsed)
+        ads: dict[tuple[str, str], Ad] = {}
         for ad in parsed:
             key = (ad.advertiser_id, ad.creative_id)
-            existing = ads.get(key)
-            if existing:
+            if key in ads:
                 self.anomalies.note("ad listed twice")
-            ads[key] = _merge_duplicates(existing, ad) if existing else ad
+                ads[key] = _merge_duplicates(ads[key], ad)
+            else:
+                ads[key] = ad
         if rows and not ads and not self.foreign:
-            self._refuse(rows[0])
+            self._raise_unreadable(rows[0])
         return tuple(ads.values())
 
     def _parse_rows(self, rows: Iterable[WireRow | None]) -> Iterator[Ad]:
@@ -95,10 +96,10 @@ class RowReader:
             first_shown=first,
             last_shown=last,
             days_shown=self._parse_days(row.days),
-            preview=self._preview(row),
+            preview=self._parse_preview(row),
         )
 
-    def _preview(self, row: WireRow) -> Preview:
+    def _parse_preview(self, row: WireRow) -> Preview:
         return read_preview(row.content, self.anomalies)
 
     def _parse_name(self, name: str | None) -> str | None:
@@ -139,11 +140,11 @@ class RowReader:
         if is_numeric and 0 <= nanos < _NANOS_PER_SECOND:
             seconds = int(text)
             if _MIN_TIMESTAMP <= seconds <= self._max_timestamp:
-                return _EPOCH + timedelta(0, seconds, nanos // 1000)
+                return _EPOCH + timedelta(seconds=seconds, microseconds=nanos // 1000)
         self.anomalies.note(f"impossible {name}")
         return None
 
-    def _refuse(self, row: WireRow | None) -> None:
+    def _raise_unreadable(self, row: WireRow | None) -> None:
         """Raise ArchiveUnreadable with the JSON path of the fault in the page's first row."""
         field_path = f"1[0].{_malformed_id_key(row)}" if row else "1[0]"
         raise ArchiveUnreadable(
@@ -168,12 +169,9 @@ def _describe_mismatch(row: WireRow, target: str) -> str | None:
 
 def _matches_domain(row_domain: str | None, domain: str) -> bool:
     """Return whether a row's domain is `domain` or a subdomain. A blank domain matches too."""
-    if (
-        not row_domain
-        or row_domain == domain
-        or row_domain.endswith(f".{domain}")
-        or row_domain.isspace()
-    ):
+    if not row_domain or row_domain.isspace():
+        return True
+    if row_domain == domain or row_domain.endswith(f".{domain}"):
         return True
     try:
         return DomainName.parse(row_domain).name == domain

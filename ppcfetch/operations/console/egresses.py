@@ -48,9 +48,9 @@ def read_egresses(
             backoff = backoff_by_route.get((name, lane), healthy)
             facts = EgressStatus(
                 name,
-                rest=max(block.rest, backoff.rest),
+                rest=max(block.cooldown, backoff.rest),
                 trying=block.needs_trial or backoff.trying,
-                rate=min(block.factor, backoff.rate),
+                rate=min(block.rate_fraction, backoff.rate),
                 why=backoff.why or block.reason,
             )
             yield EgressRateStatus(lane, facts, limits.rates.get(lane))

@@ -221,7 +221,14 @@ def test_domains_stay_in_line_during_a_block(content):
     engine, rest = content.postgres.engine, timedelta(hours=12)
     with engine.begin() as connection:
         record_pace_limits(connection, PaceLimits(("direct",), {}, first_rest=rest))
-        record_block(connection, "direct", of_previews=True, first=rest, asked=rest, reason="403")
+        record_block(
+            connection,
+            "direct",
+            of_previews=True,
+            first_cooldown=rest,
+            retry_after=rest,
+            reason="403",
+        )
     content.walked(text_ad(1))
 
     fill_preview_slots(engine)

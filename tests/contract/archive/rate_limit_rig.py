@@ -79,7 +79,7 @@ class RealRig(FakeRig):
             egresses=names,
             rate_per_second=rate_per_second,
             clock=self.clock,
-            asker=f"host.bulk.{len(self._connections)}",
+            process_name=f"host.bulk.{len(self._connections)}",
         )
 
     def advance(self, length: timedelta) -> None:

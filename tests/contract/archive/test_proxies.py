@@ -75,7 +75,7 @@ def limiter_of(redis: Connections, egresses: tuple[str, ...]) -> RedisRateLimite
         egresses=egresses,
         rate_per_second=10_000,
         clock=SystemClock(),
-        asker="host.bulk.1",
+        process_name="host.bulk.1",
         rules=RULES,
     )
 

@@ -60,7 +60,7 @@ def lonely(rate_per_second: float | None, clock: StageClock, *egresses: str) -> 
         egresses=egresses or (DIRECT,),
         rate_per_second=rate_per_second,
         clock=clock,
-        asker="host.bulk.1",
+        process_name="host.bulk.1",
     )
 
 
@@ -193,7 +193,7 @@ def redis(redis_url):
 
 
 def of_a_provider(redis, read_limits):
-    given = {"egresses": [DIRECT], "rate_per_second": 1, "clock": StageClock(), "asker": "a"}
+    given = {"egresses": [DIRECT], "rate_per_second": 1, "clock": StageClock(), "process_name": "a"}
     return RedisRateLimiter(redis, Keys(), **given, read_limits=read_limits)
 
 

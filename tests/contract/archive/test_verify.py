@@ -125,7 +125,7 @@ def test_once_the_archive_refuses_us_it_is_left_alone(emulator: EmulatorServer) 
 def test_no_kept_answer_names_an_advertiser(emulator):
     emulator.calls.behave_well()
 
-    answers = verified(emulator)[1].answers
+    answers = verified(emulator)[1].bodies
 
     kept = b"".join(body for name, body in answers.items() if name.endswith(".json"))
     assert b"Lantern" not in kept

@@ -174,7 +174,12 @@ def silence_archive(scene: Scene) -> None:
     error = ArchiveUnavailable("the archive gave no answer: 503", retry_after=HOUR)
     scene.end(error)
     limiter = RedisRateLimiter(
-        client, Keys(), egresses=[DIRECT], rate_per_second=1, clock=SystemClock(), asker="test"
+        client,
+        Keys(),
+        egresses=[DIRECT],
+        rate_per_second=1,
+        clock=SystemClock(),
+        process_name="test",
     )
     for _ in range(5):
         limiter.failed(Permit(DIRECT), error)

@@ -433,7 +433,7 @@ def test_a_block_of_google_does_not_hold_up_a_provider(start):
     site = start()
     site.worker.start(**settings_for("google", "http://127.0.0.1:1", KEY))
     with site.worker.engine.begin() as connection:
-        rest = {"first": 12 * HOUR, "asked": HOUR, "reason": "captcha"}
+        rest = {"first_cooldown": 12 * HOUR, "retry_after": HOUR, "reason": "captcha"}
         record_block(connection, "direct", of_previews=False, **rest)
     assert site.worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE) > HOUR
 

@@ -157,7 +157,14 @@ def test_each_egress_shows_its_pace_and_rest(site, operator):
     )
     with site.engine.begin() as connection:
         record_pace_limits(connection, plan)
-        record_block(connection, "two:3128", of_previews=False, first=DAY, asked=DAY, reason="429")
+        record_block(
+            connection,
+            "two:3128",
+            of_previews=False,
+            first_cooldown=DAY,
+            retry_after=DAY,
+            reason="429",
+        )
 
     page = words(operator.get("/ops"))
 

@@ -21,7 +21,14 @@ def blocked(site):
     """Return when the next request will be sent."""
     with site.engine.begin() as connection:
         record_pace_limits(connection, PaceLimits((DIRECT,), {Lane.SEARCHES: 0.2}, None, REST))
-        record_block(connection, DIRECT, of_previews=False, first=REST, asked=REST, reason="403")
+        record_block(
+            connection,
+            DIRECT,
+            of_previews=False,
+            first_cooldown=REST,
+            retry_after=REST,
+            reason="403",
+        )
     site.run("INSERT INTO workers VALUES ('interactive.1', 'p', 'infinity')")
     return site.run("SELECT rest_until FROM blocks")[0][0]
 

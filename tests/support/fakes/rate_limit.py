@@ -108,7 +108,7 @@ class FakeRateLimiter:
             self._open(way, error, asked)
         if not breaker.remaining(now):
             return None
-        shut = [other.breaker.shut(now, self._rules.trial) for other in self._ways.values()]
+        shut = [other.breaker.shut(now, self._rules.trial_timeout) for other in self._ways.values()]
         return timedelta(seconds=min(shut))
 
     def suspect(self, permit: Permit, error: ArchiveUnreadable) -> None:
@@ -119,7 +119,7 @@ class FakeRateLimiter:
             self.failed(permit, ProxyFailed(str(error), retry_after=rest))
 
     def _wait(self, way: Way, pool: Pool) -> float:
-        shut = way.breaker.shut(self._now(), self._rules.trial)
+        shut = way.breaker.shut(self._now(), self._rules.trial_timeout)
         if shut or self._rate is None:
             return shut
         way.fill(self._now(), rate=self._rate)
@@ -134,11 +134,13 @@ class FakeRateLimiter:
             return True
         breaker.failures += 1
         self._unanswered += 1
-        return max(breaker.failures, self._unanswered) >= self._rules.failures
+        return max(breaker.failures, self._unanswered) >= self._rules.failure_threshold
 
     def _open(self, way: Way, error: Retryable, asked: float) -> None:
         rules, breaker = self._rules, way.breaker
-        own = min(rules.first_rest(error) * 2**breaker.opens, rules.max_cooldown).total_seconds()
+        own = min(
+            rules.first_cooldown(error) * 2**breaker.opens, rules.max_cooldown
+        ).total_seconds()
         breaker.opened, breaker.rest, breaker.trial = self._now(), max(own, asked), None
         breaker.opens += 1
         refused = isinstance(error, ArchiveThrottled | ArchiveBlocked)

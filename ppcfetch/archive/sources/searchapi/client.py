@@ -24,21 +24,21 @@ class SearchApiClient(ProviderClient):
         self, text: str, *, via: str | None = None, expects_some: bool = False
     ) -> Suggestions:
         """Return the advertisers and domains whose names contain a text, up to 100 of each."""
-        egress, deadline = self._begin(via)
+        route, deadline = self._start_call(via)
         parameters: Parameters = {
             "engine": f"{_ENGINE}_advertiser_search",
             "q": text,
             "num_advertisers": responses.MAX_SUGGESTIONS,
             "num_domains": responses.MAX_SUGGESTIONS,
         }
-        get: Get[Suggestions | None] = self._getter(egress, deadline)
+        get: Get[Suggestions | None] = self._getter(route, deadline)
         suggestions = get(_SEARCH_PATH, parameters, responses.read_suggestions)
         # Before trusting "no matches", make sure that SearchApi finds ads for a well-known domain.
         if suggestions is None:
-            self._rule_out_block(egress, deadline, afresh=expects_some)
+            self._rule_out_block(route, deadline, force=expects_some)
         return suggestions or Suggestions()
 
-    def _account(self, get: Get[ProviderAccount]) -> ProviderAccount:
+    def _fetch_account(self, get: Get[ProviderAccount]) -> ProviderAccount:
         return get("/api/v1/me", {}, responses.read_account)
 
     def _search(
@@ -53,9 +53,8 @@ class SearchApiClient(ProviderClient):
             "next_page_token": cursor,
         }
         parse = partial(responses.read_page, now=self._now(), query=None if any_domain else query)
-        page = get(
-            _SEARCH_PATH, {name: value for name, value in parameters.items() if value}, parse
-        )
+        non_empty = {name: value for name, value in parameters.items() if value}
+        page = get(_SEARCH_PATH, non_empty, parse)
         if cursor is None:
             require_cursor(page, "pagination.next_page_token")
         return page

@@ -1,9 +1,9 @@
 """Parses the JSON responses of SearchApi, a paid provider of Google's ad archive.
 
 The structs mirror its JSON, as known from its documentation, one recorded page and its users' code.
-A struct's `descriptive` lists non-essential fields, whose invalid values `decode_as` drops with a
-warning. We have no recording of an empty result, so a response counts as empty only if it says so
-explicitly, in words or with a zero count.
+In a struct's `non_essential` fields, an invalid value is only dropped, with a warning. We have no
+recording of an empty result, so a response counts as empty only if it says so explicitly, in words
+or with a zero count.
 """
 
 from datetime import datetime
@@ -40,7 +40,7 @@ class _Range(msgspec.Struct):
 
 
 class _Advertiser(msgspec.Struct):
-    descriptive: ClassVar = ("name", "region", "ads_count")
+    non_essential: ClassVar = ("name", "region", "ads_count")
 
     id: str | None = None
     name: str | None = None
@@ -55,7 +55,7 @@ class _Image(msgspec.Struct):
 
 
 class _Ad(msgspec.Struct):
-    descriptive: ClassVar = ("format", "total_days_shown", "image", "details_script_link")
+    non_essential: ClassVar = ("format", "total_days_shown", "image", "details_script_link")
 
     id: str | None = None
     advertiser: _Advertiser | None = None

@@ -31,7 +31,7 @@ class SerpApiClient(ProviderClient):
             "advertiser_id": advertiser_id,
             "creative_id": creative_id,
         }
-        get: Get[AdDetails | None] = self._getter(*self._begin(via))
+        get: Get[AdDetails | None] = self._getter(*self._start_call(via))
         details = get(_SEARCH_PATH, parameters, responses.read_details)
         if details is None:
             # SerpApi reports an unknown ad and a failure with the same message.
@@ -40,28 +40,25 @@ class SerpApiClient(ProviderClient):
 
     def advertiser(self, advertiser_id: str, *, via: str | None = None) -> Advertiser | None:
         """Return an advertiser's profile, or None for an unknown ID. It counts as two searches."""
-        egress, deadline = self._begin(via)
+        route, deadline = self._start_call(via)
         parameters: Parameters = {
             "engine": _ENGINE,
             "advertiser_id": advertiser_id,
             "get_advertiser": "true",
             "num": 1,
         }
-        get: Get[Advertiser | None] = self._getter(egress, deadline)
-        profile = get(
-            _SEARCH_PATH,
-            parameters,
-            partial(responses.read_advertiser, advertiser_id=advertiser_id),
-        )
+        get: Get[Advertiser | None] = self._getter(route, deadline)
+        parse = partial(responses.read_advertiser, advertiser_id=advertiser_id)
+        profile = get(_SEARCH_PATH, parameters, parse)
         # The rate limiter has counted one search for this call, so report the others.
         for _extra in range(self.source.profile_cost - 1):
-            self._on_extra(egress.name)
+            self._on_extra(route.name)
         # Before trusting "unknown", make sure that SerpApi finds ads for a well-known domain.
         if profile is None:
-            self._rule_out_block(egress, deadline)
+            self._rule_out_block(route, deadline)
         return profile
 
-    def _account(self, get: Get[ProviderAccount]) -> ProviderAccount:
+    def _fetch_account(self, get: Get[ProviderAccount]) -> ProviderAccount:
         return get("/account.json", {}, responses.read_account)
 
     def _search(
@@ -77,9 +74,8 @@ class SerpApiClient(ProviderClient):
             "no_cache": "true" if query.bypasses_cache else None,
         }
         parse = partial(responses.read_page, now=self._now(), query=None if any_domain else query)
-        page = get(
-            _SEARCH_PATH, {name: value for name, value in parameters.items() if value}, parse
-        )
+        non_empty = {name: value for name, value in parameters.items() if value}
+        page = get(_SEARCH_PATH, non_empty, parse)
         if cursor is None:
             require_cursor(page, "serpapi_pagination.next_page_token")
         return page

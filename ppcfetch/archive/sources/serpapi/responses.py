@@ -1,8 +1,8 @@
 """Parses the JSON responses of SerpApi, a paid provider of Google's ad archive.
 
 The structs mirror its JSON, as known from its documentation and recorded responses. Links back to
-SerpApi are ignored. A struct's `descriptive` lists non-essential fields, whose invalid values
-`decode_as` drops with a warning.
+SerpApi are ignored. In a struct's `non_essential` fields, an invalid value is only dropped, with a
+warning.
 """
 
 import re
@@ -38,7 +38,7 @@ _UNIX_TIMES = range(10**9, 10**10)
 
 
 class _Ad(msgspec.Struct):
-    descriptive: ClassVar = (
+    non_essential: ClassVar = (
         "advertiser",
         "format",
         "total_days_shown",
@@ -70,7 +70,7 @@ class _Region(msgspec.Struct):
 
 
 class _SearchInfo(msgspec.Struct):
-    descriptive: ClassVar = ("format", "ad_funded_by", "regions")
+    non_essential: ClassVar = ("format", "ad_funded_by", "regions")
 
     total_results: int | None = None
     results_state: str | None = None
@@ -84,7 +84,7 @@ class _Pagination(msgspec.Struct):
 
 
 class _Profile(msgspec.Struct):
-    descriptive: ClassVar = ("name", "legal_name", "country_code")
+    non_essential: ClassVar = ("name", "legal_name", "country_code")
 
     id: str | None = None
     name: str | None = None

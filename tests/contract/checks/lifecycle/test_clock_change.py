@@ -85,7 +85,7 @@ def test_jobs_and_rests_keep_their_length(postgres):
         postgres.jobs.settle([(postgres.lease(job), rest)])
     postgres.ask("c.example")
     with postgres.engine.begin() as connection:
-        rest = {"first": 2 * HOUR, "asked": HOUR, "reason": "captcha"}
+        rest = {"first_cooldown": 2 * HOUR, "retry_after": HOUR, "reason": "captcha"}
         record_block(connection, "direct", of_previews=False, **rest)
 
     set_back(postgres)
@@ -96,7 +96,7 @@ def test_jobs_and_rests_keep_their_length(postgres):
         [standing] = read_block_statuses(
             connection, database_time(connection), of_previews=False
         ).values()
-    assert standing.rest / HOUR == pytest.approx(2, abs=0.1)
+    assert standing.cooldown / HOUR == pytest.approx(2, abs=0.1)
 
 
 def test_a_sweeper_that_has_ended_since_does_not_keep_its_turn(postgres):

@@ -162,7 +162,7 @@ def test_the_archive_rests_as_long_as_the_breaker_says(real: RealRig) -> None:
         egresses=["direct"],
         rate_per_second=None,
         clock=SystemClock(),
-        asker="host.bulk.1",
+        process_name="host.bulk.1",
     )
     before = real.inspector.resting(["direct"])
 
