@@ -49,7 +49,7 @@ def print_workers(snapshot: WorkersSnapshot, *, as_json: bool) -> None:
 def print_troubled_workers(snapshot: WorkersSnapshot, *, err: bool) -> None:
     """Print the workers that are silent, have just died, or have left jobs behind."""
     for worker in snapshot.workers:
-        if worker.is_absent:
+        if worker.is_dead:
             trouble = "is dead, or cut off from both servers"
         elif worker.is_cut_off:
             trouble = "is cut off from the database"

@@ -13,7 +13,7 @@ from datetime import timedelta
 from ppcfetch.incidents.evidence import (
     Figures,
     Replay,
-    losses,
+    count_losses,
     read_check_evidence,
     unfinished_domains,
     wait_until_all_ended,
@@ -28,8 +28,8 @@ EARLY_DOMAINS = [f"ads-{number}.example" for number in range(401, 404)]
 """These are requested before the first worker starts. `ads-401.example` has 401 ads."""
 LOAD_DOMAINS = [f"ads-{number}.example" for number in range(404, 404 + 2 * DEPLOYS + 2)]
 """These domains are requested two at a time, whenever a worker starts."""
-JOBS = [*EARLY_DOMAINS, *LOAD_DOMAINS]
-LATENCY = 0.15
+DOMAINS = [*EARLY_DOMAINS, *LOAD_DOMAINS]
+LATENCY_LEASES = 0.15
 """The archive's response time, as a fraction of the lease period."""
 SIGNALS = (signal.SIGKILL, signal.SIGTERM)
 HOST = "deploys"
@@ -42,10 +42,10 @@ STORY = (
 
 def replay(rig: Rig) -> Replay:
     """Redeploy the naive worker several times under load, then do the same with ppcfetch's."""
-    rig.behave(latency_ms=round(rig.lease * LATENCY * 1000))
+    rig.configure_emulator(latency_ms=round(rig.lease * LATENCY_LEASES * 1000))
     naive = _run_naive(rig)
     ours = _run_ppcfetch(rig)
-    rig.behave()  # Restore the emulator's normal speed.
+    rig.configure_emulator()  # Restore the emulator's normal speed.
     is_reproduced = naive["lost"] >= len(EARLY_DOMAINS) + DEPLOYS
     return Replay("deploys", STORY, naive, ours, is_reproduced)
 
@@ -53,20 +53,20 @@ def replay(rig: Rig) -> Replay:
 def _run_naive(rig: Rig) -> Figures:
     queue = NaiveQueue(rig.redis, "deploys")
     queue.publish(EARLY_DOMAINS)
-    queue.join(at="$")
+    queue.create_group(at="$")
     remaining = list(LOAD_DOMAINS)
     for number in range(DEPLOYS):
         worker = rig.start_naive("deploys", f"{HOST}-{number}")
         started_count = len(queue.started())
         queue.publish([remaining.pop(), remaining.pop()])
         _wait_for_job_start(rig, queue, started_count)
-        rig.stop([worker], number=SIGNALS[number % len(SIGNALS)])
+        rig.stop([worker], stop_signal=SIGNALS[number % len(SIGNALS)])
     # Let a final worker finish all that it can, and then count what is left behind.
     last_consumer = f"{HOST}-{DEPLOYS}"
     worker = rig.start_naive("deploys", last_consumer)
     queue.publish(remaining)
     rig.wait(
-        lambda: queue.is_read() and queue.pending().get(last_consumer) == 0,
+        lambda: queue.is_fully_delivered() and queue.pending().get(last_consumer) == 0,
         "the last worker is idle",
     )
     rig.stop([worker])
@@ -75,13 +75,13 @@ def _run_naive(rig: Rig) -> Figures:
     done_count = len(queue.finished())
     return {
         "deploys": DEPLOYS,
-        "jobs": len(JOBS),
+        "jobs": len(DOMAINS),
         "jobs_done": done_count,
         "pending_for_ever": sum(pending.values()),
         "pending_that_set_off_the_alarm": queue.overdue(threshold),
-        "never_delivered": len(JOBS) - len(queue.started()),
+        "never_delivered": len(DOMAINS) - len(queue.started()),
         "consumer_names": len(pending),
-        "lost": len(JOBS) - done_count,
+        "lost": len(DOMAINS) - done_count,
         "doubled": queue.repeated_pages(),
     }
 
@@ -103,12 +103,12 @@ def _run_ppcfetch(rig: Rig) -> Figures:
         requested.extend(batch)
         rig.request(batch)
         rig.wait(lambda: _is_time_to_deploy(rig, requested), "a job is in the middle")
-        rig.stop(workers, number=stop_signal)
+        rig.stop(workers, stop_signal=stop_signal)
     workers = rig.start_workers("interactive")
     rig.request(remaining)
-    wait_until_all_ended(rig, JOBS)
+    wait_until_all_ended(rig, DOMAINS)
     rig.stop(workers)
-    checks = read_check_evidence(rig.services.reading, JOBS)
+    checks = read_check_evidence(rig.services.reading, DOMAINS)
     elapsed = timedelta(seconds=time.monotonic() - started_at)
     # Ignore the consumers that earlier replays left in the same Redis.
     consumers = [
@@ -118,7 +118,7 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     ]
     return {
         "deploys": DEPLOYS,
-        "jobs": len(JOBS),
+        "jobs": len(DOMAINS),
         "jobs_done": sum(check.state == "done" for check in checks),
         "pending_for_ever": sum(consumer.held for consumer in consumers),
         "pending_that_set_off_the_alarm": sum(
@@ -126,7 +126,7 @@ def _run_ppcfetch(rig: Rig) -> Figures:
         ),
         "never_delivered": sum(not check.leases for check in checks),
         "consumer_names": len(consumers),
-        **losses(rig, JOBS),
+        **count_losses(rig, DOMAINS),
     }
 
 
@@ -134,8 +134,8 @@ def _alarm_threshold(rig: Rig) -> timedelta:
     return timedelta(seconds=rig.lease) * STANDSTILL_LEASES
 
 
-def _is_time_to_deploy(rig: Rig, jobs: list[str]) -> bool:
+def _is_time_to_deploy(rig: Rig, domains: list[str]) -> bool:
     """Return whether a job is partly done, or all jobs have ended."""
-    checks = read_check_evidence(rig.services.reading, jobs)
+    checks = read_check_evidence(rig.services.reading, domains)
     is_partly_done = any(check.pages and check.state == "active" for check in checks)
-    return is_partly_done or not unfinished_domains(rig, jobs)
+    return is_partly_done or not unfinished_domains(rig, domains)

@@ -102,7 +102,7 @@ def read_check_evidence(engine: Engine, domains: Sequence[str]) -> list[CheckEvi
         return [CheckEvidence(*row) for row in rows]
 
 
-def workers_at_once(engine: Engine, domain: str) -> int:
+def peak_workers(engine: Engine, domain: str) -> int:
     """Return the peak number of workers that ran the same job of a domain concurrently."""
     with translate_db_errors(), engine.connect() as connection:
         return int(connection.execute(_COUNT_CONCURRENT_WORKERS, {"domain": domain}).scalar_one())
@@ -120,7 +120,7 @@ def unfinished_domains(rig: Rig, domains: Sequence[str]) -> set[str]:
     return set(domains) - ended
 
 
-def losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
+def count_losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
     """Return the measurements `lost` and `doubled` for ppcfetch's queue.
 
     `lost` counts the domains that were not read to the end or whose stored ads differ from the
@@ -131,7 +131,7 @@ def losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
     lost_count, expected_count = 0, 0
     with translate_db_errors(), rig.services.reading.connect() as connection:
         for domain in domains:
-            expected_ids = rig.truth(domain)
+            expected_ids = rig.expected_ad_ids(domain)
             stored_ids = set(connection.scalars(_SELECT_AD_IDS, {"domain": domain}))
             if domain not in done_domains or stored_ids != expected_ids:
                 lost_count += 1

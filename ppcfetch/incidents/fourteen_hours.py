@@ -7,10 +7,10 @@ Naive workers never renew their Redis messages, so each takes the job over from 
 from ppcfetch.incidents.evidence import (
     Figures,
     Replay,
-    losses,
+    count_losses,
+    peak_workers,
     read_check_evidence,
     wait_until_all_ended,
-    workers_at_once,
 )
 from ppcfetch.incidents.naive import NaiveQueue
 from ppcfetch.incidents.rig import Rig
@@ -20,9 +20,9 @@ LONG_PAGES = 70
 LONG_JOB_DOMAIN = f"ads-{LONG_PAGES * 100 - 1}.example"
 """The long job's domain. Its last page is one ad short: a full one would be requested twice."""
 SHORT_JOB_DOMAINS = [f"ads-{number}.example" for number in range(1, 11)]
-LATENCY = 0.1
+LATENCY_LEASES = 0.1
 """Each page takes this fraction of a lease period, so the long job takes about seven periods."""
-BUDGET = 2.0
+INTERACTIVE_LEASES = 2.0
 """A long job must leave the interactive pool after this many lease periods."""
 STORY = (
     "One job takes much longer than a lease. The usual workers take over every message that was"
@@ -34,10 +34,11 @@ STORY = (
 
 def replay(rig: Rig) -> Replay:
     """Run one long and ten short jobs with the naive workers, then with ppcfetch's."""
-    rig.behave(latency_ms=round(rig.lease * LATENCY * 1000), domain=LONG_JOB_DOMAIN)
+    latency_ms = round(rig.lease * LATENCY_LEASES * 1000)
+    rig.configure_emulator(latency_ms=latency_ms, domain=LONG_JOB_DOMAIN)
     naive = _run_naive(rig)
     ours = _run_ppcfetch(rig)
-    rig.behave()
+    rig.configure_emulator()  # Restore the emulator's normal speed.
     all_delayed = naive["others_that_waited_a_lease"] == naive["other_jobs"]
     is_reproduced = naive["workers_on_it_at_once"] == WORKERS and all_delayed
     return Replay("fourteen-hours", STORY, naive, ours, is_reproduced)
@@ -45,7 +46,7 @@ def replay(rig: Rig) -> Replay:
 
 def _run_naive(rig: Rig) -> Figures:
     queue = NaiveQueue(rig.redis, "night")
-    queue.join(at="0")
+    queue.create_group(at="0")
     workers = [
         rig.start_naive("night", f"host-{number}", claim_seconds=rig.lease)
         for number in range(WORKERS)
@@ -54,7 +55,7 @@ def _run_naive(rig: Rig) -> Figures:
     queue.publish([LONG_JOB_DOMAIN])
     # If the job ends before all workers have it, the replay reports that there was no incident.
     rig.wait(
-        lambda: queue.at_once(LONG_JOB_DOMAIN) == WORKERS or queue.finished(),
+        lambda: queue.peak_workers(LONG_JOB_DOMAIN) == WORKERS or queue.finished(),
         "all usual workers run the long job",
     )
     deliveries = queue.max_deliveries()
@@ -66,7 +67,7 @@ def _run_naive(rig: Rig) -> Figures:
     return {
         "workers": WORKERS,
         "deliveries_of_the_long_job": deliveries,
-        "workers_on_it_at_once": queue.at_once(LONG_JOB_DOMAIN),
+        "workers_on_it_at_once": queue.peak_workers(LONG_JOB_DOMAIN),
         **_wait_figures(rig, waits),
         "lost": job_count - len(queue.finished()),
         "doubled": queue.repeated_pages(),
@@ -76,7 +77,7 @@ def _run_naive(rig: Rig) -> Figures:
 def _run_ppcfetch(rig: Rig) -> Figures:
     engine, jobs = rig.services.reading, [LONG_JOB_DOMAIN, *SHORT_JOB_DOMAINS]
     pools = ["interactive"] * (WORKERS - 1) + ["bulk"]
-    workers = rig.start_workers(*pools, interactive_seconds=rig.lease * BUDGET)
+    workers = rig.start_workers(*pools, interactive_seconds=rig.lease * INTERACTIVE_LEASES)
     rig.request([LONG_JOB_DOMAIN])
     rig.wait(
         lambda: read_check_evidence(engine, [LONG_JOB_DOMAIN])[0].pages > 1,
@@ -90,9 +91,9 @@ def _run_ppcfetch(rig: Rig) -> Figures:
     return {
         "workers": len(workers),
         "deliveries_of_the_long_job": read_check_evidence(engine, [LONG_JOB_DOMAIN])[0].leases,
-        "workers_on_it_at_once": workers_at_once(engine, LONG_JOB_DOMAIN),
+        "workers_on_it_at_once": peak_workers(engine, LONG_JOB_DOMAIN),
         **_wait_figures(rig, waits),
-        **losses(rig, jobs),
+        **count_losses(rig, jobs),
     }
 
 

@@ -13,14 +13,14 @@ from collections.abc import Sequence
 from contextlib import ExitStack
 from datetime import timedelta
 from itertools import count
-from typing import Any
+from typing import Any, NamedTuple
 
 from redis import Redis
 
 from ppcfetch.archive.ad import Query
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.operations.stream_inspector import overdue
+from ppcfetch.operations.stream_inspector import read_overdue_ids
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import open_client, open_redis
@@ -33,6 +33,15 @@ Task = tuple[bytes, str]
 """The ID and the domain of a message that a worker has received."""
 
 
+class Event(NamedTuple):
+    """Something that a worker did with a domain's task."""
+
+    kind: str  # "started", "page <number>" or "finished".
+    consumer: str
+    domain: str
+    unix_time: float
+
+
 class NaiveQueue:
     """A Redis stream with one consumer group, and an event log of what its workers did."""
 
@@ -41,7 +50,7 @@ class NaiveQueue:
         self._stream = f"{{naive-{name}}}:stream"
         self._events_key = f"{{naive-{name}}}:events"
 
-    def join(self, *, at: str) -> None:
+    def create_group(self, *, at: str) -> None:
         """Create the consumer group at the stream ID `at`; "$" skips all existing messages."""
         self._redis.xgroup_create(self._stream, GROUP, at, mkstream=True)
 
@@ -52,7 +61,7 @@ class NaiveQueue:
             pipe.xadd(self._stream, {"domain": domain})
         pipe.execute()
 
-    def next(self, consumer: str, claim_after: float | None) -> Task | None:
+    def receive(self, consumer: str, claim_after: float | None) -> Task | None:
         """Return a message delivered more than `claim_after` seconds ago, else a new one."""
         entries = []
         if claim_after is not None:
@@ -68,9 +77,9 @@ class NaiveQueue:
         message_id, fields = entries[0]
         return message_id, fields[b"domain"].decode()
 
-    def note(self, event: str, consumer: str, domain: str) -> None:
-        """Append an event to the log: "started", "page <number>" or "finished"."""
-        self._redis.rpush(self._events_key, json.dumps([event, consumer, domain, time.time()]))
+    def log_event(self, kind: str, consumer: str, domain: str) -> None:
+        """Append an `Event` to the log."""
+        self._redis.rpush(self._events_key, json.dumps([kind, consumer, domain, time.time()]))
 
     def acknowledge(self, message_id: bytes) -> None:
         """Remove a message from the pending ones."""
@@ -89,10 +98,9 @@ class NaiveQueue:
 
     def started(self) -> dict[str, float]:
         """Return when each started task first started, by domain."""
-        starts = [
-            (domain, at) for event, _, domain, at in self._read_events() if event == "started"
-        ]
-        return dict(reversed(starts))  # Reversed, so that the earliest start wins.
+        # Reversed, so that the earliest start wins.
+        events = reversed(self._read_events())
+        return {event.domain: event.unix_time for event in events if event.kind == "started"}
 
     def waits(self) -> dict[str, float]:
         """Return the seconds that each started task had waited, by domain."""
@@ -106,22 +114,24 @@ class NaiveQueue:
 
     def finished(self) -> set[str]:
         """Return the domains whose task was finished."""
-        return {domain for event, _, domain, _ in self._read_events() if event == "finished"}
+        return {event.domain for event in self._read_events() if event.kind == "finished"}
 
-    def at_once(self, domain: str) -> int:
+    def peak_workers(self, domain: str) -> int:
         """Return the peak number of workers that ran a domain's task concurrently."""
         running, peak = set(), 0
-        for event, consumer, subject, _ in self._read_events():
-            if subject == domain and event == "started":
-                running.add(consumer)
+        for event in self._read_events():
+            if event.domain == domain and event.kind == "started":
+                running.add(event.consumer)
                 peak = max(peak, len(running))
-            elif subject == domain and event == "finished":
-                running.discard(consumer)
+            elif event.domain == domain and event.kind == "finished":
+                running.discard(event.consumer)
         return peak
 
     def repeated_pages(self) -> int:
         """Return how many times a worker read a page that had already been read."""
-        pages = [(domain, event) for event, _, domain, _ in self._read_events() if "page" in event]
+        pages = [
+            (event.domain, event.kind) for event in self._read_events() if "page" in event.kind
+        ]
         return len(pages) - len(set(pages))
 
     def pending(self) -> dict[str, int]:
@@ -131,16 +141,15 @@ class NaiveQueue:
 
     def overdue(self, idle: timedelta) -> int:
         """Count the messages pending for at least `idle`, in the way that ppcfetch's alarm does."""
-        return overdue(self._redis, self._stream, GROUP, idle)
+        return len(read_overdue_ids(self._redis, self._stream, GROUP, idle))
 
-    def is_read(self) -> bool:
+    def is_fully_delivered(self) -> bool:
         """Return whether the group has received the last message."""
         last_id = self._redis.xinfo_stream(self._stream)["last-generated-id"]
         return bool(self._redis.xinfo_groups(self._stream)[0]["last-delivered-id"] == last_id)
 
-    def _read_events(self) -> list[tuple[str, str, str, float]]:
-        """Return the log as (event, consumer, domain, Unix time) tuples, oldest first."""
-        return [tuple(json.loads(event)) for event in self._redis.lrange(self._events_key, 0, -1)]
+    def _read_events(self) -> list[Event]:
+        return [Event(*json.loads(entry)) for entry in self._redis.lrange(self._events_key, 0, -1)]
 
 
 def main() -> None:
@@ -157,21 +166,21 @@ def main() -> None:
         queue = NaiveQueue(redis.reading, arguments.queue)
         archive = open_client(stack, settings, addresses.archive)
         while True:
-            task = queue.next(arguments.consumer, arguments.claim_seconds)
+            task = queue.receive(arguments.consumer, arguments.claim_seconds)
             if task is not None:
                 _run_task(queue, archive, arguments.consumer, task)
 
 
 def _run_task(queue: NaiveQueue, archive: ArchiveClient, consumer: str, task: Task) -> None:
     message_id, domain = task
-    queue.note("started", consumer, domain)
+    queue.log_event("started", consumer, domain)
     query, cursor = Query(DomainName.parse(domain)), None
     for number in count(1):
         cursor = archive.page(query, cursor).next_cursor
-        queue.note(f"page {number}", consumer, domain)
+        queue.log_event(f"page {number}", consumer, domain)
         if cursor is None:
             break
-    queue.note("finished", consumer, domain)
+    queue.log_event("finished", consumer, domain)
     queue.acknowledge(message_id)
 
 

@@ -12,15 +12,14 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
 from itertools import count
 from pathlib import Path
-from urllib.request import Request as WebRequest
-from urllib.request import urlopen
+from urllib.request import Request, urlopen
 
 from redis import Redis
 
@@ -62,8 +61,7 @@ class Rig:
     environment: dict[str, str]
     services: CommandServices
     redis: Redis
-    archive: str
-    """The base URL of the archive emulator."""
+    emulator_url: str
     print_line: Callable[[str], None]
     _running: list[Process] = field(default_factory=list)
     _log_numbers: Iterator[int] = field(default_factory=count)
@@ -75,12 +73,12 @@ class Rig:
 
     def start_workers(self, *pools: str, **settings: object) -> list[Process]:
         """Start a single-threaded ppcfetch worker for each pool, and wait until all are ready."""
-        overrides = {f"{PREFIX}{name.upper()}": str(value) for name, value in settings.items()}
+        environment = self.environment | _as_environment(settings)
         workers = []
         for pool in pools:
             log = self._next_log_path()
             command = ["ppcfetch", "worker", "--pool", pool, "--threads", "1"]
-            workers.append(start_program(command, log, {**self.environment, **overrides}))
+            workers.append(start_program(command, log, environment))
             self._running.append(workers[-1])
             self.wait(partial(_has_logged, log, b"worker.started"), f"{log.stem} works")
         return workers
@@ -96,10 +94,10 @@ class Rig:
     def _next_log_path(self) -> Path:
         return self.folder / f"worker-{next(self._log_numbers)}.log"
 
-    def stop(self, processes: Sequence[Process], *, number: int = signal.SIGTERM) -> None:
-        """Send the signal `number` to the processes, and kill any that do not exit in time."""
+    def stop(self, processes: Sequence[Process], *, stop_signal: int = signal.SIGTERM) -> None:
+        """Send `stop_signal` to the processes, and kill any that do not exit in time."""
         for process in processes:
-            process.send_signal(number)
+            process.send_signal(stop_signal)
         for process in processes:
             try:
                 process.wait(STOP_SECONDS)
@@ -121,11 +119,11 @@ class Rig:
                 publisher=self.services.publisher,
             )
 
-    def behave(self, **behaviour: object) -> None:
+    def configure_emulator(self, **behaviour: object) -> None:
         """Configure the emulator, as with `latency_ms=100`; no arguments restore its defaults."""
         self._call_emulator("PUT", "behaviour", json.dumps(behaviour).encode())
 
-    def truth(self, domain: str) -> set[str]:
+    def expected_ad_ids(self, domain: str) -> set[str]:
         """Return the IDs of all ads that the archive has for a domain."""
         lines = self._call_emulator("GET", f"truth/{domain}").splitlines()
         return {json.loads(line)["creative"] for line in lines}
@@ -136,7 +134,7 @@ class Rig:
         wait(predicate, what, seconds=seconds, children=self._running)
 
     def _call_emulator(self, method: str, path: str, body: bytes | None = None) -> bytes:
-        request = WebRequest(f"{self.archive}/_emulator/{path}", data=body, method=method)  # noqa: S310 - our own emulator
+        request = Request(f"{self.emulator_url}/_emulator/{path}", data=body, method=method)  # noqa: S310 - our own emulator
         with urlopen(request, timeout=EMULATOR_TIMEOUT_SECONDS) as response:  # noqa: S310 - as above
             content: bytes = response.read()
             return content
@@ -160,12 +158,12 @@ def open_rig(lease: float, print_line: Callable[[str], None]) -> Iterator[Rig]:
             stack.callback(server.destroy)
             server.start()
         migrate.upgrade(database.url)
-        archive = _start_archive(stack, folder)
+        emulator_url = _start_emulator(stack, folder)
         values = {
             "data_dir": str(folder / "var"),
             "database_url": database.url,
             "redis_url": redis.url,
-            "archive_url": archive,
+            "archive_url": emulator_url,
             "archive_requests_per_second": "10000",
             "previews": "0",
             "lease_seconds": str(lease),
@@ -176,15 +174,15 @@ def open_rig(lease: float, print_line: Callable[[str], None]) -> Iterator[Rig]:
             "max_attempts": HIGH_RETRY_LIMIT,
         }
         settings = load_settings(**values)
-        environment = {f"{PREFIX}{name.upper()}": value for name, value in values.items()}
+        environment = _as_environment(values)
         services = stack.enter_context(open_commands(settings))
         client = open_redis(stack, redis.url, patience=RIG_REDIS_TIMEOUT).rest
-        rig = Rig(folder, settings, environment, services, client, archive, print_line)
+        rig = Rig(folder, settings, environment, services, client, emulator_url, print_line)
         stack.callback(rig.stop_all)
         yield rig
 
 
-def _start_archive(stack: ExitStack, folder: Path) -> str:
+def _start_emulator(stack: ExitStack, folder: Path) -> str:
     port = free_port()
     log = folder / "archive.log"
     child = start_program(["ppcfetch", "archive", "serve", "--port", str(port)], log, {})
@@ -209,6 +207,10 @@ def start_program(command: Sequence[str], log: Path, settings: dict[str, str]) -
             death_signal=signal.SIGKILL,
             folder=log.parent,
         )
+
+
+def _as_environment(settings: Mapping[str, object]) -> dict[str, str]:
+    return {f"{PREFIX}{name.upper()}": str(value) for name, value in settings.items()}
 
 
 def _has_logged(log: Path, event: bytes) -> bool:

@@ -42,9 +42,8 @@ class SiteCertificate:
         try:
             return self._diagnose()
         except Unavailable as error:
-            return warn(
-                _TOPIC, str(error), "let this machine reach it, or watch its expiry yourself"
-            )
+            advice = "let this machine reach it, or watch its expiry yourself"
+            return warn(_TOPIC, str(error), advice)
 
     def problem(self) -> str | None:
         """Return an alarm's message, or None. Raises: Unavailable if the site does not answer."""
@@ -72,7 +71,7 @@ def _diagnose_expiry(address: str, start: datetime, end: datetime) -> Diagnosis:
     return warn(_TOPIC, summary, "renew it and reload the proxy; `certbot renew` says what fails")
 
 
-def _read_validity(address: str) -> list[datetime]:
+def _read_validity(address: str) -> tuple[datetime, datetime]:
     """Return when the certificate begins and ends. Nothing is sent after the handshake."""
     url = urlsplit(address)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -84,6 +83,10 @@ def _read_validity(address: str) -> list[datetime]:
         match = _VALIDITY_PATTERN.search(connection.getpeercert(binary_form=True) or b"")
     if match is None:
         raise ValueError("it has no dates")
-    # A time is YYMMDDhhmmss or YYYYMMDDhhmmss. The slice keeps the added "20" only for the first.
-    with_century = (f"20{time.decode()}"[-14:] for time in match.groups())
-    return [datetime.strptime(f"{time}Z", "%Y%m%d%H%M%S%z") for time in with_century]
+    return _parse_der_time(match[1]), _parse_der_time(match[2])
+
+
+def _parse_der_time(digits: bytes) -> datetime:
+    """Parse YYYYMMDDhhmmss, or YYMMDDhhmmss in this century."""
+    century = "20" if len(digits) == len("YYMMDDhhmmss") else ""
+    return datetime.strptime(f"{century}{digits.decode()}Z", "%Y%m%d%H%M%S%z")

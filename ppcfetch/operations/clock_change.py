@@ -27,13 +27,13 @@ INSERT INTO facts (name, value) VALUES ('clock', CAST(now() AS text))
 ON CONFLICT (name) DO UPDATE SET value = excluded.value
 """)
 
-# Times of past events are capped at now. Deadlines move back by the size of the jump (`:ahead`).
+# Times of past events are capped at now, and deadlines move back by the size of the jump, `:jump`.
+# Some caps use CASE instead of `least`, which would turn a null into the current time.
 _CORRECTIONS = (
     """
     UPDATE jobs SET created_at = least(created_at, now()),
         beat_at = CASE WHEN beat_at > now() THEN now() ELSE beat_at END,
-        due_at = CASE WHEN due_at > now()
-            THEN greatest(due_at - :ahead, now()) ELSE due_at END
+        due_at = CASE WHEN due_at > now() THEN greatest(due_at - :jump, now()) ELSE due_at END
     WHERE id = ANY(ARRAY(
         SELECT id FROM jobs WHERE state IN ('queued', 'running') OR created_at > now()
         ORDER BY id FOR UPDATE
@@ -46,15 +46,16 @@ _CORRECTIONS = (
         finished_at = CASE WHEN finished_at > now() THEN now() ELSE finished_at END
     WHERE greatest(asked_at, finished_at) > now()
     """,
+    # Shorten the cooldown after a block by the archive, unless it is already over.
     """
-    UPDATE blocks SET rest_until = greatest(rest_until - :ahead, least(rest_until, now())),
+    UPDATE blocks SET rest_until = greatest(rest_until - :jump, least(rest_until, now())),
         tried_at = CASE WHEN tried_at > now() THEN now() ELSE tried_at END,
         lifted_at = CASE WHEN lifted_at > now() THEN now() ELSE lifted_at END
     """,
-    "UPDATE quota SET refused_until = refused_until - :ahead, searched_at = searched_at - :ahead",
-    "UPDATE preview_backlog SET due_at = greatest(due_at - :ahead, now()) WHERE due_at > now()",
+    "UPDATE quota SET refused_until = refused_until - :jump, searched_at = searched_at - :jump",
+    "UPDATE preview_backlog SET due_at = greatest(due_at - :jump, now()) WHERE due_at > now()",
     """
-    UPDATE ad_content SET transcribe_at = greatest(transcribe_at - :ahead, now())
+    UPDATE ad_content SET transcribe_at = greatest(transcribe_at - :jump, now())
     WHERE to_transcribe AND transcribe_at > now()
     """,
     "UPDATE suggestion_requests SET asked_at = now() WHERE asked_at > now()",
@@ -64,11 +65,11 @@ _CORRECTIONS = (
     "DELETE FROM standstills WHERE ended_at > now()",
     "UPDATE suggestions SET read_at = now() WHERE read_at > now()",
     "UPDATE brand_alerts SET planned_at = NULL WHERE planned_at > now()",
-    "UPDATE pauses SET ends_at = ends_at - :ahead",
+    "UPDATE pauses SET ends_at = ends_at - :jump",
     "UPDATE alarms SET since = now() WHERE since > now()",
-    "UPDATE workers SET expires_at = expires_at - :ahead WHERE expires_at > now() + :ahead / 2",
-    "UPDATE worker_runs SET started_at = started_at - :ahead, died_at = died_at - :ahead",
-    "DELETE FROM facts WHERE name = 'permits'",
+    "UPDATE workers SET expires_at = expires_at - :jump WHERE expires_at > now() + :jump / 2",
+    "UPDATE worker_runs SET started_at = started_at - :jump, died_at = died_at - :jump",
+    "DELETE FROM facts WHERE name = 'permits'",  # The requesters' turns under the rate limit.
 )
 
 
@@ -78,11 +79,11 @@ def correct_future_times(engine: Engine) -> bool:
     Raises: DatabaseUnavailable.
     """
     with translate_db_errors(), engine.begin() as connection:
-        ahead: timedelta | None = connection.scalar(_SELECT_CLOCK_JUMP)
+        jump: timedelta | None = connection.scalar(_SELECT_CLOCK_JUMP)
         connection.execute(_RECORD_CURRENT_TIME)
-        if ahead is None or ahead <= _TOLERANCE:
+        if jump is None or jump <= _TOLERANCE:
             return False
         for correction in _CORRECTIONS:
-            connection.execute(text(correction), {"ahead": ahead})
-    structlog.get_logger().warning("clock.set_back", seconds=round(ahead.total_seconds()))
+            connection.execute(text(correction), {"jump": jump})
+    structlog.get_logger().warning("clock.set_back", seconds=round(jump.total_seconds()))
     return True

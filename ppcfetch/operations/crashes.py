@@ -13,16 +13,17 @@ from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row, text
 
 from ppcfetch.operations.jobs import describe_kind
+from ppcfetch.operations.worker_liveness import process_label
 from ppcfetch.pool import Pool
 
 _MIN_CRASH_FREE_LEASES = 20
 """The shortest crash-free period, in lease durations. A death is only recorded when the next worker
 starts, which Kubernetes may delay by five minutes."""
 
-# One row per pool in a crash loop. `:calm` is the shortest crash-free period.
+# One row per pool in a crash loop.
 _SELECT_CRASHING_POOLS = text("""
 SELECT pool, count(*) AS deaths, min(died_at) AS first_at, max(died_at) AS last_at,
     (array_agg(process ORDER BY died_at DESC))[1] AS last_process
@@ -37,7 +38,7 @@ GROUP BY pool
 -- Some dead worker started after its earlier_death, and its crash-free period has not passed. For
 -- example, a worker that died after running for 10 minutes keeps the alarm on for 30 minutes.
 HAVING bool_or(earlier_death <= started_at AND now() - died_at < least(
-    greatest(3 * (died_at - started_at), CAST(:calm AS interval)), interval '1 hour'
+    greatest(3 * (died_at - started_at), CAST(:min_crash_free AS interval)), interval '1 hour'
 ))
 ORDER BY pool
 """)
@@ -47,7 +48,7 @@ _SELECT_RECOVERED_JOBS = text("""
 SELECT id, kind, subject, times,
     -- The job is still active, and has had no crash-free period since its last recovery.
     state IN ('queued', 'running') AND now() - last_at < greatest(
-        3 * (last_at - first_at) / greatest(times - 1, 1), CAST(:calm AS interval)
+        3 * (last_at - first_at) / greatest(times - 1, 1), CAST(:min_crash_free AS interval)
     ) AS is_current
 FROM (
     SELECT job_id AS id, count(*) AS times, min(recovered_at) AS first_at,
@@ -64,7 +65,7 @@ _MIN_LOOP_RECOVERIES = 3
 
 def describe_crash_loop(connection: Connection, lease: timedelta) -> str | None:
     """Return which workers keep dying and what to do about it; None if no worker does."""
-    parameters = {"pools": list(map(str, Pool)), "calm": lease * _MIN_CRASH_FREE_LEASES}
+    parameters = {"pools": list(map(str, Pool)), "min_crash_free": lease * _MIN_CRASH_FREE_LEASES}
     pools = connection.execute(_SELECT_CRASHING_POOLS, parameters).all()
     jobs = connection.execute(_SELECT_RECOVERED_JOBS, parameters).all()
     if not pools and not any(_is_looping(job) for job in jobs):
@@ -78,19 +79,19 @@ def describe_crash_loop(connection: Connection, lease: timedelta) -> str | None:
     return "; ".join(clauses)
 
 
-def _describe_deaths(pool: Any) -> str:
+def _describe_deaths(pool: Row[Any]) -> str:
     return (
         f"workers of the pool {pool.pool} keep dying: {pool.deaths:,} since"
         f" {pool.first_at:%H:%M} UTC, the last at {pool.last_at:%H:%M}"
-        f" ({pool.last_process.rpartition(' ')[0]})"  # Drops the trailing UUID.
+        f" ({process_label(pool.last_process)})"
     )
 
 
-def _is_looping(job: Any) -> bool:
+def _is_looping(job: Row[Any]) -> bool:
     return bool(job.is_current and job.times >= _MIN_LOOP_RECOVERIES)
 
 
-def _find_suspect(jobs: Sequence[Any]) -> Any | None:
+def _find_suspect(jobs: Sequence[Row[Any]]) -> Row[Any] | None:
     """Return the looping job that was recovered more often than every other, if there is one.
 
     A crash interrupts all jobs of a worker, so a tie proves nothing. Nor does a lead of two to one:
@@ -103,7 +104,7 @@ def _find_suspect(jobs: Sequence[Any]) -> Any | None:
     return leader if all(job.times < leader.times for job in others) else None
 
 
-def _describe_suspect(job: Any) -> str:
+def _describe_suspect(job: Row[Any]) -> str:
     return (
         f"job {job.id} ({describe_kind(job.kind)} {job.subject}) has lost its worker"
         f" {job.times:,} times within an hour, more often than any other; if that count keeps"

@@ -41,7 +41,7 @@ class DatabaseAlarm:
         self._is_active = False
         self._notified_without_redis = False
 
-    def note(self, problem: str | None) -> None:
+    def record(self, problem: str | None) -> None:
         """Record the result of the latest database access: an error message, or None on success."""
         if problem is None:
             if self._is_active and (self._clear_flag() or self._notified_without_redis):

@@ -105,9 +105,8 @@ def _diagnose_pool(status: PoolState, timeout: timedelta) -> Diagnosis:
         summary = f"Redis knows no worker, but one renewed a lease {ago}; {counts}"
         return warn(topic, summary, f"nothing, if this passes within {duration(timeout)}")
     if condition is PoolCondition.PACED:
-        return good(
-            topic, f"{counts}; they wait for the rate limit, so more workers would not help"
-        )
+        summary = f"{counts}; they wait for the rate limit, so more workers would not help"
+        return good(topic, summary)
     if condition is PoolCondition.BEHIND and status.oldest is not None:
         summary = f"{counts}; the oldest has waited for {duration(status.oldest)}"
         inspect = f"see why (ppcfetch jobs --pool {pool}, ppcfetch explain JOB)"

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import cache, partial
-from typing import Any
+from typing import Any, NamedTuple
 
 from sqlalchemy import Engine, Row, text
 
@@ -49,18 +49,19 @@ _PUBLISHING_TASKS = frozenset({"rebuilt", "admitted", "published"})
 _MAX_JOBS_AHEAD = 1000
 """The maximum number of jobs that are counted to find a job's queue position."""
 
-Reason = tuple[str, str]
-"""Two clauses: why a job is delayed, and what will end the delay."""
+# A job may be what crashes workers if a run reported no outcome (`starts`), or if it was taken over
+# in the last hour: at least once if it is running, and otherwise twice.
+_IS_SUSPECT = """
+jobs.starts > 0 OR (
+    SELECT count(*) FROM recoveries
+    WHERE job_id = jobs.id AND recovered_at > now() - interval '1 hour'
+) >= CASE jobs.state WHEN 'running' THEN 1 ELSE 2 END
+"""
 
 # One row per job, with its `JobView` columns and the inputs of its `Situation`.
 _JOB_STATUS_SQL = f"""
 SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() AS now,
-    -- The job may crash workers if a run reported no outcome (starts), or if it was taken over in
-    -- the last hour, at least once if it is running and otherwise twice.
-    jobs.starts > 0 OR CASE jobs.state WHEN 'running' THEN 0 ELSE 1 END < (
-        SELECT count(*) FROM recoveries
-        WHERE job_id = jobs.id AND recovered_at > now() - interval '1 hour'
-    ) AS is_suspect,
+    {_IS_SUSPECT} AS is_suspect,
     CASE
         -- The forecast describes a wait for the rate limit, so no jobs are counted here.
         WHEN jobs.needs_permit THEN 0
@@ -99,6 +100,13 @@ WHERE jobs.id = coalesce(CAST(:id AS bigint), (
 """)  # noqa: S608 -- interpolates only constants
 
 
+class Reason(NamedTuple):
+    """Why a job is delayed, and what will end the delay."""
+
+    why: str
+    next_step: str
+
+
 @dataclass(frozen=True, slots=True)
 class Situation:
     """Everything that is known about a job at one moment."""
@@ -114,8 +122,8 @@ class Situation:
     admitted: bool = True
     pause: Pause | None = None
     """The current pause of the job's pool, if any."""
-    refusals: tuple[Diagnosis, ...] = ()
-    """Servers that refuse writes."""
+    server_outages: tuple[Diagnosis, ...] = ()
+    """The diagnoses of servers that are unreachable or refuse writes."""
     sweep_errors: tuple[str, ...] = ()
     """Why sweeps fail to admit or publish jobs at the moment."""
     workers: int | None = None
@@ -171,7 +179,7 @@ class Explanation:
     forecast: Forecast | None = None
     """Set, like `upcoming`, only by `explain_job` for a job that waits for the rate limit."""
     upcoming: Sequence[Upcoming] = ()
-    is_held: bool = False
+    waits_for_budget: bool = False
     """Whether the job waits for the provider's plan or the daily budget, not the rate limit."""
 
 
@@ -179,7 +187,7 @@ def explain_job(
     engine: Engine,
     inspector: RedisInspector,
     settings: Settings,
-    what: int | DomainName,
+    target: int | DomainName,
     *,
     broken: Sequence[Diagnosis] = (),
 ) -> Explanation:
@@ -187,14 +195,10 @@ def explain_job(
 
     `broken` has the diagnoses of failing servers. Raises: NotFound.
     """
-    job_id, domain = (None, what.name) if isinstance(what, DomainName) else (what, None)
-    with translate_db_errors(), engine.connect() as connection:
-        row = connection.execute(_SELECT_JOB, {"id": job_id, "domain": domain}).one_or_none()
-    if row is None:
-        raise NotFound(f"no job of {what} is stored" if domain else f"there is no job {what}")
+    row = _read_job_row(engine, target)
     [explanation] = _explain_rows(engine, inspector, settings, [row], broken=broken)
     job = explanation.job
-    if row.needs_permit and job.state is JobState.QUEUED and not explanation.is_held:
+    if row.needs_permit and job.state is JobState.QUEUED and not explanation.waits_for_budget:
         explanation = _with_forecast(engine, explanation)
     if job.state in {JobState.QUEUED, JobState.RUNNING} and job.kind != MESSAGE:
         explanation = _with_rate_limit(engine, explanation, needs_permit=row.needs_permit)
@@ -210,6 +214,15 @@ def explain_jobs(
     return _explain_rows(engine, inspector, settings, rows)
 
 
+def _read_job_row(engine: Engine, target: int | DomainName) -> Row[Any]:
+    job_id, domain = (None, target.name) if isinstance(target, DomainName) else (target, None)
+    with translate_db_errors(), engine.connect() as connection:
+        row = connection.execute(_SELECT_JOB, {"id": job_id, "domain": domain}).one_or_none()
+    if row is None:
+        raise NotFound(f"no job of {target} is stored" if domain else f"there is no job {target}")
+    return row
+
+
 def _explain_rows(
     engine: Engine,
     inspector: RedisInspector,
@@ -218,7 +231,7 @@ def _explain_rows(
     *,
     broken: Sequence[Diagnosis] = (),
 ) -> list[Explanation]:
-    """Explain job rows, reading shared facts once and waiting for at most one Redis timeout."""
+    """Explain job rows, reading what they share once and waiting for at most one Redis timeout."""
     jobs = [job_view_from_row(row) for row in rows]
     with translate_db_errors(), engine.connect() as connection:
         pauses = {pool: read_any_pause(connection, pool) for pool in Pool}
@@ -231,6 +244,7 @@ def _explain_rows(
     sweep_errors = tuple(
         str(failure) for failure in read_failed_tasks(engine) if failure.chore in _PUBLISHING_TASKS
     )
+    server_outages = tuple(diagnosis for diagnosis in broken if diagnosis.away)
     situations = [
         Situation(
             job=job,
@@ -240,7 +254,7 @@ def _explain_rows(
             ahead=row.ahead,
             admitted=row.admitted,
             pause=pauses[row.pool],
-            refusals=tuple(diagnosis for diagnosis in broken if diagnosis.away),
+            server_outages=server_outages,
             sweep_errors=sweep_errors,
             needs_permit=row.needs_permit,
             is_suspect=row.is_suspect,
@@ -258,7 +272,7 @@ def _with_redis_state(
 ) -> list[Situation]:
     """Add the workers, each job's message and the cooldown. Raises: StreamUnavailable."""
     owners = inspector.owners()  # Maps each worker's name, such as `bulk.1`, to its process.
-    cooldown = inspector.resting(settings.egresses)
+    cooldown = inspector.shortest_cooldown(settings.egresses)
     liveness = read_liveness(engine, inspector) if owners else Liveness()
     dead = {name for name, process in owners.items() if (name, process) in liveness.dead}
     cut_off = {name for name, process in owners.items() if (name, process) in liveness.cut_off}
@@ -291,10 +305,10 @@ def _budget_reason(pace: Pace) -> Reason | None:
     """Return why the provider's plan or the daily budget allows no request; None if both do."""
     if pace.quota and pace.hold:
         diagnosis = diagnose_plan(pace.quota, is_automatic=False)
-        return diagnosis.found, diagnosis.advice
+        return Reason(diagnosis.found, diagnosis.advice)
     if pace.per_day and not pace.left_today:
         why = "today's budget of requests for this work is used up (PPCFETCH_REQUESTS_PER_DAY)"
-        return why, "it continues when the budget renews, at midnight UTC"
+        return Reason(why, "it continues when the budget renews, at midnight UTC")
     return None
 
 
@@ -311,9 +325,7 @@ def _with_forecast(engine: Engine, explanation: Explanation) -> Explanation:
         request_counts = Counter(
             f"{request.person} (class {request.urgency})" for request in upcoming
         )
-        summary = ", ".join(
-            f"{count} to {requester}" for requester, count in request_counts.items()
-        )
+        summary = ", ".join(f"{count} to {who}" for who, count in request_counts.items())
         why.append(f"the next requests go: {summary}")
     return replace(explanation, why=tuple(why), forecast=forecast, upcoming=upcoming)
 
@@ -330,8 +342,9 @@ def _with_rate_limit(
     if outage:
         why = "all requests to the archive fail; ppcfetch status --egresses shows the last error"
         return replace(explanation, why=(why, *explanation.why))
-    is_limited = _waits_for_requests(job, needs_permit=needs_permit) and not explanation.is_held
-    if is_limited and limits and limits.rates.get(lane):
+    if explanation.waits_for_budget or not _waits_for_requests(job, needs_permit=needs_permit):
+        return explanation
+    if limits and limits.rates.get(lane):
         return replace(explanation, why=(*explanation.why, describe_rate(limits, lane)))
     return explanation
 
@@ -341,9 +354,8 @@ def _with_backlog(engine: Engine, explanation: Explanation) -> Explanation:
     with translate_db_errors(), engine.connect() as connection:
         backlog = read_backlog(connection, [explanation.job.subject])
     if backlog and explanation.job.state is JobState.DONE:
-        explanation = replace(
-            explanation, what_next="the words and pictures of the domain's ads are read"
-        )
+        next_step = "the words and pictures of the domain's ads are read"
+        return replace(explanation, backlog=backlog, what_next=next_step)
     return replace(explanation, backlog=backlog)
 
 
@@ -369,37 +381,27 @@ def _explain_dead(job: JobView) -> Explanation:
 
 def _explain_ended(job: JobView) -> Explanation:
     if job.needs_consent:
-        why = [f"{job.error}; `ppcfetch fetch {job.subject} --read-all` does, and so does its page"]
+        why = f"{job.error}; `ppcfetch fetch {job.subject} --read-all` does, and so does its page"
         next_step = "nothing, unless the domain is watched and the rest fits the watcher's share"
         place = "stopped by a user" if job.error == STOPPED_BY_USER else "stopped at its ceiling"
-        return Explanation(job, place, job.finished_at, tuple(why), next_step)
+        return Explanation(job, place, job.finished_at, why=(why,), what_next=next_step)
     place = "finished" if job.state is JobState.DONE else "cancelled before it had finished"
-    return Explanation(job, place, job.finished_at, (), "nothing: it has ended")
+    return Explanation(job, place, job.finished_at, why=(), what_next="nothing: it has ended")
 
 
 def _explain_queued(situation: Situation) -> Explanation:
     job = situation.job
     is_due = job.due_at <= situation.now
     reasons = list(_obstacles(situation))
-    if is_due and situation.needs_permit and not situation.admitted:
-        next_step = "it is published when its turn comes; those who wait come first, and take turns"
-        if situation.budget_reason is None:
-            reasons.append(("it waits for the rate limit, without a thread", next_step))
-    elif is_due and not situation.admitted:
-        # A job has no message until it is admitted.
-        why = f"it waits for its turn; jobs ahead of it: {situation.ahead:,}"
-        next_step = f"it is published when the pool {job.pool} has room; requesters take turns"
-        reasons.append((why, next_step))
-    elif is_due and situation.workers is not None:
-        reasons.append(_queue_position_reason(situation))
-    since = job.due_at if is_due else situation.last_heartbeat_at
+    if is_due:
+        reasons.extend(_due_job_reasons(situation))
     return Explanation(
         job,
-        _describe_location(situation),
-        since,
-        tuple(why for why, _ in reasons),
-        reasons[0][1],
-        is_held=situation.budget_reason is not None,
+        place=_describe_location(situation),
+        since=job.due_at if is_due else situation.last_heartbeat_at,
+        why=tuple(reason.why for reason in reasons),
+        what_next=reasons[0].next_step,
+        waits_for_budget=situation.budget_reason is not None,
     )
 
 
@@ -411,10 +413,10 @@ def _explain_running(situation: Situation) -> Explanation:
         reasons = list(_live_lease_reasons(situation))
     return Explanation(
         job,
-        _describe_location(situation),
-        job.taken_at,
-        tuple(why for why, _ in reasons),
-        reasons[0][1] if reasons else f"it saves page {job.pages + 1:,}",
+        place=_describe_location(situation),
+        since=job.taken_at,
+        why=tuple(reason.why for reason in reasons),
+        what_next=reasons[0].next_step if reasons else f"it saves page {job.pages + 1:,}",
         holder=job.holder,
         beat_age=situation.now - situation.last_heartbeat_at,
         progress_age=None if progress_at is None else situation.now - progress_at,
@@ -427,25 +429,25 @@ def _obstacles(situation: Situation) -> Iterator[Reason]:
     if situation.workers is None:
         delay = duration(situation.max_sweep_gap)
         next_step = f"start Redis; a sweep then publishes the job within {delay}"
-        yield "Redis does not answer, so no job can start", next_step
-    elif situation.refusals:
-        for refusal in situation.refusals:
-            yield f"{refusal.found}, so no job can start", refusal.advice
+        yield Reason("Redis does not answer, so no job can start", next_step)
+    elif situation.server_outages:
+        for outage in situation.server_outages:
+            yield Reason(f"{outage.found}, so no job can start", outage.advice)
     elif not situation.workers:
         next_step = f"start one: ppcfetch worker --pool {job.pool}"
-        yield f"no worker of the pool {job.pool} is alive", next_step
+        yield Reason(f"no worker of the pool {job.pool} is alive", next_step)
     if situation.pause is not None:
-        yield _describe_pause(situation.pause), _describe_pause_end(situation.pause)
+        yield Reason(_describe_pause(situation.pause), _describe_pause_end(situation.pause))
     if situation.budget_reason is not None:
         yield situation.budget_reason
     if job.state is JobState.QUEUED and job.due_at > situation.now:
         due = f"it is due at {format_utc_time(job.due_at)}"
-        yield _describe_postponement(situation), f"{due}; {_describe_next_sweep(situation)}"
+        yield Reason(_describe_postponement(situation), f"{due}; {_describe_next_sweep(situation)}")
     elif situation.cooldown:
-        yield _describe_cooldown(situation), "a worker that takes it earlier requeues it"
+        yield Reason(_describe_cooldown(situation), "a worker that takes it earlier requeues it")
     for error in situation.sweep_errors:
         next_step = "the next sweep tries again; if that does not help, read the workers' logs"
-        yield error, next_step
+        yield Reason(error, next_step)
 
 
 def _describe_pause_end(pause: Pause) -> str:
@@ -478,55 +480,68 @@ def _describe_postponement(situation: Situation) -> str:
     return f"{until}{error}"
 
 
+def _due_job_reasons(situation: Situation) -> Iterator[Reason]:
+    """Yield what a due job waits for: first its admission, and then a free worker."""
+    if situation.admitted:
+        if situation.workers is not None:
+            yield _queue_position_reason(situation)
+    elif not situation.needs_permit:
+        why = f"it waits for its turn; jobs ahead of it: {situation.ahead:,}"
+        pool = situation.job.pool
+        yield Reason(why, f"it is published when the pool {pool} has room; requesters take turns")
+    elif situation.budget_reason is None:
+        next_step = "it is published when its turn comes; those who wait come first, and take turns"
+        yield Reason("it waits for the rate limit, without a thread", next_step)
+
+
 def _queue_position_reason(situation: Situation) -> Reason:
     """Explain a due, admitted job's wait from the location of its message."""
     job, message = situation.job, situation.message
     if message is None:
-        return "it has no message yet", _describe_next_sweep(situation)
+        return Reason("it has no message yet", _describe_next_sweep(situation))
     if message.pool is not job.pool:
         why = f"its message is in the stream of {message.pool}, but it belongs to {job.pool}"
-        return why, f"the worker that receives the message moves it to {job.pool}"
+        return Reason(why, f"the worker that receives the message moves it to {job.pool}")
     if situation.is_suspect and message.consumer in situation.live_consumers:
         return _suspect_job_reason(message)
     if message.consumer is not None:
         why = f"{message.consumer} has received its message, but not started"
         delay = _takeover_delay(situation, message)
-        return why, f"if it does not start, a free worker takes over in {delay}"
+        return Reason(why, f"if it does not start, a free worker takes over in {delay}")
     if situation.ahead:
-        return f"jobs ahead of it: {situation.ahead:,}", "a worker takes it after them"
-    return "it is next", "a worker takes it as soon as a thread is free"
+        return Reason(f"jobs ahead of it: {situation.ahead:,}", "a worker takes it after them")
+    return Reason("it is next", "a worker takes it as soon as a thread is free")
 
 
 def _live_lease_reasons(situation: Situation) -> Iterator[Reason]:
     """Yield what is unusual about a lease that has not expired."""
     limits, holder = situation.limits, situation.job.holder
     silence = situation.now - situation.last_heartbeat_at
-    end = format_utc_time(situation.lease_ends_at)
-    expiry = f"its lease expires at {end}; then another worker continues"
+    lease_end = format_utc_time(situation.lease_ends_at)
+    expiry = f"its lease expires at {lease_end}; then another worker continues"
     if situation.is_holder_dead:
         yield from _obstacles(situation)
-        yield (
-            f"the worker {holder} is dead, or cut off from both servers",
-            f"its lease ends by {end}; a free worker then continues, one suspect job at a time",
-        )
+        why = f"the worker {holder} is dead, or cut off from both servers"
+        takeover = "a free worker then continues, one suspect job at a time"
+        yield Reason(why, f"its lease ends by {lease_end}; {takeover}")
         return
     if situation.is_holder_cut_off:
         why = f"the worker {holder} is cut off from the database"
-        yield why, f"unless the worker reconnects, {expiry}"
+        yield Reason(why, f"unless the worker reconnects, {expiry}")
     elif situation.workers is not None and situation.owner is None:
-        yield f"no process uses the consumer name {holder}", expiry
+        yield Reason(f"no process uses the consumer name {holder}", expiry)
     elif silence > 2 * limits.renew:  # `renew` is the interval between heartbeats.
-        yield f"no heartbeat for {duration(silence)}", f"without one, {expiry}"
+        yield Reason(f"no heartbeat for {duration(silence)}", f"without one, {expiry}")
     if situation.pause is not None:
-        yield _describe_pause(situation.pause), "it saves its current page and is requeued"
+        yield Reason(_describe_pause(situation.pause), "it saves its current page and is requeued")
     if situation.cooldown:
         next_step = "it waits, or is requeued if that takes longer than a lease"
-        yield _describe_cooldown(situation), next_step
+        yield Reason(_describe_cooldown(situation), next_step)
     progress_at = situation.last_progress_at
     if progress_at is not None and situation.now - progress_at > limits.lease:
         deadline = format_utc_time(progress_at + limits.stall)
         next_step = f"unless one is saved by {deadline}, heartbeats stop and the lease expires"
-        yield f"no page was saved for {duration(situation.now - progress_at)}", next_step
+        yield Reason(f"no page was saved for {duration(situation.now - progress_at)}", next_step)
 
 
 def _expired_lease_reasons(situation: Situation) -> Iterator[Reason]:
@@ -535,14 +550,14 @@ def _expired_lease_reasons(situation: Situation) -> Iterator[Reason]:
     job, message = situation.job, situation.message
     why = f"the lease of {job.holder} expired at {format_utc_time(situation.lease_ends_at)}"
     if situation.workers is not None and message is None:
-        yield f"{why}, and the job has no message", _describe_next_sweep(situation)
+        yield Reason(f"{why}, and the job has no message", _describe_next_sweep(situation))
     elif message is None or message.consumer is None:
-        yield why, "the worker that receives its message continues after the last page"
+        yield Reason(why, "the worker that receives its message continues after the last page")
     elif situation.is_suspect and _is_taken_over(situation, message):
         yield _suspect_job_reason(message)
     else:
         delay = _takeover_delay(situation, message)
-        yield why, f"a free worker takes over in {delay} at the latest"
+        yield Reason(why, f"a free worker takes over in {delay} at the latest")
 
 
 def _is_taken_over(situation: Situation, message: MessageLocation) -> bool:
@@ -555,7 +570,8 @@ def _is_taken_over(situation: Situation, message: MessageLocation) -> bool:
 
 def _suspect_job_reason(message: MessageLocation) -> Reason:
     why = f"it has lost a worker, so it waits as a suspect job at {message.consumer}"
-    return why, "it gets its turn: a worker runs one suspect at a time, the longest waiting first"
+    next_step = "it gets its turn: a worker runs one suspect at a time, the longest waiting first"
+    return Reason(why, next_step)
 
 
 def _takeover_delay(situation: Situation, message: MessageLocation) -> str:

@@ -5,7 +5,7 @@ when nothing is queued, because it is how lost work is noticed.
 
 Each column below is named after a task or an alarm, and is true if that may have work to do. The
 conditions are deliberately broader than the exact ones in the task or alarm itself. Anything
-without a column always runs.
+without a column always runs. `facts` is a key-value table.
 """
 
 from sqlalchemy import Engine, TextClause, exc, text
@@ -45,6 +45,16 @@ FROM (
 WHERE NOT EXISTS (SELECT FROM failed_chores)
 """)  # noqa: S608 -- interpolates only constants
 
+# These compare the stored ads with the workers' source. The kind of ads is, for example, emulated.
+_KIND_OF_ADS_DIFFERS = """
+(SELECT value FROM facts WHERE name = 'kind of ads') IS DISTINCT FROM
+(SELECT CAST(value AS json) ->> 'kind' FROM facts WHERE name = 'source of workers')
+"""
+_COUNTRY_LIMIT_DIFFERS = """
+(SELECT CAST(value AS json) ->> 'only_country' FROM facts WHERE name = 'source of workers')
+<> coalesce((SELECT value FROM facts WHERE name = 'only country'), '')
+"""
+
 # One row with a flag per alarm; no row while any problem is stored, so that all are evaluated. Most
 # flags only test whether the alarm's subject exists: without jobs, no pool can be stuck.
 _SELECT_POSSIBLE_ALARMS = text(f"""
@@ -64,12 +74,7 @@ SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger
     {IS_ANY_FOLLOWED} OR EXISTS (SELECT FROM brand_alerts) AS watches_stopped,
     EXISTS (SELECT FROM facts WHERE name = 'verification') AS archive_changed,
     has_other_release AS mixed_releases, has_other_release AS outdated_release,
-    -- Workers and stored ads differ in the kind of ads (such as emulated) or the country limit.
-    (SELECT value FROM facts WHERE name = 'kind of ads') IS DISTINCT FROM (
-        SELECT CAST(value AS json) ->> 'kind' FROM facts WHERE name = 'source of workers'
-    ) OR coalesce((
-        SELECT CAST(value AS json) ->> 'only_country' FROM facts WHERE name = 'source of workers'
-    ) <> coalesce((SELECT value FROM facts WHERE name = 'only country'), ''), false) AS wrong_source
+    {_KIND_OF_ADS_DIFFERS} OR coalesce({_COUNTRY_LIMIT_DIFFERS}, false) AS wrong_source
 FROM (
     SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
         EXISTS (SELECT FROM quota) AS has_plan, {MAY_HAVE_OTHER_RELEASE} AS has_other_release

@@ -68,7 +68,6 @@ class Ledger:
     """Finds differences that persist from one periodic call to the next."""
 
     def __init__(self, read: Callable[[], LedgerSnapshot]) -> None:
-        """Use `read` to take each snapshot."""
         self._read = read
         self._last_seen: frozenset[Difference] = frozenset()
 

@@ -19,7 +19,7 @@ MAX_COUNTED_CHECKS = 10_000
 _SELECT_SUMMARY = text("""
 SELECT clock_timestamp() AS now,
     (SELECT count(*) FROM (
-        SELECT FROM fetches WHERE state = 'active' LIMIT :most
+        SELECT FROM fetches WHERE state = 'active' LIMIT :limit
     ) capped) AS active,
     (SELECT finished_at FROM fetches WHERE state <> 'active' AND state = 'done'
         ORDER BY finished_at DESC LIMIT 1) AS last_done,
@@ -36,7 +36,7 @@ _COUNT_ENDED_CHECKS = text("""
 SELECT state, count(*) AS checks FROM (
     SELECT state FROM fetches
     WHERE state <> 'active' AND finished_at > statement_timestamp() - interval '1 day'
-    ORDER BY finished_at DESC LIMIT :most
+    ORDER BY finished_at DESC LIMIT :limit
 ) ended GROUP BY state
 """)
 
@@ -77,17 +77,15 @@ class PublicStatus:
 
 def read_status(connection: Connection) -> PublicStatus:
     """Read the current status from the database."""
-    summary = connection.execute(_SELECT_SUMMARY, {"most": MAX_COUNTED_CHECKS}).one()
+    summary = connection.execute(_SELECT_SUMMARY, {"limit": MAX_COUNTED_CHECKS}).one()
     problem = read_origin(connection).problem
     pauses = connection.execute(_SELECT_ACTIVE_PAUSES).all()
+    ended = connection.execute(_COUNT_ENDED_CHECKS, {"limit": MAX_COUNTED_CHECKS}).all()
     return PublicStatus(
         now=summary.now,
         active=summary.active,
         last_done=summary.last_done,
-        ended={
-            CheckState(row.state): row.checks
-            for row in connection.execute(_COUNT_ENDED_CHECKS, {"most": MAX_COUNTED_CHECKS})
-        },
+        ended={CheckState(row.state): row.checks for row in ended},
         pauses=[problem] if problem else sorted({pause.reason for pause in pauses}),
         is_only_bulk_paused=not problem and [pause.pool for pause in pauses] == [Pool.BULK],
         has_alarm=summary.has_alarm,

@@ -2,9 +2,9 @@
 
 docs/retention.md lists each table's retention time. Pictures are limited by size instead of age.
 
-A domain with ads always keeps its last check (a row in `fetches`) and its last complete check,
-because its page shows them. Ads may refer to a deleted check: IDs still give the order of checks,
-and `fetch_times` keeps the end time.
+A check (a row in `fetches`) is one download of a domain's ads. A domain with ads always keeps its
+last check and its last complete check, because its page shows them. Ads may refer to a deleted
+check: IDs still give the order of checks, and `fetch_times` keeps the end time.
 """
 
 import time
@@ -91,32 +91,33 @@ DELETE FROM jobs WHERE state = 'dead' AND id IN (
 )
 """)
 
-# One row per check older than `:age`, after the cursor (`:at`, `:id`). A check may be deleted
-# (`is_expired`) if its domain has a later check, with the exceptions noted below.
-_SELECT_OLD_CHECKS = text(f"""
-SELECT fetches.id, fetches.domain, fetches.finished_at,
-    -- Checks that broke off since the last complete one stay, as the next is compared with them.
-    NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
-    -- The last complete check stays.
-    AND fetches.id IS DISTINCT FROM domains.complete_fetch_id
-    AND EXISTS (
-        SELECT FROM fetches AS later
-        WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
-            -- A followed domain keeps one old complete check, to show what was new in the next.
-            fetches.state <> 'done' OR NOT {is_tracked_sql("fetches.domain")} OR EXISTS (
-                SELECT FROM complete_checks WHERE id = later.id
-                    AND finished_at < statement_timestamp() - CAST(:age AS interval)
-            )
-        )
+_AGE_CUTOFF = "statement_timestamp() - CAST(:age AS interval)"
+
+# An old check is superseded if its domain has a later check, with three exceptions.
+_IS_SUPERSEDED = f"""
+-- 1. Checks that broke off since the last complete one stay, as the next is compared with them.
+NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
+-- 2. The last complete check stays.
+AND fetches.id IS DISTINCT FROM domains.complete_fetch_id
+AND EXISTS (
+    SELECT FROM fetches AS later
+    WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
+        -- 3. A followed domain keeps one old complete check, to show what was new in the next.
+        fetches.state <> 'done' OR NOT {is_tracked_sql("fetches.domain")}
+        OR EXISTS (SELECT FROM complete_checks WHERE id = later.id AND finished_at < {_AGE_CUTOFF})
     )
+)
+"""  # noqa: S608 -- interpolates only constants
+
+# One row per check older than `:age`, after the cursor (`:at`, `:id`).
+_SELECT_OLD_CHECKS = text(f"""
+SELECT fetches.id, fetches.domain, fetches.finished_at, ({_IS_SUPERSEDED}) OR (
     -- All checks expire if the domain has no ads, no recent check and no followers.
-    OR domains.ads = 0
-        AND domains.attempted_at < statement_timestamp() - CAST(:age AS interval)
+    domains.ads = 0 AND domains.attempted_at < {_AGE_CUTOFF}
         AND NOT {is_tracked_sql("fetches.domain")}
-    AS is_expired
+) AS is_expired
 FROM fetches JOIN domains ON domains.domain = fetches.domain
-WHERE fetches.state <> 'active'
-    AND fetches.finished_at < statement_timestamp() - CAST(:age AS interval)
+WHERE fetches.state <> 'active' AND fetches.finished_at < {_AGE_CUTOFF}
     AND (fetches.finished_at, fetches.id) > (:at, :id)
 ORDER BY fetches.finished_at, fetches.id LIMIT :count
 """)  # noqa: S608 -- interpolates only constants
@@ -172,9 +173,8 @@ _EVICT_PICTURES = text(f"""
 WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
     -- Evidence is exempt and not counted, since it could leave no space for other pictures.
     SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
-), used AS MATERIALIZED (
-    -- The number of bytes over the limit.
-    SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess FROM ordinary
+), overflow AS MATERIALIZED (
+    SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess_bytes FROM ordinary
 ), oldest AS MATERIALIZED (
     -- One row per picture in deletion order, with the running total of freed bytes.
     SELECT hash, octet_length(body) AS bytes, sum(octet_length(body)) OVER (
@@ -192,12 +192,15 @@ WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
         ) listed USING (domain)
         WHERE picture IS NOT NULL GROUP BY picture
     ) preferred ON preferred.picture = ordinary.hash
-    WHERE (SELECT excess FROM used) > 0
+    WHERE (SELECT excess_bytes FROM overflow) > 0
     ORDER BY freed LIMIT :count
 )
-DELETE FROM pictures USING used, oldest
--- An extra hundredth is freed, so that not every call has to sort all pictures.
-WHERE pictures.hash = oldest.hash AND (freed - bytes < excess OR freed <= excess + :bytes / 100)
+DELETE FROM pictures USING overflow, oldest
+WHERE pictures.hash = oldest.hash AND (
+    freed - bytes < excess_bytes  -- Deleting only the earlier pictures would not free enough.
+    -- An extra hundredth is freed, so that not every call has to sort all pictures.
+    OR freed <= excess_bytes + :bytes / 100
+)
 """)  # noqa: S608 -- interpolates only constants
 
 # A picture that showed a hidden advertiser name is detached from its ads, and must go even if space
@@ -223,23 +226,24 @@ DELETE FROM ad_days WHERE (domain, advertiser_id, day, format) IN (
 )
 """)
 
-# An advertiser is `unused` if no domain or check refers to it. Hidden ones stay, to remain hidden.
-_SELECT_NEXT_ADVERTISERS = text("""
-SELECT advertiser_id, NOT hidden AND NOT EXISTS (
+# No domain or check refers to the advertiser. Hidden ones stay, so that they remain hidden.
+_IS_UNUSED_ADVERTISER = """
+NOT hidden AND NOT EXISTS (
     SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
-) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id) AS unused
+) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id)
+"""
+
+_SELECT_NEXT_ADVERTISERS = text(f"""
+SELECT advertiser_id, {_IS_UNUSED_ADVERTISER} AS unused
 FROM advertisers WHERE advertiser_id > :after ORDER BY advertiser_id LIMIT :count
-""")
+""")  # noqa: S608 -- interpolates only constants
 
 # Waits for transactions that are saving ads, since one may add an advertiser's first ad.
 _LOCK_ADVERTISERS = text("LOCK TABLE advertisers IN SHARE ROW EXCLUSIVE MODE")
 
-_DELETE_UNUSED_ADVERTISERS = text("""
-DELETE FROM advertisers
-WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND NOT hidden AND NOT EXISTS (
-    SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
-) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id)
-""")
+_DELETE_UNUSED_ADVERTISERS = text(f"""
+DELETE FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND {_IS_UNUSED_ADVERTISER}
+""")  # noqa: S608 -- interpolates only constants
 
 _START_CURSOR = (datetime.min.replace(tzinfo=UTC), 0)
 
@@ -260,15 +264,15 @@ class Pruner:
         self._check_cursor = _START_CURSOR
         self._advertiser_cursor = ""
 
-    def prune(self, length: timedelta) -> int:
-        """Delete batches for about `length`, at least one per table; return the number of rows.
+    def prune(self, time_limit: timedelta) -> int:
+        """Delete batches for about `time_limit`, at least one per table; return the row count.
 
         Rows deleted along with another row, such as the jobs of a check, are not counted.
         """
         if self._skips_left:
             self._skips_left -= 1
             return 0
-        deadline = time.monotonic() + length.total_seconds()
+        deadline = time.monotonic() + time_limit.total_seconds()
         policy = self._policy
         tasks: list[Callable[[], int]] = [
             partial(self._delete, _DELETE_PAGE_LOG, age=policy.page_log),
@@ -312,9 +316,9 @@ class Pruner:
             if not expired:
                 return 0
             ids = {"ids": [row.id for row in expired]}
-            domains = {row.domain for row in expired}
+            domains = sorted({row.domain for row in expired})
             connection.execute(_DELETE_JOBS_OF_CHECKS, ids)
-            locked = connection.scalars(_LOCK_DOMAINS, {"domains": sorted(domains)}).all()
+            locked = connection.scalars(_LOCK_DOMAINS, {"domains": domains}).all()
             deleted = len(connection.execute(_DELETE_CHECKS, ids).all())
             return deleted + connection.execute(_DELETE_DOMAINS, {"domains": locked}).rowcount
 

@@ -21,7 +21,6 @@ SITE_CONNECTION = "ppcfetch alarms"
 TRANSCRIBER_CONNECTION = "ppcfetch transcribe"
 _KIND_BY_CONNECTION = {SITE_CONNECTION: "site", TRANSCRIBER_CONNECTION: "transcriber"}
 FINISH_DEPLOY = "finish the deploy: replace the processes of the older release"
-"""The advice for mixed or outdated releases."""
 
 # Matches "<host and PID> release 1.0.0 schema 0070 <UUID>".
 _WORKER_PATTERN = re.compile(
@@ -81,7 +80,7 @@ class RunningReleases:
         return len({process.release for process in self.processes}) > 1
 
     @property
-    def is_urgent(self) -> bool:
+    def is_all_outdated(self) -> bool:
         """Whether every process is too old, so that none does any work."""
         return 0 < len(self.outdated) == len(self.processes)
 

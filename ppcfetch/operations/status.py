@@ -4,7 +4,6 @@ A pool (interactive or bulk) is a job queue with its workers. A job waits in Pos
 admitted, and then gets a message in the pool's Redis stream; see `ppcfetch.queue`.
 """
 
-from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
@@ -33,81 +32,90 @@ _MAX_ADMITTED = 100_000
 _MAX_SCANNED = 1000
 """How many recent pages and finished jobs are searched for a pool's last progress."""
 
-# One row per pool, in the order of `:pools`. The columns fill `PoolState`'s fields from `due` to
-# `longest_lease` by position, followed by `recovered`.
+# The next three fragments are parts of `_SELECT_POOL_STATES`, and refer to its `pools.pool`.
+_ADMITTED_JOB_TOTALS = f"""
+SELECT count(*) FILTER (WHERE state = 'queued' AND due_at <= now()) AS due,
+    count(*) FILTER (WHERE state = 'queued' AND due_at > now()) AS postponed,
+    count(*) FILTER (WHERE state = 'running') AS running,
+    min(due_at) FILTER (WHERE state = 'queued' AND due_at <= now()) AS first_due_at,
+    max(progressed_at) AS last_page_at,
+    -- beat_at is the last heartbeat of a job, and taken_at the start of its lease.
+    max(beat_at) FILTER (WHERE state = 'running') AS last_beat_at,
+    min(beat_at) FILTER (WHERE state = 'running') AS first_beat_at,
+    min(taken_at) FILTER (WHERE state = 'running') AS first_lease_at
+FROM (
+    SELECT state, due_at, progressed_at, beat_at, taken_at FROM jobs
+    WHERE pool = pools.pool AND state IN ('queued', 'running') AND admitted
+    ORDER BY id LIMIT {_MAX_ADMITTED}
+) admitted
+"""  # noqa: S608 -- interpolates only constants
+
+_UNADMITTED_JOB_TOTALS = """
+SELECT count(*) FILTER (WHERE due_at <= now()) AS due,
+    count(*) FILTER (WHERE due_at > now()) AS postponed,
+    min(due_at) FILTER (WHERE due_at <= now()) AS first_due_at
+FROM (
+    (
+        SELECT due_at FROM jobs
+        WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
+        ORDER BY turn, id LIMIT :limit
+    ) UNION ALL (
+        -- Jobs that wait for the rate limit are queued in a different order.
+        SELECT due_at FROM jobs
+        WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND needs_permit
+        ORDER BY requester, turn, id LIMIT :limit
+    )
+    LIMIT :limit
+) next
+"""
+
+# The latest page found in active jobs, finished jobs or the page log.
+_LAST_PAGE_AT = f"""
+greatest(ready.last_page_at, (
+    SELECT max(progressed_at) FROM (
+        SELECT pool, progressed_at FROM jobs WHERE state IN ('done', 'cancelled')
+        ORDER BY finished_at DESC, id DESC LIMIT {_MAX_SCANNED}
+    ) newest WHERE pool = pools.pool
+), (
+    SELECT max(written_at) FROM (
+        SELECT holder, written_at FROM page_log ORDER BY written_at DESC LIMIT {_MAX_SCANNED}
+    ) newest WHERE holder LIKE pools.pool || '.%'
+))
+"""  # noqa: S608 -- interpolates only constants
+
+# One row per pool, in the order of `:pools`. Each column is named after a field of `PoolState`.
 _SELECT_POOL_STATES = text(f"""
 SELECT ready.due, unadmitted.due AS waiting, ready.postponed + unadmitted.postponed AS not_yet_due,
     ready.running,
     -- Permanently failed jobs that an operator has yet to retry or discard.
     (
         SELECT count(*) FROM (
-            SELECT pool FROM undecided_jobs ORDER BY id DESC LIMIT :most
+            SELECT pool FROM undecided_jobs ORDER BY id DESC LIMIT :limit
         ) newest WHERE pool = pools.pool
     ) AS dead,
-    now() - least(ready.oldest, unadmitted.oldest) AS oldest,
-    -- The age of the latest page found in active jobs, finished jobs or the page log.
-    now() - greatest(ready.progressed, (
-        SELECT max(progressed_at) FROM (
-            SELECT pool, progressed_at FROM jobs WHERE state IN ('done', 'cancelled')
-            ORDER BY finished_at DESC, id DESC LIMIT {_MAX_SCANNED}
-        ) newest WHERE pool = pools.pool
-    ), (
-        SELECT max(written_at) FROM (
-            SELECT holder, written_at FROM page_log ORDER BY written_at DESC LIMIT {_MAX_SCANNED}
-        ) newest WHERE holder LIKE pools.pool || '.%'
-    )) AS progressed,
-    now() - ready.last_beat AS last_beat, now() - ready.first_beat AS longest_silence,
-    now() - ready.first_lease AS longest_lease, (
+    now() - least(ready.first_due_at, unadmitted.first_due_at) AS oldest,
+    now() - {_LAST_PAGE_AT} AS progressed,
+    now() - ready.last_beat_at AS last_beat,
+    now() - ready.first_beat_at AS longest_silence,
+    now() - ready.first_lease_at AS longest_lease,
+    (
         SELECT count(*) FROM recoveries
         WHERE pool = pools.pool AND recovered_at > now() - interval '24 hours'
     ) AS recovered
 FROM unnest(CAST(:pools AS text[])) WITH ORDINALITY AS pools (pool, pool_order)
--- The admitted jobs. beat_at is the last heartbeat of a job, and taken_at the start of its lease.
-CROSS JOIN LATERAL (
-    SELECT count(*) FILTER (WHERE state = 'queued' AND due_at <= now()) AS due,
-        count(*) FILTER (WHERE state = 'queued' AND due_at > now()) AS postponed,
-        count(*) FILTER (WHERE state = 'running') AS running,
-        min(due_at) FILTER (WHERE state = 'queued' AND due_at <= now()) AS oldest,
-        max(progressed_at) AS progressed,
-        max(beat_at) FILTER (WHERE state = 'running') AS last_beat,
-        min(beat_at) FILTER (WHERE state = 'running') AS first_beat,
-        min(taken_at) FILTER (WHERE state = 'running') AS first_lease
-    FROM (
-        SELECT state, due_at, progressed_at, beat_at, taken_at FROM jobs
-        WHERE pool = pools.pool AND state IN ('queued', 'running') AND admitted
-        ORDER BY id LIMIT {_MAX_ADMITTED}
-    ) admitted
-) ready
--- The jobs that await admission.
-CROSS JOIN LATERAL (
-    SELECT count(*) FILTER (WHERE due_at <= now()) AS due,
-        count(*) FILTER (WHERE due_at > now()) AS postponed,
-        min(due_at) FILTER (WHERE due_at <= now()) AS oldest
-    FROM (
-        (
-            SELECT due_at FROM jobs
-            WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
-            ORDER BY turn, id LIMIT :most
-        ) UNION ALL (
-            -- Jobs that wait for the rate limit are queued in a different order.
-            SELECT due_at FROM jobs
-            WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND needs_permit
-            ORDER BY requester, turn, id LIMIT :most
-        )
-        LIMIT :most
-    ) next
-) unadmitted
+CROSS JOIN LATERAL ({_ADMITTED_JOB_TOTALS}) ready
+CROSS JOIN LATERAL ({_UNADMITTED_JOB_TOTALS}) unadmitted
 ORDER BY pool_order
 """)  # noqa: S608 -- interpolates only constants
 
 # Each half of the union has its own index, so that successful checks cost nothing.
 _SELECT_NOTABLE_CHECKS = text(f"""
-(SELECT {CHECK_COLUMNS} FROM fetches WHERE state = 'active' ORDER BY id DESC LIMIT :most)
+(SELECT {CHECK_COLUMNS} FROM fetches WHERE state = 'active' ORDER BY id DESC LIMIT :limit)
 UNION ALL
 (SELECT {CHECK_COLUMNS} FROM fetches
 WHERE state <> 'active' AND finished_at > statement_timestamp() - CAST(:recent AS interval)
     AND EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id)
-ORDER BY finished_at DESC, id DESC LIMIT :most)
+ORDER BY finished_at DESC, id DESC LIMIT :limit)
 """)  # noqa: S608 -- interpolates only constants
 
 
@@ -161,20 +169,18 @@ class PoolState:
 
 
 def pool_states(
-    engine: Engine, inspector: RedisInspector, *, most: int = MAX_COUNTED_JOBS
+    engine: Engine, inspector: RedisInspector, *, limit: int = MAX_COUNTED_JOBS
 ) -> list[PoolState]:
-    """Return the state of each pool, with the counts of dead and waiting jobs capped at `most`.
+    """Return the state of each pool, with the counts of dead and waiting jobs capped at `limit`.
 
     Raises: DatabaseUnavailable.
     """
     pauses = PostgresPauses(engine)
     with translate_db_errors(), engine.connect() as connection:
-        rows = connection.execute(
-            _SELECT_POOL_STATES, {"pools": list(map(str, Pool)), "most": most}
-        ).all()
+        parameters = {"pools": list(map(str, Pool)), "limit": limit}
+        rows = connection.execute(_SELECT_POOL_STATES, parameters).mappings().all()
     states = [
-        replace(PoolState(pool, pauses.pause_of(pool), *row[:-1]), recovered=row.recovered)
-        for pool, row in zip(Pool, rows, strict=True)
+        PoolState(pool, pauses.pause_of(pool), **row) for pool, row in zip(Pool, rows, strict=True)
     ]
     try:
         return _with_redis_state(engine, inspector, states)
@@ -188,23 +194,21 @@ def _with_redis_state(
     """Add each pool's workers, messages and throttling. Raises: StreamUnavailable."""
     owners = inspector.owners()  # Maps each worker's name, such as `bulk.1`, to its process.
     liveness = read_liveness(engine, inspector) if owners else Liveness()
-    dead = {name for name, process in owners.items() if (name, process) in liveness.dead}
-    alive = {name: process for name, process in owners.items() if name not in dead}
-    worker_counts = Counter(map(Keys.pool_of, alive))
-    return [
-        replace(
+
+    def complete(state: PoolState) -> PoolState:
+        workers = [(name, owners[name]) for name in owners if Keys.pool_of(name) == state.pool]
+        alive = [process for name, process in workers if (name, process) not in liveness.dead]
+        return replace(
             state,
-            workers=worker_counts[state.pool],
-            has_dead_worker=state.pool in map(Keys.pool_of, dead),
-            processes=tuple(
-                process for name, process in alive.items() if Keys.pool_of(name) == state.pool
-            ),
+            workers=len(alive),
+            processes=tuple(alive),
+            has_dead_worker=len(alive) < len(workers),
             messages=inspector.counts(state.pool),
             has_group=inspector.has_group(state.pool),
             is_paced=is_pool_throttled(engine, inspector, state.pool),
         )
-        for state in states
-    ]
+
+    return [complete(state) for state in states]
 
 
 def status_rows(
@@ -218,10 +222,10 @@ def status_rows(
     return [
         {
             "pool": str(state.pool),
-            "paused_since": state.pause and state.pause.since,
-            "paused_until": state.pause and state.pause.ends_at,
-            "paused_by": state.pause and state.pause.by,
-            "paused_reason": state.pause and state.pause.reason,
+            "paused_since": state.pause.since if state.pause else None,
+            "paused_until": state.pause.ends_at if state.pause else None,
+            "paused_by": state.pause.by if state.pause else None,
+            "paused_reason": state.pause.reason if state.pause else None,
             "workers": state.workers,
             "processes": state.processes,
             "due": state.due,
@@ -234,8 +238,8 @@ def status_rows(
             "last_page_seconds_ago": _seconds(state.progressed),
             "watched_domains": watched.watched if state.pool is Pool.BULK else None,
             "watched_due": watched.due if state.pool is Pool.BULK else None,
-            "messages_waiting": state.messages and state.messages.undelivered,
-            "messages_held": state.messages and state.messages.held,
+            "messages_waiting": state.messages.undelivered if state.messages else None,
+            "messages_held": state.messages.held if state.messages else None,
             "ledger_difference": state.ledger_difference,
         }
         for state in pool_states(engine, inspector)
@@ -267,7 +271,7 @@ def read_notable_checks(engine: Engine) -> list[Check]:
     There are at most MAX_CHECKS of each. Raises: DatabaseUnavailable.
     """
     with translate_db_errors(), engine.connect() as connection:
-        parameters = {"most": MAX_CHECKS, "recent": _RECENT_PERIOD}
+        parameters = {"limit": MAX_CHECKS, "recent": _RECENT_PERIOD}
         rows = connection.execute(_SELECT_NOTABLE_CHECKS, parameters)
         return [check_from_row(row) for row in rows]
 

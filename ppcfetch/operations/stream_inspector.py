@@ -85,19 +85,18 @@ class RedisInspector:
 
     def overdue(self, pool: Pool, idle: timedelta) -> int:
         """Count deliveries that have been idle for this long, up to MAX_COUNTED."""
-        return overdue(self._client, self._keys.stream(pool), CONSUMER_GROUP, idle)
+        return len(self.overdue_messages(pool, idle))
 
     def overdue_messages(self, pool: Pool, idle: timedelta) -> set[str]:
         """Return the message IDs of the deliveries that `overdue` counts."""
-        message_ids = _overdue_messages(self._client, self._keys.stream(pool), CONSUMER_GROUP, idle)
+        message_ids = read_overdue_ids(self._client, self._keys.stream(pool), CONSUMER_GROUP, idle)
         return {message_id.decode() for message_id in message_ids}
 
-    def counted(self, beginning: str) -> int:
-        """Sum the metric counters, over all processes, whose names start with `beginning`."""
+    def sum_counters(self, prefix: str) -> int:
+        """Sum the metric counters, over all processes, whose names start with `prefix`."""
         with translate_redis_errors():
             counts: Any = self._client.hgetall(self._keys.counts)
-        prefix = beginning.encode()
-        return sum(int(number) for name, number in counts.items() if name.startswith(prefix))
+        return sum(int(count) for name, count in counts.items() if name.startswith(prefix.encode()))
 
     def has_group(self, pool: Pool) -> bool:
         """Return whether the pool's stream has its consumer group."""
@@ -113,15 +112,15 @@ class RedisInspector:
     def consumers(self) -> list[ConsumerView]:
         """List the consumers by pool, including reserved names that have not joined a group."""
         owners = self.owners()
-        views = [
-            ConsumerView(pool, member.name, member.held, member.idle, owners.pop(member.name, None))
-            for pool in Pool
-            for member in consumers_of(self._client, self._keys, pool)
-        ]
+        views = []
+        for pool in Pool:
+            for member in consumers_of(self._client, self._keys, pool):
+                owner = owners.pop(member.name, None)
+                views.append(ConsumerView(pool, member.name, member.held, member.idle, owner))
         for name, owner in owners.items():
-            pool = self._keys.pool_of(name)
-            if pool is not None:
-                views.append(ConsumerView(pool, name, owner=owner))
+            owner_pool = self._keys.pool_of(name)
+            if owner_pool is not None:
+                views.append(ConsumerView(owner_pool, name, owner=owner))
         return sorted(views, key=lambda view: (view.pool, view.name))
 
     def owners(self) -> dict[str, str]:
@@ -160,7 +159,7 @@ class RedisInspector:
             for name, (cooldown_ms, trying, rate_ppm, why) in zip(names, reply, strict=True)
         ]
 
-    def resting(self, egresses: Sequence[str]) -> timedelta:
+    def shortest_cooldown(self, egresses: Sequence[str]) -> timedelta:
         """Return the shortest remaining cooldown among the egresses; zero if one has none."""
         return min(egress.rest for egress in self.egresses(egresses))
 
@@ -171,11 +170,9 @@ class RedisInspector:
             for keys in (self._keys, PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS):
                 for egress in egresses:
                     pipeline.hget(keys.pace(egress), f"waited_{pool}")
-            # Redis's time in seconds, then when each limit last delayed the pool, in milliseconds.
-            (now, _), *waits = pipeline.execute()
-        return any(
-            abs(now - float(at_ms) / 1000) < within.total_seconds() for at_ms in waits if at_ms
-        )
+            (now_seconds, _microseconds), *last_waits_ms = pipeline.execute()
+        ages = (abs(now_seconds - float(at_ms) / 1000) for at_ms in last_waits_ms if at_ms)
+        return any(age < within.total_seconds() for age in ages)
 
     def where(self, job_id: int) -> MessageLocation | None:
         """Return where the job's message is, None if it has none."""
@@ -183,22 +180,15 @@ class RedisInspector:
         if reply is None:
             return None
         # The Lua script returns "pool|message ID", the consumer or "", idle ms and delivery count.
-        message, owner, idle, deliveries = reply
+        message, owner, idle_ms, deliveries = reply
         pool, message_id = message.decode().split("|")
         consumer = owner.decode() or None
-        idle = timedelta(milliseconds=idle)
+        idle = timedelta(milliseconds=idle_ms)
         return MessageLocation(Pool(pool), message_id, consumer, idle, deliveries)
 
 
-def overdue(client: Redis, stream: str, group: str, idle: timedelta) -> int:
-    """Count the deliveries of a group that were idle for longer than this, up to MAX_COUNTED.
-
-    Raises: StreamUnavailable.
-    """
-    return len(_overdue_messages(client, stream, group, idle))
-
-
-def _overdue_messages(client: Redis, stream: str, group: str, idle: timedelta) -> set[bytes]:
+def read_overdue_ids(client: Redis, stream: str, group: str, idle: timedelta) -> set[bytes]:
+    """Return the message IDs of deliveries idle for this long. Raises: StreamUnavailable."""
     milliseconds = round(idle / timedelta(milliseconds=1))
     with translate_redis_errors():
         try:

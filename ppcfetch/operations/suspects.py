@@ -44,9 +44,8 @@ def count_stranded(
         return 0
     turn = lease * _MAX_TURN_LEASES
     with translate_db_errors(), engine.connect() as connection:
-        jobs = connection.execute(
-            _SELECT_INTERRUPTED_JOBS, {"pool": pool, "lease": lease, "turn": turn}
-        ).all()
+        parameters = {"pool": pool, "lease": lease, "turn": turn}
+        jobs = connection.execute(_SELECT_INTERRUPTED_JOBS, parameters).all()
     suspect_runners = {job.holder for job in jobs if job.has_begun_turn} & inspector.owners().keys()
     messages = [inspector.where(job.id) for job in jobs if job.is_active]
     waiting_ids = {

@@ -78,9 +78,8 @@ def read_restore_findings(connection: Connection) -> list[Diagnosis]:
     warnings = []
     origin = read_origin(connection)
     if origin.drill:
-        warnings.append(
-            warn("drill", f"{origin.problem} Nothing is checked or sent.", origin.advice)
-        )
+        summary = f"{origin.problem} Nothing is checked or sent."
+        warnings.append(warn("drill", summary, origin.advice))
     if notice := read_restore_notice(connection):
         summary = " ".join((notice.summary, *notice.effects))
         advice = " ".join((notice.request, *notice.checklist))

@@ -37,16 +37,14 @@ ON CONFLICT (name) DO UPDATE SET value = excluded.value
 
 _DELETE_VERIFICATION = text("DELETE FROM facts WHERE name IN ('verification', 'archive answered')")
 
-# When a test request last succeeded (`answered`), a check of a domain last ended (`checked`), and a
-# job last failed permanently (`died`).
 _SELECT_LATEST_ACTIVITY = text("""
 SELECT clock_timestamp() AS now,
-    (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'archive answered') AS answered,
-    (SELECT max(finished_at) FROM fetches WHERE state <> 'active') AS checked,
+    (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'archive answered') AS tested_at,
+    (SELECT max(finished_at) FROM fetches WHERE state <> 'active') AS last_check_at,
     (
         SELECT max(finished_at)
         FROM (SELECT finished_at FROM jobs WHERE state = 'dead' ORDER BY id DESC LIMIT 100) newest
-    ) AS died
+    ) AS last_failure_at
 """)
 
 
@@ -56,7 +54,7 @@ class DueVerification(StrEnum):
     FIRST_PAGE = "first page"
     """Only the probes that one search can serve. Some IP addresses are blocked after a handful."""
     EVERYTHING = "everything"
-    ONE_QUESTION = "one question"
+    TEST_REQUEST = "one question"
     """One test request, followed by a full verification if its response is unexpected."""
 
 
@@ -73,7 +71,7 @@ class Verification:
     """The names of the probes that failed."""
 
     @property
-    def lasts(self) -> timedelta:
+    def valid_for(self) -> timedelta:
         """How long the result stays valid on a site that is in use."""
         if not self.held:
             return timedelta(hours=1)  # A retry is cheap: it stops if its first search fails.
@@ -120,9 +118,9 @@ def find_due_verification(engine: Engine) -> DueVerification | None:
         activity = connection.execute(_SELECT_LATEST_ACTIVITY).one()
     if last is None:
         return DueVerification.FIRST_PAGE
-    has_expired = activity.now - last.at > last.lasts
-    if has_expired and activity.checked and activity.checked > last.at:
+    has_expired = activity.now - last.at > last.valid_for
+    if has_expired and activity.last_check_at and activity.last_check_at > last.at:
         return DueVerification.EVERYTHING
-    last_tested_at = max(last.at, activity.answered or last.at)
-    has_new_failure = activity.died and activity.died > last_tested_at
-    return DueVerification.ONE_QUESTION if has_new_failure else None
+    last_tested_at = max(last.at, activity.tested_at or last.at)
+    has_new_failure = activity.last_failure_at and activity.last_failure_at > last_tested_at
+    return DueVerification.TEST_REQUEST if has_new_failure else None

@@ -61,22 +61,32 @@ def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
     without_sign = find_dead([row.process_key for row in sessionless], inspector.signs_of_life)
     dead, cut_off = set(), set()
     for row in sessionless:
-        is_silent, is_sign_expected = row.is_overdue, row.was_busy
         if row.lease and row.consumer in name_ttls:
             # Each heartbeat resets the TTL of the worker's name in Redis to a full lease.
             heartbeat_age = max(row.lease - name_ttls[row.consumer], timedelta(0))
             is_silent = heartbeat_age > row.lease * SILENT_AFTER_LEASES
             # A worker that reached Redis after its leases expired has given up its jobs.
             is_sign_expected = row.was_busy and heartbeat_age >= row.missing_for
-        worker = row.consumer, row.process.rpartition(" ")[0]  # Drops the trailing UUID.
+        else:
+            # The last heartbeat is unknown, so go by the database alone.
+            is_silent = row.is_overdue
+            is_sign_expected = row.was_busy
+        worker = (row.consumer, process_label(row.process))
+        is_session_expected = row.was_busy or row.is_overdue
         if row.process_key in without_sign and (is_sign_expected or is_silent):
             dead.add(worker)
-        elif (row.was_busy or row.is_overdue) and not is_silent:
+        elif is_session_expected and not is_silent:
             cut_off.add(worker)
     return Liveness(frozenset(dead), frozenset(cut_off))
 
 
+def process_label(process: str) -> str:
+    """Return the host, PID and release of a stored process name, without its trailing UUID."""
+    return process.rpartition(" ")[0]
+
+
 def _read_sessionless_workers(engine: Engine) -> list[Any]:
+    """Return the rows of the workers that are known to have no database session."""
     with translate_db_errors(), engine.connect() as connection:
         rows = connection.execute(_SELECT_TRACKED_WORKERS).all()
         with driver(connection) as raw:

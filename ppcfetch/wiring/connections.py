@@ -171,11 +171,11 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
             every=settings.schedule_every,
             https_address=settings.certificate_address,
         ),
-        # `patience` is the grace period, and `quiet` names the alarms that need no test now.
+        # `patience` is the grace period.
         patience=lease,
         # A copy that was restored as a rehearsal (a drill) must not notify anybody.
         post=(lambda news: not is_drill(engine) and post(news)) if post else None,
-        quiet=partial(skippable_alarms, engine),
+        skippable=partial(skippable_alarms, engine),
     )
 
 

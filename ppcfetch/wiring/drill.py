@@ -83,7 +83,7 @@ def watch_database(
                 # Keep checking during a drill, because the copy may go live.
                 was_drill = must_recheck = is_drill(engine)
         if not was_drill:
-            alarm.note(problem)
+            alarm.record(problem)
 
     report(None)
     return report

@@ -27,7 +27,7 @@ class TerminalAlarms:
             return
         self._next_poll = time.monotonic() + self._interval
         try:
-            alarms = {alarm.name: alarm.message for alarm in self._alarms.noted()}
+            alarms = {alarm.name: alarm.message for alarm in self._alarms.stored()}
         except PpcFetchError:
             return
         for name in sorted(alarms.keys() - self._printed):

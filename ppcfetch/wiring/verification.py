@@ -133,7 +133,7 @@ def _due_for_this_worker(settings: Settings, database: Engine) -> DueVerificatio
 
 def _run_due_probes(due: DueVerification, session: ProbeContext, database: Engine) -> bool:
     """Run the due probes and store the result. Return True if a single spot check was enough."""
-    if due is DueVerification.ONE_QUESTION and responds_as_expected(session):
+    if due is DueVerification.TEST_REQUEST and responds_as_expected(session):
         record_good_response(database)
         return True
     probes = verify(session, with_one_search=due is DueVerification.FIRST_PAGE)

@@ -32,8 +32,9 @@ def list_jobs() -> Response:
     filters = {name: field(name) for name in (*CHOICES, "domain", "error") if field(name)}
     if not request.args:
         filters["state"] = _DEFAULT_STATE
+    problem = None
     try:
-        jobs, problem = ops_services().jobs.newest(_parse_filter(filters), PAGE_SIZE + 1), None
+        jobs = ops_services().jobs.newest(_parse_filter(filters), PAGE_SIZE + 1)
     except (InvalidDomain, NotAllowedNow) as refusal:
         jobs, problem = [], str(refusal)
     job_ids = [job.id for job in jobs[:PAGE_SIZE]]

@@ -161,8 +161,7 @@ def _pool_concern(pool: PoolOverview) -> OperatorConcern | None:
 
 def _alarm_concern(alarm: Alarm) -> OperatorConcern:
     """Build a concern from an alarm, whose message has the form "cause; advice"."""
-    cause, *last_clause = alarm.message.rsplit("; ", 1)
-    advice = "".join(last_clause)
+    cause, advice = alarm.message.rsplit("; ", 1) if "; " in alarm.message else (alarm.message, "")
     return OperatorConcern(
         sentence(cause),
         # `sentence` capitalises the first letter, which would spoil a command.

@@ -57,10 +57,9 @@ def list_workers() -> Response:
 def remove_worker() -> Response:
     """Remove the name of a worker that is gone."""
     name, action = field("name"), operator_action(AuditAction.REMOVE_CONSUMER)
+    services = ops_services()
     try:
-        remove_consumer(
-            name, action, maintenance=ops_services().maintenance, audit=ops_services().audit
-        )
+        remove_consumer(name, action, maintenance=services.maintenance, audit=services.audit)
     except (NotFound, NotAllowedNow, StreamUnavailable) as refusal:
         message = sentence(_("Nothing was removed: {}").format(refusal))
         return redirect_with_flash("ops.list_workers", message)

@@ -18,33 +18,9 @@ from redis import Redis
 from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.alarms.archive import (
-    changed_archive,
-    is_account_unusable,
-    is_quota_low,
-    provider_problem,
-    unreachable_archive,
-    wrong_source,
-)
-from ppcfetch.operations.alarms.deployment import expiring_certificate, release_problem
+from ppcfetch.operations.alarms import archive, deployment, people, queue, storage
 from ppcfetch.operations.alarms.lifecycle import MIXED_RELEASES, Alarm, Alarms, is_problem_stored
-from ppcfetch.operations.alarms.people import failing_mail, stopped_watches
 from ppcfetch.operations.alarms.problem import AlarmProblem, Cause, hourly_while_healthy
-from ppcfetch.operations.alarms.queue import (
-    crash_loop,
-    differing_ledger,
-    dying_jobs,
-    failing_maintenance,
-    pending_deliveries,
-    stuck_pool,
-)
-from ppcfetch.operations.alarms.storage import (
-    closed_site,
-    failing_backup,
-    full_disk,
-    large_evidence,
-    refusing_redis,
-)
 from ppcfetch.operations.certificate import SiteCertificate
 from ppcfetch.operations.ledger import Ledger, read_ledger_snapshot
 from ppcfetch.operations.stream_inspector import RedisInspector
@@ -67,38 +43,42 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
 ) -> dict[str, Cause]:
     """Return the function that detects each alarm's problem, keyed by alarm name.
 
-    `lease` is the duration of a job lease, and `egresses` names the routes to the ad archive.
-    `folder` is the embedded database's directory; an external server's free space is unknown.
-    `every` is the check interval of watched domains.
+    Args:
+        lease: the duration of a job lease, which is also the alarms' grace period.
+        egresses: the names of the routes to the ad archive.
+        folder: the embedded database's directory; an external server's free space is unknown.
+        every: the check interval of watched domains.
     """
     inspector = RedisInspector(redis, Keys())
+    ledger = Ledger(partial(read_ledger_snapshot, engine, redis))
+    certificate = SiteCertificate(https_address) if https_address else None
+    provider_problem = partial(archive.provider_problem, engine)
+    release_problem = partial(deployment.release_problem, engine)
     causes: dict[str, Cause] = {}
     for pool in Pool:
-        causes[f"pending_{pool}"] = partial(pending_deliveries, engine, redis, pool, lease)
-        causes[f"stuck_{pool}"] = partial(stuck_pool, engine, inspector, pool, lease)
-    causes["ledger_differs"] = partial(
-        differing_ledger, engine, Ledger(partial(read_ledger_snapshot, engine, redis)), lease
-    )
-    causes["sweep_fails"] = partial(failing_maintenance, engine)
-    causes["crash_loop"] = partial(crash_loop, engine, lease)
-    causes["jobs_die"] = partial(dying_jobs, engine)
-    causes["mail_fails"] = partial(failing_mail, engine)
-    causes["backup_fails"] = partial(failing_backup, engine, backup_overdue, lease)
-    causes["closed_after_restore"] = partial(closed_site, engine, lease)
-    causes["redis_away"] = partial(refusing_redis, redis)
-    causes["disk_full"] = partial(full_disk, engine, folder)
-    causes["evidence_large"] = hourly_while_healthy(
-        partial(large_evidence, engine, pictures_mb),
-        partial(is_problem_stored, engine, "evidence_large"),
-    )
-    causes["archive_away"] = partial(unreachable_archive, engine, inspector, egresses)
-    causes["plan_low"] = partial(provider_problem, engine, is_quota_low)
-    causes["provider_refuses"] = partial(provider_problem, engine, is_account_unusable, lease)
-    causes["archive_changed"] = partial(changed_archive, engine)
-    causes["wrong_source"] = partial(wrong_source, engine, lease)
-    causes[MIXED_RELEASES] = partial(release_problem, engine, lambda running: running.is_mixed)
-    causes["outdated_release"] = partial(release_problem, engine, lambda running: running.is_urgent)
-    causes["watches_stopped"] = partial(stopped_watches, engine, every)
-    certificate = SiteCertificate(https_address) if https_address else None
-    causes["certificate_expires"] = partial(expiring_certificate, engine, certificate, lease)
-    return causes
+        causes[f"pending_{pool}"] = partial(queue.pending_deliveries, engine, redis, pool, lease)
+        causes[f"stuck_{pool}"] = partial(queue.stuck_pool, engine, inspector, pool, lease)
+    return causes | {
+        "ledger_differs": partial(queue.differing_ledger, engine, ledger, lease),
+        "sweep_fails": partial(queue.failing_maintenance, engine),
+        "crash_loop": partial(queue.crash_loop, engine, lease),
+        "jobs_die": partial(queue.dying_jobs, engine),
+        "mail_fails": partial(people.failing_mail, engine),
+        "backup_fails": partial(storage.failing_backup, engine, backup_overdue, lease),
+        "closed_after_restore": partial(storage.closed_site, engine, lease),
+        "redis_away": partial(storage.refusing_redis, redis),
+        "disk_full": partial(storage.full_disk, engine, folder),
+        "evidence_large": hourly_while_healthy(
+            partial(storage.large_evidence, engine, pictures_mb),
+            is_stored=partial(is_problem_stored, engine, "evidence_large"),
+        ),
+        "archive_away": partial(archive.unreachable_archive, engine, inspector, egresses),
+        "plan_low": partial(provider_problem, archive.is_quota_low),
+        "provider_refuses": partial(provider_problem, archive.is_account_unusable, lease),
+        "archive_changed": partial(archive.changed_archive, engine),
+        "wrong_source": partial(archive.wrong_source, engine, lease),
+        MIXED_RELEASES: partial(release_problem, lambda running: running.is_mixed),
+        "outdated_release": partial(release_problem, lambda running: running.is_all_outdated),
+        "watches_stopped": partial(people.stopped_watches, engine, every),
+        "certificate_expires": partial(deployment.expiring_certificate, engine, certificate, lease),
+    }

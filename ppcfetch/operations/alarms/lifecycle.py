@@ -125,14 +125,14 @@ class Alarms:
         *,
         patience: timedelta,
         post: AlarmSender | None = None,
-        quiet: Callable[[], Collection[str]] = tuple,  # By default, nothing is skipped.
+        skippable: Callable[[], Collection[str]] = lambda: (),
     ) -> None:
         """Monitor `causes`, which maps each alarm's name to the function that detects its problem.
 
-        `patience` is the grace period, and `post` sends a notification. `quiet` returns the causes
-        that `watch` can skip, and must return none while any problem is stored.
+        `patience` is the grace period, and `post` sends a notification. `skippable` returns the
+        causes that `watch` can skip, and must return none while any problem is stored.
         """
-        self._skippable_causes = quiet
+        self._skippable_causes = skippable
         self._engine = engine
         self._causes = causes
         self._grace_period = patience
@@ -145,28 +145,28 @@ class Alarms:
         If no worker sweeps, the stored alarms may be stale, so detect the problems now instead.
         """
         sweep_lock = read_sweeper_lock(self._engine)
-        if sweep_lock is None or not sweep_lock.is_current:
-            if was_read_only(self._engine, within=self._grace_period):  # No worker is to blame.
-                return [Alarm(database_alarm.NAME, "the database is read-only"), *self.noted()]
-            problems, _ = self._detect_problems()
-            # A deploy mixes releases briefly, so report that only once it is a stored alarm.
-            if MIXED_RELEASES not in {alarm.name for alarm in self.noted()}:
-                problems.pop(MIXED_RELEASES, None)
-            return [Alarm(name, problem.message) for name, problem in problems.items()]
-        return self.noted()
+        if sweep_lock is not None and sweep_lock.is_current:
+            return self.stored()
+        if was_read_only(self._engine, within=self._grace_period):  # No worker is to blame.
+            return [Alarm(database_alarm.NAME, "the database is read-only"), *self.stored()]
+        problems, _undetermined = self._detect_problems()
+        # A deploy mixes releases briefly, so report that only once it is a stored alarm.
+        if MIXED_RELEASES not in {alarm.name for alarm in self.stored()}:
+            problems.pop(MIXED_RELEASES, None)
+        return [Alarm(name, problem.message) for name, problem in problems.items()]
 
     @property
     def names(self) -> Collection[str]:
         """The names of all possible alarms."""
         return self._causes.keys()
 
-    def noted(self) -> list[Alarm]:
+    def stored(self) -> list[Alarm]:
         """Return the active alarms as stored by the last `watch` in any process."""
         with translate_db_errors(), self._engine.connect() as connection:
             return [Alarm(*row) for row in connection.execute(_SELECT_ACTIVE_ALARMS)]
 
-    def unstorable(self) -> list[Alarm]:
-        """Return the alarm that `noted` cannot know, if the database is read-only right now.
+    def read_only_alarm(self) -> list[Alarm]:
+        """Return one alarm if the database is read-only now, and so could not store that alarm.
 
         Call this only with a writing engine, because a reading engine is always read-only.
         """
@@ -184,6 +184,11 @@ class Alarms:
         # If any cause was skipped, no problem is stored, so no alarm can end either.
         if skipped and not problems:
             return
+        self._record(problems, undetermined)
+        self._notify_operators()
+
+    def _record(self, problems: Mapping[str, AlarmProblem], undetermined: list[str]) -> None:
+        """Store the problems, and log the alarms that begin or end as a result."""
         parameters = {
             "present": list(problems),
             "messages": [problem.message for problem in problems.values()],
@@ -199,7 +204,6 @@ class Alarms:
         for state, rows in (("began", begun), ("ended", ended)):
             for row in rows:
                 log_alarm(row.name, state, row.message, since=row.since.isoformat())
-        self._notify_operators()
 
     def _detect_problems(
         self, skipped: Collection[str] = ()
@@ -210,10 +214,12 @@ class Alarms:
             if name in skipped:
                 continue
             try:
-                if problem := cause():
-                    problems[name] = problem
+                problem = cause()
             except PpcFetchError:
                 undetermined.append(name)
+                continue
+            if problem:
+                problems[name] = problem
         return problems, undetermined
 
     def _notify_operators(self) -> None:

@@ -20,7 +20,7 @@ from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.archive import wrong_source
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.crashes import describe_crash_loop
-from ppcfetch.operations.ledger import DifferenceKind, Ledger
+from ppcfetch.operations.ledger import Difference, DifferenceKind, Ledger
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.suspects import count_stranded
 from ppcfetch.operations.sweeper import read_failed_tasks, read_sweeper_lock
@@ -37,9 +37,9 @@ MAX_DEAD_PER_HOUR = 5
 
 # One row that summarises a pool's due and running jobs.
 _SELECT_POOL_PROGRESS = text("""
-SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS last_beat,
+SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS heartbeat_age,
     -- The longest time that a due job has been queued.
-    clock_timestamp() - min(due_at) FILTER (WHERE state = 'queued') AS wait,
+    clock_timestamp() - min(due_at) FILTER (WHERE state = 'queued') AS longest_wait,
     -- The time since a job last had a heartbeat, became due or finished.
     clock_timestamp() - greatest(
         max(beat_at), max(due_at) FILTER (WHERE state = 'queued'), max(ended.at)
@@ -93,17 +93,17 @@ def pending_deliveries(
 def _find_delivery_problem(
     engine: Engine, redis: Redis, pool: Pool, lease: timedelta
 ) -> AlarmProblem | None:
-    counts = {
+    deliveries_by_job = {
         delivery.job_id or 0: delivery.token.deliveries
         for delivery in live_messages(redis, Keys(), pool)
     }
-    redelivered = {job for job, times in counts.items() if times > MAX_DELIVERIES}
+    redelivered = {job for job, times in deliveries_by_job.items() if times > MAX_DELIVERIES}
     without_lease = redelivered - _jobs_with_live_lease(engine, redelivered, lease)
     if without_lease:
         job = min(without_lease)
         return AlarmProblem(
-            f"job {job} of the pool {pool} was delivered {counts[job]} times: its workers die, or"
-            " take it from each other; ppcfetch status --workers shows who they are"
+            f"job {job} of the pool {pool} was delivered {deliveries_by_job[job]} times: its"
+            " workers die, or take it from each other; ppcfetch status --workers shows who they are"
         )
     limit = lease * STANDSTILL_LEASES
     inspector = RedisInspector(redis, Keys())
@@ -122,9 +122,8 @@ def _jobs_with_live_lease(
     if not jobs:
         return frozenset()
     with translate_db_errors(), engine.connect() as connection:
-        return frozenset(
-            connection.scalars(_SELECT_LEASED_JOBS, {"ids": list(jobs), "lease": lease})
-        )
+        parameters = {"ids": list(jobs), "lease": lease}
+        return frozenset(connection.scalars(_SELECT_LEASED_JOBS, parameters))
 
 
 def stuck_pool(
@@ -138,55 +137,59 @@ def stuck_pool(
         return None
     pauses = PostgresPauses(engine)
     if pause := pauses.pause_of(pool):
-        message = (
+        if pause.ends_at:
+            return None
+        return AlarmProblem(
             f"the pool {pool} has work but is paused {pause.told}; to resume it:"
             f" ppcfetch resume {pool}"
         )
-        return None if pause.ends_at else AlarmProblem(message)
-    has_heartbeat = progress.last_beat is not None and progress.last_beat <= lease
+    has_heartbeat = progress.heartbeat_age is not None and progress.heartbeat_age <= lease
     # `owners()` has the workers registered in Redis, by names such as `bulk.1`.
     if not has_heartbeat and pool not in map(Keys.pool_of, inspector.owners()):
         return AlarmProblem(
             f"the pool {pool} has work but no worker; start one: ppcfetch worker --pool {pool}",
             lasted=progress.silence,
         )
-    is_stalled = progress.wait is not None and progress.wait > limit and not progress.has_progressed
-    if is_stalled and not (
-        pauses.was_paused(pool, limit) or is_pool_throttled(engine, inspector, pool)
-    ):
-        message = (
-            f"jobs of the pool {pool} wait, but its workers have saved nothing for"
-            f" {duration(limit)}; ppcfetch status and ppcfetch explain say more"
-        )
-        return AlarmProblem(message, lasted=limit)
-    return None
+    is_job_overdue = progress.longest_wait is not None and progress.longest_wait > limit
+    if not is_job_overdue or progress.has_progressed:
+        return None
+    if pauses.was_paused(pool, limit) or is_pool_throttled(engine, inspector, pool):
+        return None
+    return AlarmProblem(
+        f"jobs of the pool {pool} wait, but its workers have saved nothing for"
+        f" {duration(limit)}; ppcfetch status and ppcfetch explain say more",
+        lasted=limit,
+    )
 
 
 def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> AlarmProblem | None:
     """Report a lasting mismatch between the jobs in PostgreSQL and their messages in Redis."""
-    sweep_lock = read_sweeper_lock(engine)
-    # A message without a runnable job (STRAY) never raises the alarm. A job without a message
-    # (MISSING) does so only while sweeps work, because broken sweeps have their own alarm.
-    sweeps_work = sweep_lock is not None and sweep_lock.is_current and not read_failed_tasks(engine)
-    ignored_kinds = {DifferenceKind.STRAY}
-    if not sweeps_work:
-        ignored_kinds.add(DifferenceKind.MISSING)
-    lasting = [diff for diff in ledger.lasting() if diff.kind not in ignored_kinds]
-    # If Redis has lost its data, running jobs can still finish without their messages.
-    missing = {diff.job for diff in lasting if diff.job and diff.kind is DifferenceKind.MISSING}
-    running = _jobs_with_live_lease(engine, missing, lease)
-    diffs = [
-        diff
-        for diff in lasting
-        if not (diff.kind is DifferenceKind.MISSING and diff.job in running)
-    ]
-    if not diffs:
+    differences = _find_alarming_differences(engine, ledger, lease)
+    if not differences:
         return None
+    example = differences[0]
     return AlarmProblem(
-        f"jobs and messages do not match, in {len(diffs):,} cases: {diffs[0].kind}, such as job"
-        f" {diffs[0].job}; does another program write to our streams? ppcfetch status --ledger"
+        f"jobs and messages do not match, in {len(differences):,} cases: {example.kind}, such as"
+        f" job {example.job}; does another program write to our streams? ppcfetch status --ledger"
         " lists them"
     )
+
+
+def _find_alarming_differences(
+    engine: Engine, ledger: Ledger, lease: timedelta
+) -> list[Difference]:
+    sweep_lock = read_sweeper_lock(engine)
+    sweeps_work = sweep_lock is not None and sweep_lock.is_current and not read_failed_tasks(engine)
+    # A message without a runnable job never raises the alarm.
+    lasting = [diff for diff in ledger.lasting() if diff.kind is not DifferenceKind.STRAY]
+    missing = {diff for diff in lasting if diff.kind is DifferenceKind.MISSING}
+    if sweeps_work:
+        # If Redis has lost its data, running jobs can still finish without their messages.
+        running = _jobs_with_live_lease(engine, {diff.job for diff in missing if diff.job}, lease)
+        excused = {diff for diff in missing if diff.job in running}
+    else:
+        excused = missing  # Sweeps replace missing messages, and their failure has its own alarm.
+    return [diff for diff in lasting if diff not in excused]
 
 
 def failing_maintenance(engine: Engine) -> AlarmProblem | None:

@@ -26,7 +26,8 @@ from ppcfetch.operations.servers import (
 from ppcfetch.operations.upkeep import read_backup_problem
 from ppcfetch.pool import Pool
 
-MIN_FREE_BYTES = 2**30
+MIB = 2**20
+MIN_FREE_BYTES = 1024 * MIB
 
 # A job that hit a full disk had already started, so searching the oldest jobs is enough.
 _SELECT_DISK_FULL_ERROR = text("""
@@ -52,10 +53,7 @@ def failing_backup(
 
 
 def closed_site(engine: Engine, grace_period: timedelta) -> AlarmProblem | None:
-    """Report that the site is closed after a restore.
-
-    The problem will not fix itself, so it is backdated by the alarms' `grace_period`.
-    """
+    """Report that the site is closed after a restore; backdated like `failing_backup`."""
     with translate_db_errors(), engine.connect() as connection:
         if not is_closed_after_restore(connection):
             return None
@@ -87,13 +85,11 @@ def full_disk(engine: Engine, folder: Path | None) -> AlarmProblem | None:
         free_bytes = disk_usage(folder).free
         if free_bytes < MIN_FREE_BYTES:
             return AlarmProblem(
-                f"only {free_bytes / 2**20:,.0f} MiB of disk space are left in {folder}; make room"
+                f"only {free_bytes / MIB:,.0f} MiB of disk space are left in {folder}; make room"
             )
     with translate_db_errors(), engine.begin() as connection:
-        error: str | None = connection.scalar(
-            _SELECT_DISK_FULL_ERROR,
-            {"reason": str(WaitReason.DISK_FULL), "pools": list(map(str, Pool))},
-        )
+        parameters = {"reason": str(WaitReason.DISK_FULL), "pools": list(map(str, Pool))}
+        error: str | None = connection.scalar(_SELECT_DISK_FULL_ERROR, parameters)
     return AlarmProblem(f"{error}; checks continue once there is room") if error else None
 
 
@@ -101,17 +97,17 @@ def large_evidence(engine: Engine, pictures_mb: int) -> AlarmProblem | None:
     """Report that pictures exempt from pruning (evidence, saved ads) alone exceed `pictures_mb`."""
     with translate_db_errors(), engine.connect() as connection:
         usage = read_kept_space(connection)
-        if usage is None or usage.bytes <= pictures_mb * 2**20:
+        if usage is None or usage.bytes <= pictures_mb * MIB:
             return None
         domain = read_marked_domain(connection, usage.largest)
     if domain is None:
         return AlarmProblem(
-            f"pictures of saved ads and evidence take {usage.bytes / 2**20:,.0f} MiB, the most for"
+            f"pictures of saved ads and evidence take {usage.bytes / MIB:,.0f} MiB, the most for"
             f" saved ads of {usage.largest}; raise PPCFETCH_PICTURES_MB if the disk has room, or"
             " have people remove saved ads from their lists"
         )
     return AlarmProblem(
-        f"pictures that are kept as evidence take {usage.bytes / 2**20:,.0f} MiB, the most for"
+        f"pictures that are kept as evidence take {usage.bytes / MIB:,.0f} MiB, the most for"
         f" {usage.largest}, marked as somebody else for {domain}; raise PPCFETCH_PICTURES_MB if the"
         f" disk has room, or run `ppcfetch unmark {usage.largest}`"
     )

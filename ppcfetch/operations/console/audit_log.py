@@ -73,14 +73,14 @@ def read_audit_log(
 
 def _format_entry(row: Row[Any]) -> AuditLogEntry:
     """Convert a row, rewriting a verdict change with the advertiser's name and a readable label."""
-    line = AuditLogEntry(row.id, row.at, row.who, row.action, row.target, row.reason)
-    kind, _space, domain = line.target.partition(" ")
-    match = _VERDICT_REASON_PATTERN.fullmatch(line.reason or "")
+    entry = AuditLogEntry(row.id, row.at, row.who, row.action, row.target, row.reason)
+    kind, _space, domain = entry.target.partition(" ")
+    match = _VERDICT_REASON_PATTERN.fullmatch(entry.reason or "")
     if kind != "verdicts" or match is None:
-        return line
-    advertiser, verdict, set_by, suffix = match.groups()
+        return entry
+    advertiser, verdict, set_by, suffix = match.groups(default="")
     if set_by and row.author:
         set_by = _(", set by {}").format(row.author)
     name = f"{sanitise_text(row.name)} ({short_id(advertiser)})" if row.name else advertiser
-    reason = f"{name}: {VERDICT_LABELS[Verdict(verdict)]}{set_by or ''}{suffix}"
-    return replace(line, target=domain, reason=reason)
+    reason = f"{name}: {VERDICT_LABELS[Verdict(verdict)]}{set_by}{suffix}"
+    return replace(entry, target=domain, reason=reason)

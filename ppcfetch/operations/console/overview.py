@@ -5,12 +5,12 @@ Counts are capped, so that the page stays fast however many jobs are queued.
 """
 
 from collections.abc import Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 
 from sqlalchemy import Connection, Engine, text
 
+from ppcfetch.archive.egress import EgressStatus
 from ppcfetch.archive.pace import Lane, Pace, PaceLimits, read_pace, read_pace_limits
 from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
@@ -36,7 +36,7 @@ SELECT clock_timestamp(), (SELECT value FROM facts WHERE name = 'restore notice'
 # An index-only scan, which can afford a much higher limit than `MAX_JOB_ROWS`.
 _COUNT_ACTIVE_JOBS = text("""
 SELECT count(*) FROM (
-    SELECT FROM jobs WHERE pool = :pool AND state IN ('queued', 'running') ORDER BY id LIMIT :most
+    SELECT FROM jobs WHERE pool = :pool AND state IN ('queued', 'running') ORDER BY id LIMIT :limit
 ) active
 """)
 
@@ -85,36 +85,27 @@ def read_overview(
 ) -> ConsoleOverview:
     """Return the overview. If Redis is down, wait for its timeout only once.
 
-    Args:
-        inspectors: a Redis reader for each lane (kind of request with its own rate limit).
-        lease: how long a job may wait, or lack a heartbeat, before its pool counts as unhealthy.
-
+    `inspectors` has a Redis reader for each lane (kind of request with its own rate limit).
+    `lease` is how long a job may wait, or lack a heartbeat, before its pool counts as unhealthy.
     Raises: DatabaseUnavailable.
     """
-    states = pool_states(engine, inspectors[Lane.SEARCHES], most=MAX_JOB_ROWS)
+    states = pool_states(engine, inspectors[Lane.SEARCHES], limit=MAX_JOB_ROWS)
     has_redis = all(state.workers is not None for state in states)
-    # `noted` reads the stored alarms. If no worker runs, the site keeps them up to date.
-    active_alarms = [*alarms.unstorable(), *alarms.noted()]
+    # If no worker runs, the site keeps the stored alarms up to date.
+    active_alarms = [*alarms.read_only_alarm(), *alarms.stored()]
     with translate_db_errors(), engine.connect() as connection:
         database_now, notice = connection.execute(_SELECT_TIME_AND_RESTORE_NOTICE).one()
         now = database_now.astimezone(UTC)
         limits = read_pace_limits(connection)
-        backoffs = {}
-        if limits and has_redis:
-            with suppress(StreamUnavailable):
-                backoffs = {
-                    lane: inspector.egresses(limits.egresses)
-                    for lane, inspector in inspectors.items()
-                }
+        backoffs = _read_backoffs(inspectors, limits) if limits and has_redis else {}
         throughput = throughput_reader.read(connection, now)
         pools = [
             PoolOverview(
                 state,
-                # Without Redis the workers cannot be seen, so only a pause is certain.
-                condition_of(state, lease) if has_redis or state.pause else PoolCondition.UNKNOWN,
-                read_pace(connection, Lane.SEARCHES, state.pool),
-                throughput[state.pool],
-                _count_queued_jobs(connection, state),
+                condition=_pool_condition(state, lease, has_redis=has_redis),
+                pace=read_pace(connection, Lane.SEARCHES, state.pool),
+                activity=throughput[state.pool],
+                waiting=_count_queued_jobs(connection, state),
             )
             for state in states
         ]
@@ -133,6 +124,20 @@ def read_overview(
         )
 
 
+def _read_backoffs(
+    inspectors: Mapping[Lane, RedisInspector], limits: PaceLimits
+) -> Mapping[Lane, Sequence[EgressStatus]]:
+    try:
+        return {lane: inspector.egresses(limits.egresses) for lane, inspector in inspectors.items()}
+    except StreamUnavailable:
+        return {}
+
+
+def _pool_condition(state: PoolState, lease: timedelta, *, has_redis: bool) -> PoolCondition:
+    # Without Redis the workers cannot be seen, so only a pause is certain.
+    return condition_of(state, lease) if has_redis or state.pause else PoolCondition.UNKNOWN
+
+
 def _count_queued_jobs(connection: Connection, state: PoolState) -> int:
     """Return the number of queued jobs, up to `MAX_COUNTED_JOBS`.
 
@@ -141,6 +146,6 @@ def _count_queued_jobs(connection: Connection, state: PoolState) -> int:
     queued = state.due + state.waiting + state.not_yet_due
     if queued < MAX_JOB_ROWS:
         return queued
-    parameters = {"pool": state.pool, "most": MAX_COUNTED_JOBS + state.running}
+    parameters = {"pool": state.pool, "limit": MAX_COUNTED_JOBS + state.running}
     active: int = connection.execute(_COUNT_ACTIVE_JOBS, parameters).scalar_one()
     return max(active - state.running, 0)

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine, Row, text
 
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.errors import StreamUnavailable
@@ -19,7 +19,12 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
 from ppcfetch.operations.recoveries import Recovery, read_recent_recoveries
 from ppcfetch.operations.stream_inspector import RedisInspector
-from ppcfetch.operations.worker_liveness import SILENT_AFTER_LEASES, Liveness, read_liveness
+from ppcfetch.operations.worker_liveness import (
+    SILENT_AFTER_LEASES,
+    Liveness,
+    process_label,
+    read_liveness,
+)
 
 _SELECT_RUNNING_JOBS = text(f"""
 SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted ORDER BY taken_at, id
@@ -44,8 +49,8 @@ class Worker:
     """None if unknown, as are `heartbeat_age` and `lease`."""
     heartbeat_age: timedelta | None = None
     lease: timedelta | None = None
-    is_absent: bool = False
-    """Whether the process is dead: its database sessions are closed, and it is silent in Redis."""
+    is_dead: bool = False
+    """Whether the process's database sessions are closed, and it is silent in Redis."""
     evidence: Literal["sessions", "pooler"] | None = None
     """Whether a crash would show as closed database sessions: "sessions" if so, "pooler" if a
     connection pooler prevents that, and None if unknown."""
@@ -55,7 +60,7 @@ class Worker:
     @property
     def state(self) -> Literal["busy", "idle", "silent", "gone"]:
         """The status: "silent" after a missed heartbeat, "gone" without a live process."""
-        if self.process is None or self.is_absent:
+        if self.process is None or self.is_dead:
             return "gone"
         age, lease = self.heartbeat_age, self.lease
         if age and lease and age > lease * SILENT_AFTER_LEASES:
@@ -96,45 +101,51 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> WorkersSnapshot:
         now = database_time(connection)
         recovered, recoveries = read_recent_recoveries(connection)
 
-    def heartbeat_age(name: str) -> timedelta | None:
-        return min((now - job.beat_at for job in jobs.get(name, ()) if job.beat_at), default=None)
-
     for name, row in rows_by_name.items():
-        age = heartbeat_age(name)
-        is_beating = age is not None and row.lease and age <= row.lease * SILENT_AFTER_LEASES
-        # Redis has no process for this name, but the database shows that one is alive.
-        if not processes.get(name) and (row.is_alive or is_beating):
-            processes[name] = _process_label(row)
+        # Redis may have no process for a name although the database shows that one is alive.
+        if not processes.get(name) and _seems_alive(row, jobs.get(name, ()), now):
+            processes[name] = process_label(row.process)
 
-    def build_worker(name: str) -> Worker:
-        process = processes.get(name)
-        row = rows_by_name.get(name) if process else None
-        threads, lease = (row.threads, row.lease) if row else (None, None)
-        age = heartbeat_age(name)
-        if lease and name in name_ttls:
-            # Each heartbeat resets the name's TTL to a full lease.
-            age = max(lease - name_ttls[name], timedelta(0))
-        worker = Worker(name, process, message_counts.get(name, 0), jobs[name], threads, age, lease)
-        # The row may be left over from an earlier process that used the same name.
-        if row is None or _process_label(row) != process:
-            return worker
-        return _with_liveness(worker, row, liveness)
-
-    workers = [build_worker(name) for name in sorted({*processes, *jobs})]
+    workers = []
+    for name in sorted({*processes, *jobs}):
+        worker = Worker(
+            name,
+            process=processes.get(name),
+            messages=message_counts.get(name, 0),
+            jobs=jobs[name],
+            heartbeat_age=_heartbeat_age(jobs[name], now),
+        )
+        if worker.process and name in rows_by_name:
+            worker = _with_registration(worker, rows_by_name[name], name_ttls.get(name), liveness)
+        workers.append(worker)
     return WorkersSnapshot(now, workers, has_redis, recovered, recoveries)
 
 
-def _process_label(row: Any) -> str:
-    """Return a worker row's host, PID and release, without the trailing UUID."""
-    return str(row.process).rpartition(" ")[0]
+def _heartbeat_age(jobs: Sequence[JobView], now: datetime) -> timedelta | None:
+    return min((now - job.beat_at for job in jobs if job.beat_at), default=None)
 
 
-def _with_liveness(worker: Worker, row: Any, liveness: Liveness) -> Worker:
-    """Fill in whether a crash is detectable and, if so, whether the worker is dead or cut off."""
-    # A crash shows as the release of the worker's advisory lock, `process_key`. Behind a
-    # connection pooler that lock proves nothing, and the worker leaves `server_started_at` empty.
+def _seems_alive(row: Row[Any], jobs: Sequence[JobView], now: datetime) -> bool:
+    """Return whether a worker's registration is current, or one of its jobs was just renewed."""
+    age = _heartbeat_age(jobs, now)
+    is_beating = age is not None and row.lease and age <= row.lease * SILENT_AFTER_LEASES
+    return bool(row.is_alive or is_beating)
+
+
+def _with_registration(
+    worker: Worker, row: Row[Any], name_ttl: timedelta | None, liveness: Liveness
+) -> Worker:
+    """Add what the worker's row in the `workers` table shows, including whether it has crashed."""
+    worker = replace(worker, threads=row.threads, lease=row.lease)
+    if row.lease and name_ttl is not None:
+        # Each heartbeat resets the name's TTL to a full lease.
+        worker = replace(worker, heartbeat_age=max(row.lease - name_ttl, timedelta(0)))
+    if process_label(row.process) != worker.process:
+        return worker  # The row is left over from an earlier process that used the same name.
+    # A crash shows as the release of the worker's advisory lock. Behind a connection pooler that
+    # lock proves nothing, and the worker leaves `server_started_at` empty.
     if row.server_started_at is None:
         return replace(worker, evidence="pooler")
-    key = worker.name, worker.process
+    key = (worker.name, worker.process)
     is_dead, is_cut_off = key in liveness.dead, key in liveness.cut_off
-    return replace(worker, is_absent=is_dead, is_cut_off=is_cut_off, evidence="sessions")
+    return replace(worker, is_dead=is_dead, is_cut_off=is_cut_off, evidence="sessions")

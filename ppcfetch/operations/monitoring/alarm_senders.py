@@ -1,8 +1,4 @@
-"""Notify operators that an alarm has begun or ended, by log, webhook and e-mail.
-
-`Alarms` and `DatabaseAlarm` build a payload with `build_alarm_payload`, and pass it to an
-`AlarmSender`.
-"""
+"""Notify operators that an alarm has begun or ended, by log, webhook and e-mail."""
 
 import time
 from collections.abc import Callable, Mapping, Sequence

@@ -44,8 +44,6 @@ CONTENT_TYPE = CONTENT_TYPE_PLAIN_0_0_4
 EGRESS_STATES = ("well", "slowed", "on trial", "resting")
 
 T = TypeVar("T")
-CounterSamples = Mapping[tuple[str, ...], int]
-"""A counter's samples, keyed by their label values."""
 GaugeGetter = Callable[[PoolState], float | None]
 
 POOL_GAUGES: Mapping[str, tuple[str, GaugeGetter]] = {
@@ -96,11 +94,17 @@ POOL_GAUGES: Mapping[str, tuple[str, GaugeGetter]] = {
 """The help text and getter of each per-pool gauge. Values from Redis are omitted while it is
 down."""
 
-FINAL_OUTCOME_LABELS = {"done": "done", "died": "dead", "stopped": "stopped"}
-"""Maps the final job outcomes that workers count to their exported label values."""
-# Why a job was queued again, in this order: a shutdown or pause, a cooldown or similar delay, an
-# error, a move to the bulk pool after running too long, or the rate limit.
-REQUEUE_REASONS = ("handed_back", "rested", "retried", "spilled", "waited")
+JOB_LABEL_VALUES = {
+    "outcome": {"done": "done", "died": "dead", "stopped": "stopped"},
+    "reason": {  # Why a job was queued again.
+        "handed_back": "handed_back",  # A shutdown or pause.
+        "rested": "rested",  # A cooldown or similar delay.
+        "retried": "retried",  # An error.
+        "spilled": "spilled",  # A move to the bulk pool after running too long.
+        "waited": "waited",  # The rate limit.
+    },
+}
+"""For each label, maps the job outcomes that workers count to their exported values."""
 ARCHIVE_OUTCOMES = (
     "answered", "blocked", "proxy_failed", "rejected", "throttled", "unanswered", "unreadable",
 )  # fmt: skip
@@ -139,16 +143,16 @@ class Metrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield all metrics, except those that need an unreachable server."""
-        # True: accepts writes. False: refuses writes but may be readable. None: unreachable.
-        database_ok = _try_read(lambda: self.database_facts().takes_writes)
-        redis_ok = _try_read(lambda: not refused_write(self.redis, self.keys))
-        works = {"database": bool(database_ok), "redis": bool(redis_ok)}
+        # Each is None if the server is unreachable. A server that refuses writes may be readable.
+        is_database_writable = _try_read(lambda: self.database_facts().takes_writes)
+        is_redis_writable = _try_read(lambda: not refused_write(self.redis, self.keys))
+        works = {"database": bool(is_database_writable), "redis": bool(is_redis_writable)}
         yield _gauge("server_works", "Whether a server answers and accepts writes", "server", works)
-        has_database = database_ok is not None
+        has_database = is_database_writable is not None
         readers: list[Callable[[], Iterator[Metric]]] = []
         if has_database:
             readers += [self._read_pools, self._read_alarms, self._read_watches]
-        if redis_ok is not None:
+        if is_redis_writable is not None:
             readers += [partial(self._read_redis, has_database=has_database), self._read_counts]
         for read in readers:
             # Exhaust each generator inside `_try_read`, so that a failure omits only its metrics.
@@ -160,14 +164,12 @@ class Metrics(Collector):
             values = {str(pool.pool): get_value(pool) for pool in pools}
             yield _gauge(name, help_text, "pool", values)
         with translate_db_errors(), self.engine.connect() as connection:
-            recovered: CounterSamples = {
-                (pool,): n for pool, n in count_recoveries(connection).items()
-            }
+            recovered = {str(pool): jobs for pool, jobs in count_recoveries(connection).items()}
         help_text = "Jobs that were taken over from a worker that died or fell silent"
-        yield _counter("jobs_recovered", help_text, ("pool",), recovered)
+        yield _counter("jobs_recovered", help_text, "pool", recovered)
 
     def _read_alarms(self) -> Iterator[Metric]:
-        active = {alarm.name for alarm in self.alarms.noted()}
+        active = {alarm.name for alarm in self.alarms.stored()}
         values = {name: name in active for name in self.alarms.names}
         yield _gauge("alarm", "Whether an alarm is on", "alarm", values)
 
@@ -179,10 +181,11 @@ class Metrics(Collector):
 
     def _read_redis(self, *, has_database: bool) -> Iterator[Metric]:
         inspector = RedisInspector(self.redis, self.keys)
-        stranded = partial(count_stranded, self.engine, inspector, lease=self.lease)
-        # Redis alone also counts messages that wait on purpose; the database can exclude those.
-        count = stranded if has_database else inspector.overdue
-        overdue = {str(pool): count(pool, idle=self.lease) for pool in Pool}
+        count_overdue: Callable[..., int] = inspector.overdue
+        if has_database:
+            # Redis alone also counts messages that wait on purpose; the database can exclude those.
+            count_overdue = partial(count_stranded, self.engine, inspector, lease=self.lease)
+        overdue = {str(pool): count_overdue(pool, idle=self.lease) for pool in Pool}
         help_text = "Messages that no worker has renewed or recovered for a lease, up to 1,000"
         yield _gauge("messages_overdue", help_text, "pool", overdue)
         states = [egress.state for egress in inspector.egresses(self.egresses)]
@@ -192,35 +195,16 @@ class Metrics(Collector):
     def _read_counts(self) -> Iterator[Metric]:
         """Yield the counters that all processes add up in Redis, such as `jobs:done:bulk`."""
         counts = read_counts(self.redis, self.keys)
-
-        def job_counts(outcome: str) -> CounterSamples:
-            return {(str(pool),): counts.get(f"jobs:{outcome}:{pool}", 0) for pool in Pool}
-
-        finished = {
-            (*pool, FINAL_OUTCOME_LABELS[outcome]): n
-            for outcome in FINAL_OUTCOME_LABELS
-            for pool, n in job_counts(outcome).items()
-        }
         help_text = "Jobs that are done, dead or stopped at their ceiling"
-        yield _counter("jobs_finished", help_text, ("pool", "outcome"), finished)
-        requeued = {
-            (*pool, outcome): n
-            for outcome in REQUEUE_REASONS
-            for pool, n in job_counts(outcome).items()
-        }
-        yield _counter("jobs_requeued", "Jobs that wait again", ("pool", "reason"), requeued)
+        yield _job_counter("jobs_finished", help_text, "outcome", counts)
+        yield _job_counter("jobs_requeued", "Jobs that wait again", "reason", counts)
+        lost = {str(pool): counts.get(f"jobs:lost:{pool}", 0) for pool in Pool}
         help_text = "Leases that ended before their worker could write the result"
-        yield _counter("leases_lost", help_text, ("pool",), job_counts("lost"))
-        archive_requests: CounterSamples = {
-            (outcome,): counts.get(f"archive_requests:{outcome}", 0) for outcome in ARCHIVE_OUTCOMES
-        }
-        yield _counter(
-            "archive_requests", "Requests to the archive", ("outcome",), archive_requests
-        )
-        http_requests: CounterSamples = {
-            (code,): counts.get(f"http_requests:{code}", 0) for code in STATUS_CLASSES
-        }
-        yield _counter("http_requests", "Requests to the site", ("code",), http_requests)
+        yield _counter("leases_lost", help_text, "pool", lost)
+        outcomes = {name: counts.get(f"archive_requests:{name}", 0) for name in ARCHIVE_OUTCOMES}
+        yield _counter("archive_requests", "Requests to the archive", "outcome", outcomes)
+        codes = {code: counts.get(f"http_requests:{code}", 0) for code in STATUS_CLASSES}
+        yield _counter("http_requests", "Requests to the site", "code", codes)
         for name, help_text in HISTOGRAM_HELP_TEXTS.items():
             yield _histogram(name, help_text, counts)
 
@@ -245,10 +229,19 @@ def _gauge(name: str, help_text: str, label: str, values: Mapping[str, float | N
     return metric
 
 
-def _counter(name: str, help_text: str, labels: Sequence[str], values: CounterSamples) -> Metric:
-    metric = CounterMetricFamily(f"ppcfetch_{name}", f"{help_text}.", labels=labels)
-    for label_values, value in values.items():
-        metric.add_metric(label_values, value)
+def _counter(name: str, help_text: str, label: str, values: Mapping[str, int]) -> Metric:
+    metric = CounterMetricFamily(f"ppcfetch_{name}", f"{help_text}.", labels=[label])
+    for label_value, value in values.items():
+        metric.add_metric([label_value], value)
+    return metric
+
+
+def _job_counter(name: str, help_text: str, label: str, counts: Mapping[str, int]) -> Metric:
+    """Build a counter of jobs by pool and by `label`, a key of `JOB_LABEL_VALUES`."""
+    metric = CounterMetricFamily(f"ppcfetch_{name}", f"{help_text}.", labels=["pool", label])
+    for outcome, label_value in JOB_LABEL_VALUES[label].items():
+        for pool in Pool:
+            metric.add_metric([str(pool), label_value], counts.get(f"jobs:{outcome}:{pool}", 0))
     return metric
 
 

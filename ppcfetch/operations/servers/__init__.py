@@ -7,25 +7,13 @@ from collections.abc import Callable
 
 from ppcfetch.errors import PpcFetchError, Unavailable
 from ppcfetch.infrastructure.database.connection import is_server_full
-from ppcfetch.operations.servers.finding import (
-    MAX_OFFSET,
-    MAX_OFFSET_TO_WORK_WITH,
-    Diagnosis,
-    Severity,
-    bad,
-    good,
-    warn,
-)
+from ppcfetch.operations.servers.finding import Diagnosis, Severity, bad, good, warn
 from ppcfetch.operations.servers.postgres import DatabaseFacts, database_facts, diagnose_database
 from ppcfetch.operations.servers.redis import (
     ADVICE_BY_REFUSAL,
     LOADING,
     MAX_MEMORY_USED,
     MEMORY_FULL,
-    OLDEST_REDIS,
-    PERMISSION_PROBES,
-    PROBE_MS,
-    REPLICA,
     RedisFacts,
     diagnose_redis,
     memory_used,
@@ -38,13 +26,7 @@ __all__ = [
     "ADVICE_BY_REFUSAL",
     "LOADING",
     "MAX_MEMORY_USED",
-    "MAX_OFFSET",
-    "MAX_OFFSET_TO_WORK_WITH",
     "MEMORY_FULL",
-    "OLDEST_REDIS",
-    "PERMISSION_PROBES",
-    "PROBE_MS",
-    "REPLICA",
     "DatabaseFacts",
     "Diagnosis",
     "RedisFacts",

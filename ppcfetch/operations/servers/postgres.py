@@ -19,19 +19,21 @@ from ppcfetch.operations.servers.finding import Diagnosis, bad, diagnose_clock, 
 
 _ENGLISH_LOCALE_PATTERN = re.compile(r"(C|POSIX|en|English)([-_.].*)?", re.IGNORECASE)
 
-# One row of settings and privileges. `hidden` lists the essential tables that we may not read.
 _SELECT_SERVER_FACTS = text("""
 SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
-    current_setting('fsync') = 'on' AND current_setting('synchronous_commit') <> 'off' AS durable,
-    pg_is_in_recovery() AS standby, current_setting('transaction_read_only') = 'on' AS read_only,
+    current_setting('fsync') = 'on'
+        AND current_setting('synchronous_commit') <> 'off' AS is_durable,
+    pg_is_in_recovery() AS is_standby,
+    current_setting('transaction_read_only') = 'on' AS is_read_only,
     current_setting('lc_messages') AS message_locale,
-    current_setting('server_encoding') AS encoding, ARRAY(
+    current_setting('server_encoding') AS encoding,
+    ARRAY(
         SELECT relname::text FROM pg_class
         WHERE relkind = 'r' AND pg_table_is_visible(oid)
             AND relname IN ('ads', 'advertisers', 'domains', 'fetches', 'jobs')
             AND NOT has_table_privilege(oid, 'SELECT')
         ORDER BY relname
-    ) AS hidden
+    ) AS unreadable_tables
 """)
 
 # One row per role outside ppcfetch that may read or write a table with secrets, whether through a
@@ -49,7 +51,7 @@ SELECT quote_ident(rolname) FROM pg_roles other JOIN secret_tables secret ON NOT
 WHERE has_any_column_privilege(other.oid, secret.oid, 'SELECT, INSERT, UPDATE')
     AND rolname !~ '^pg_' AND rolname <> session_user
     AND NOT pg_has_role(other.oid, relowner, 'USAGE')  -- the owner, its members and superusers
-    -- The logins of `db grant` add jobs, and either users or ads.
+    -- Skip our own logins from `ppcfetch db grant`: they insert jobs, and either users or ads.
     AND NOT (
         rolcanlogin AND has_table_privilege(other.oid, to_regclass('jobs'), 'INSERT')
         AND has_table_privilege(other.oid, to_regclass('users'), 'INSERT')
@@ -73,19 +75,19 @@ class DatabaseFacts:
     """The newest schema revision that this release knows; `revision` is the installed one."""
     offset: timedelta
     """The server's time minus the local time."""
-    ahead: bool
+    is_schema_newer: bool
     """Whether a newer release has migrated the schema. This release works unless `outdated`."""
-    durable: bool  # Whether a commit is flushed to disk before it is confirmed.
-    standby: bool = False
-    read_only: bool = False
-    forgotten: tuple[str, ...] = ()
+    is_durable: bool  # Whether a commit is flushed to disk before it is confirmed.
+    is_standby: bool = False
+    is_read_only: bool = False
+    lost_settings: tuple[str, ...] = ()
     """Connection settings that we set but that were lost, typically in a connection pooler."""
-    hidden: tuple[str, ...] = ()
+    unreadable_tables: tuple[str, ...] = ()
     """Essential tables that our database user may not read."""
     encoding: str = migrate.ENCODING
-    refusal: str = ""
+    write_error: str = ""
     """The error from a test insert; empty if there was none."""
-    strangers: tuple[str, ...] = ()
+    outside_roles: tuple[str, ...] = ()
     """Roles outside ppcfetch that have privileges on users, sessions or subscriptions."""
     outdated: str = ""
     """Why this release is too old for the schema; empty if it is not."""
@@ -95,38 +97,28 @@ class DatabaseFacts:
     @property
     def is_fit(self) -> bool:
         """Whether this release can work on the schema."""
-        return (self.ahead or self.revision == self.head) and not (self.hidden or self.outdated)
+        is_migrated = self.is_schema_newer or self.revision == self.head
+        return is_migrated and not self.unreadable_tables and not self.outdated
 
     @property
     def takes_writes(self) -> bool:
         """Whether the server accepts writes."""
-        return not (self.standby or self.read_only or self.refusal)
+        return not (self.is_standby or self.is_read_only or self.write_error)
 
 
 def diagnose_database(facts: DatabaseFacts) -> Iterator[Diagnosis]:
     """Yield diagnoses of write access, the schema and the clock, and of any misconfiguration."""
-    name = f"PostgreSQL {facts.version}"
-    if facts.standby:
-        advice = "name the primary in PPCFETCH_DATABASE_URL, or promote this server"
-        yield bad("database", f"{name} is a standby and refuses writes", advice, away=True)
-    elif facts.read_only:
-        advice = "turn off default_transaction_read_only for the server, the database and our user"
-        yield bad("database", f"{name} is read-only and refuses writes", advice, away=True)
-    elif facts.refusal:
-        advice = "do what it says; if its disk is full, make room"
-        yield bad("database", f"{name} refuses writes: {facts.refusal}", advice, away=True)
-    else:
-        yield good("database", f"{name} answers and accepts writes")
-    if facts.forgotten:
+    yield _diagnose_write_access(facts)
+    if facts.lost_settings:
         yield bad(
             "connection settings",
-            f"PostgreSQL did not keep what our connections set: {', '.join(facts.forgotten)}",
+            f"PostgreSQL did not keep what our connections set: {', '.join(facts.lost_settings)}",
             "name PostgreSQL itself or PgBouncer in PPCFETCH_DATABASE_URL, not this pooler",
         )
     yield from _diagnose_privileges_and_encoding(facts)
     yield _diagnose_schema(facts)
     yield diagnose_clock("database clock", facts.offset)
-    if not facts.durable:
+    if not facts.is_durable:
         yield warn(
             "durability",
             "fsync or synchronous_commit is off: a crash may lose answered requests",
@@ -141,12 +133,26 @@ def diagnose_database(facts: DatabaseFacts) -> Iterator[Diagnosis]:
         )
 
 
+def _diagnose_write_access(facts: DatabaseFacts) -> Diagnosis:
+    name = f"PostgreSQL {facts.version}"
+    if facts.is_standby:
+        advice = "name the primary in PPCFETCH_DATABASE_URL, or promote this server"
+        return bad("database", f"{name} is a standby and refuses writes", advice, away=True)
+    if facts.is_read_only:
+        advice = "turn off default_transaction_read_only for the server, the database and our user"
+        return bad("database", f"{name} is read-only and refuses writes", advice, away=True)
+    if facts.write_error:
+        advice = "do what it says; if its disk is full, make room"
+        return bad("database", f"{name} refuses writes: {facts.write_error}", advice, away=True)
+    return good("database", f"{name} answers and accepts writes")
+
+
 def _diagnose_schema(facts: DatabaseFacts) -> Diagnosis:
     if facts.outdated:
         return bad("schema", facts.outdated, "install the newer release here")
     if facts.revision == facts.head:
         return good("schema", f"at the newest revision, {facts.head}")
-    if facts.ahead:
+    if facts.is_schema_newer:
         summary = f"at {facts.revision}, newer than this release, which knows {facts.head}"
         return warn("schema", summary, "finish the upgrade: replace processes of the older release")
     summary = f"at {facts.revision or 'no revision'}, but this release needs {facts.head}"
@@ -154,14 +160,14 @@ def _diagnose_schema(facts: DatabaseFacts) -> Diagnosis:
 
 
 def _diagnose_privileges_and_encoding(facts: DatabaseFacts) -> Iterator[Diagnosis]:
-    if facts.hidden:
+    if facts.unreadable_tables:
         yield bad(
             "privileges",
-            f"our user may not read the tables {', '.join(facts.hidden)}",
+            f"our user may not read the tables {', '.join(facts.unreadable_tables)}",
             "run ppcfetch db grant as the owner of the tables",
         )
-    if facts.strangers:
-        names = ", ".join(facts.strangers)
+    if facts.outside_roles:
+        names = ", ".join(facts.outside_roles)
         yield warn(
             "other roles",
             f"the tables users, sessions or subscriptions are open to {names}",
@@ -191,24 +197,24 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         row = connection.execute(_SELECT_SERVER_FACTS).one()
         outside_roles = connection.scalars(_SELECT_OUTSIDE_ROLES).all()
         revision = migrate.revision_of(connection)
-        ahead = revision is not None and revision not in migrate.revisions()
-        outdated = why_outdated(connection) if ahead else ""
+        is_schema_newer = revision is not None and revision not in migrate.revisions()
+        outdated = why_outdated(connection) if is_schema_newer else ""
     return DatabaseFacts(
         version=row.version,
         revision=revision,
         head=migrate.head(),
-        ahead=ahead,
+        is_schema_newer=is_schema_newer,
         outdated=outdated,
         offset=row.now - local_now,
-        durable=row.durable,
-        standby=row.standby,
-        read_only=row.read_only,
-        forgotten=tuple(dict.fromkeys(lost_settings)),
-        hidden=tuple(row.hidden),
-        strangers=tuple(outside_roles),
+        is_durable=row.is_durable,
+        is_standby=row.is_standby,
+        is_read_only=row.is_read_only,
+        lost_settings=tuple(dict.fromkeys(lost_settings)),
+        unreadable_tables=tuple(row.unreadable_tables),
+        outside_roles=tuple(outside_roles),
         encoding=row.encoding,
         message_locale=row.message_locale,
-        refusal="" if row.standby or row.read_only else _probe_write(engine),
+        write_error="" if row.is_standby or row.is_read_only else _probe_write(engine),
     )
 
 

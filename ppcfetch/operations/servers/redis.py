@@ -1,12 +1,10 @@
 """Diagnose the Redis server that carries the job queue, for `doctor`, health checks and alarms.
 
-`redis_facts` reads its configuration and state. `diagnose_redis` turns those facts into
-diagnoses, each with a topic, a summary and advice.
-
 The epoch is a token stored in both PostgreSQL and Redis. A mismatch means that Redis is new or has
 lost its data, that the database was restored, or that another installation uses this Redis.
 """
 
+import shlex
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -42,13 +40,12 @@ ADVICE_BY_REFUSAL = {
     MEMORY_FULL: "raise maxmemory, and keep the policy noeviction",
     LOADING: "wait until it has finished",
 }
-"""The advice for each known reason why Redis refuses writes."""
 
 PERMISSION_PROBES = (
     "XADD KEY NOMKSTREAM * d 1", "XREADGROUP GROUP g c COUNT 1 STREAMS KEY >", "XPENDING KEY g",
     "XCLAIM KEY g c 0 0-0", "XACK KEY g 0-0", "XDEL KEY 0-0", "XRANGE KEY 0-0 0-0", "XLEN KEY",
     "XGROUP CREATECONSUMER KEY g c", "XINFO STREAM KEY", "HGET KEY d", "HDEL KEY d", "ZCARD KEY",
-    "MGET KEY", "SCAN 0 MATCH KEY", "EVAL return 0",
+    "MGET KEY", "SCAN 0 MATCH KEY", "EVAL 'return 0' 0",
 )  # fmt: skip
 """A sample of each kind of command that we need, to test permissions. KEY is replaced by a key that
 does not exist, so nothing is changed."""
@@ -69,13 +66,13 @@ class RedisFacts:
     epoch: str | None = None
     """The epoch stored in Redis; None if Redis has lost its data or could not be read."""
     persistent: bool | None = None
-    lost: int = 0
+    abandoned_messages: int = 0
     """The number of pending stream messages whose consumer has no live worker."""
     refusal: str = ""
     """Why Redis refuses writes (a key of `ADVICE_BY_REFUSAL` if recognised); otherwise empty."""
     workers: int = 0
     """The number of live workers."""
-    denied: tuple[str, ...] = ()
+    denied_commands: tuple[str, ...] = ()
     """Commands that we need and our user may not send."""
     memory_used: float | None = None
     """The fraction of maxmemory in use, None without a limit."""
@@ -85,10 +82,10 @@ class RedisFacts:
 def diagnose_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Diagnosis]:
     """Yield the diagnoses of Redis. `epoch` is the database's epoch, or None if unavailable."""
     yield _diagnose_server(facts)
-    if facts.denied:
+    if facts.denied_commands:
         yield bad(
             "commands",
-            f"our user may not send {', '.join(facts.denied)}",
+            f"our user may not send {', '.join(facts.denied_commands)}",
             "allow them with ACL SETUSER; ppcfetch db grant prints the whole line",
         )
     yield _diagnose_eviction(facts.policy)
@@ -105,10 +102,10 @@ def diagnose_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Diagnosi
             "Redis saves nothing to disk: after a restart the stream is rebuilt from PostgreSQL",
             "turn on appendonly to avoid that",
         )
-    if facts.lost:
+    if facts.abandoned_messages:
         yield warn(
             "pending",
-            f"{facts.lost} messages are held under names that no process uses",
+            f"{facts.abandoned_messages} messages are held under names that no process uses",
             "nothing, if a worker of that pool is running: it takes them over within a lease",
         )
     if not facts.refusal and epoch is not None and facts.epoch != epoch:
@@ -145,16 +142,16 @@ def _diagnose_epoch_mismatch(facts: RedisFacts) -> Diagnosis:
 
 
 def _diagnose_server(facts: RedisFacts) -> Diagnosis:
-    version = facts.version and ".".join(map(str, facts.version))
-    name = f"{facts.kind} {version}" if version else facts.kind
+    name = facts.kind
+    if facts.version:
+        name += " " + ".".join(map(str, facts.version))
     if facts.refusal:
         advice = ADVICE_BY_REFUSAL.get(facts.refusal, "correct what it names, then run this again")
         return bad("redis", f"{name} {facts.refusal}", advice, away=True)
     if not facts.version:
-        summary = (
-            f"{name} accepts writes; its version is unknown, because our user may not run INFO"
-        )
-        return warn("redis", summary, "make sure that it is Redis 6.2 or newer, or Valkey")
+        caveat = "its version is unknown, because our user may not run INFO"
+        advice = "make sure that it is Redis 6.2 or newer, or Valkey"
+        return warn("redis", f"{name} accepts writes; {caveat}", advice)
     if facts.version < OLDEST_REDIS:
         return bad("redis", f"{name} is too old", "use Redis 6.2 or newer, or Valkey")
     return good("redis", f"{name} answers and accepts writes")
@@ -168,33 +165,46 @@ def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
         raise ConfigurationError("this is a sentinel: write redis+sentinel://HOST:PORT/NAME")
     if info.get("role") == "slave":
         refusal = REPLICA  # A writable replica accepts writes, but loses them.
-    version = str(info.get("valkey_version") or info.get("redis_version") or "")
-    save_config = _run_if_allowed(client, "CONFIG", "GET", "save")
-    persistent = None
-    if save_config is not None:
-        # The reply is ["save", schedule]. Either snapshots or the append-only file keep the data.
-        persistent = any(save_config[1:]) or bool(info.get("aof_enabled"))
-    with translate_redis_errors():
-        seconds, microseconds = (int(part) for part in command(client, "TIME"))
-    server_now = datetime.fromtimestamp(seconds, UTC) + timedelta(microseconds=microseconds)
+    persistent = _read_persistence(client, info)
+    server_now = _read_server_time(client)
     facts = RedisFacts(
         kind="Valkey" if "valkey_version" in info else "Redis",
-        version=tuple(map(int, filter(str.isdigit, version.split(".")))) or None,
+        version=_parse_version(info),
         policy=info.get("maxmemory_policy"),
         offset=server_now - datetime.now(UTC),
         persistent=persistent,
         refusal=refusal,
-        denied=tuple(_denied_commands(client, keys)),
+        denied_commands=tuple(_denied_commands(client, keys)),
         memory_used=_memory_fraction(info),
         is_cluster=bool(info.get("cluster_enabled")),
     )
-    if refusal or facts.denied:  # A replica or a server that is loading may refuse even to be read.
-        return facts
+    if refusal or facts.denied_commands:
+        return facts  # A replica or a server that is loading may refuse even to be read.
     consumers = RedisInspector(client, keys).consumers()
     abandoned = sum(consumer.held for consumer in consumers if consumer.owner is None)
     worker_count = sum(consumer.owner is not None for consumer in consumers)
     epoch = RedisStreamMaintenance(client, keys).epoch()
-    return replace(facts, epoch=epoch, lost=abandoned, workers=worker_count)
+    return replace(facts, epoch=epoch, abandoned_messages=abandoned, workers=worker_count)
+
+
+def _parse_version(info: Mapping[str, Any]) -> tuple[int, ...] | None:
+    version = str(info.get("valkey_version") or info.get("redis_version") or "")
+    numbers = tuple(int(part) for part in version.split(".") if part.isdigit())
+    return numbers or None
+
+
+def _read_persistence(client: Redis, info: Mapping[str, Any]) -> bool | None:
+    """Return whether snapshots or the append-only file keep the data; None if we may not ask."""
+    reply = _run_if_allowed(client, "CONFIG", "GET", "save")  # ["save", snapshot schedule]
+    if reply is None:
+        return None
+    return any(reply[1:]) or bool(info.get("aof_enabled"))
+
+
+def _read_server_time(client: Redis) -> datetime:
+    with translate_redis_errors():
+        seconds, microseconds = (int(part) for part in command(client, "TIME"))
+    return datetime.fromtimestamp(seconds, UTC) + timedelta(microseconds=microseconds)
 
 
 def memory_used(client: Redis) -> float | None:
@@ -239,9 +249,7 @@ def require_writes(client: Redis, keys: Keys) -> None:
 def _denied_commands(client: Redis, keys: Keys) -> Iterator[str]:
     """Yield the commands that our user may not send."""
     for template in PERMISSION_PROBES:
-        name, *arguments = template.replace("KEY", keys.absent).split()
-        if name == "EVAL":
-            arguments = ["return 0", "0"]  # The script, which `split` cut apart, and no keys.
+        name, *arguments = shlex.split(template.replace("KEY", keys.absent))
         with translate_redis_errors():
             try:
                 command(client, name, *arguments)

@@ -32,7 +32,7 @@ def test_jobs_rest_and_the_alarm_names_the_change_within_two_minutes(postgres, r
             worker.passes(SLOWEST_SWEEP)
             worker.work()
             alarms.watch()
-        ringing = {alarm.name: alarm.message for alarm in alarms.noted()}
+        ringing = {alarm.name: alarm.message for alarm in alarms.stored()}
         waiting = postgres.run("SELECT state, attempts FROM jobs WHERE state <> 'done'")
         calls.behave_well()
         worker.finish()

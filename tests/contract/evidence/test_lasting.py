@@ -166,7 +166,7 @@ def test_a_worker_that_found_little_evidence_keeps_the_alarm_of_another(
     second.watch()
     first.watch()
 
-    assert [alarm.name for alarm in first.noted()] == ["evidence_large"]
+    assert [alarm.name for alarm in first.stored()] == ["evidence_large"]
 
 
 @pytest.mark.quick

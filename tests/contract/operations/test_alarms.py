@@ -306,7 +306,7 @@ def test_a_database_that_does_not_work_is_reported_by_one_worker(commands: Comma
         told.clear()
         for problem in (PROBLEM, PROBLEM, None, None):
             for one in workers:
-                one.note(problem)
+                one.record(problem)
             now[0] += length.total_seconds()
         return list(told)
 

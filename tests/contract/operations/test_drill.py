@@ -66,7 +66,7 @@ def test_alarms_are_shown_but_not_sent(drill, commands):
         alarms = make_alarms(drill, commands.redis, load_settings(alarm_url=url))
 
         alarms.watch()
-        assert ([alarm.name for alarm in alarms.noted()], received) == (["backup_fails"], [])
+        assert ([alarm.name for alarm in alarms.stored()], received) == (["backup_fails"], [])
         commands.run("db", "go-live")
         alarms.watch()
         assert len(received) == 2  # The second says that the site is closed.

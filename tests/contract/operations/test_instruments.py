@@ -125,7 +125,7 @@ class Scene:
         try:
             Alarms(engine, looking, patience=now, post=hear).watch()
         except DatabaseUnavailable as problem:
-            DatabaseAlarm(redis.rest, Keys(), patience=now, post=hear).note(str(problem))
+            DatabaseAlarm(redis.rest, Keys(), patience=now, post=hear).record(str(problem))
         engine.dispose()
         redis.close()
         return one_line(news[0]) if news else "none"

@@ -28,7 +28,9 @@ from ppcfetch.queue.sweep import SweepReport
 from tests.support.builders import NOON
 
 GOOD, WARN, BAD = Severity
-HEALTHY = DatabaseFacts("18.4", "0002", "0002", timedelta(0), ahead=False, durable=True)
+HEALTHY = DatabaseFacts(
+    "18.4", "0002", "0002", timedelta(0), is_schema_newer=False, is_durable=True
+)
 REDIS = RedisFacts("Valkey", (9, 1, 2), "noeviction", timedelta(0), "e", persistent=True)
 POOL = PoolState(
     Pool.BULK, due=3, running=2, oldest=timedelta(seconds=9), workers=1, messages=PoolCounts(3, 2)
@@ -60,19 +62,19 @@ def test_nothing_is_wrong_with_what_works(facts: DatabaseFacts | RedisFacts | Po
         ({"revision": None}, "schema", BAD),
         ({"revision": "0001"}, "schema", BAD),
         # during a deployment a newer release migrates first; the older one keeps working
-        ({"revision": "0003", "ahead": True}, "schema", WARN),
+        ({"revision": "0003", "is_schema_newer": True}, "schema", WARN),
         ({"offset": timedelta(seconds=4)}, "database clock", GOOD),
         ({"offset": timedelta(seconds=-6)}, "database clock", WARN),
         ({"offset": timedelta(minutes=-6)}, "database clock", BAD),
-        ({"durable": False}, "durability", WARN),
+        ({"is_durable": False}, "durability", WARN),
         ({"message_locale": "de_DE.UTF-8"}, "database language", WARN),
         ({"message_locale": "Czech_Czechia.1250"}, "database language", WARN),
-        ({"strangers": ("anon",)}, "other roles", WARN),
-        ({"standby": True, "read_only": True}, "database", BAD),
-        ({"read_only": True}, "database", BAD),
-        ({"refusal": "the database has no room"}, "database", BAD),
-        ({"forgotten": ("lock_timeout",)}, "connection settings", BAD),
-        ({"hidden": ("jobs",)}, "privileges", BAD),
+        ({"outside_roles": ("anon",)}, "other roles", WARN),
+        ({"is_standby": True, "is_read_only": True}, "database", BAD),
+        ({"is_read_only": True}, "database", BAD),
+        ({"write_error": "the database has no room"}, "database", BAD),
+        ({"lost_settings": ("lock_timeout",)}, "connection settings", BAD),
+        ({"unreadable_tables": ("jobs",)}, "privileges", BAD),
         ({"encoding": "LATIN1"}, "encoding", BAD),
     ],
 )
@@ -98,8 +100,8 @@ def test_the_database_is_judged(change: dict[str, Any], check: str, verdict: Sev
         ({"epoch": None}, "epoch", WARN),
         ({"epoch": "of a database that is gone"}, "epoch", WARN),
         ({"epoch": "of another installation", "workers": 1}, "epoch", BAD),
-        ({"denied": ("XCLAIM",)}, "commands", BAD),
-        ({"lost": 3}, "pending", WARN),
+        ({"denied_commands": ("XCLAIM",)}, "commands", BAD),
+        ({"abandoned_messages": 3}, "pending", WARN),
     ],
 )
 def test_redis_is_judged(change: dict[str, Any], check: str, verdict: Severity) -> None:

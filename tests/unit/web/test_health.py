@@ -17,9 +17,9 @@ FACTS = DatabaseFacts(
     version="18.4",
     revision="0003",
     head="0003",
-    ahead=False,
+    is_schema_newer=False,
     offset=timedelta(0),
-    durable=True,
+    is_durable=True,
 )
 A_MOMENT = timedelta(milliseconds=20)
 GOOD = Health(database=True, schema=True, stream=True)
@@ -43,8 +43,8 @@ def silent() -> str:
 
 def test_each_problem_is_reported_on_its_own() -> None:
     old = replace(FACTS, revision="0002")
-    newer = replace(FACTS, revision="0004", ahead=True)
-    standby = replace(FACTS, standby=True)
+    newer = replace(FACTS, revision="0004", is_schema_newer=True)
+    standby = replace(FACTS, is_standby=True)
 
     assert HealthChecker(lambda: newer, lambda: "e")() == GOOD
     assert HealthChecker(unavailable, lambda: "e")() == Health(

@@ -186,5 +186,5 @@ def test_doctor_names_the_other_roles_that_reach_the_accounts(database_url, stat
     facts = database_facts(maintenance_engine(database_url))
 
     advice = " ".join(finding.advice for finding in diagnose_database(facts))
-    assert facts.strangers == named
+    assert facts.outside_roles == named
     assert all(f"FROM {name}" in advice for name in named)

@@ -164,9 +164,11 @@ def test_the_archive_rests_as_long_as_the_breaker_says(real: RealRig) -> None:
         clock=SystemClock(),
         process_name="host.bulk.1",
     )
-    before = real.inspector.resting(["direct"])
+    before = real.inspector.shortest_cooldown(["direct"])
 
     limiter.failed(Permit("direct"), ArchiveThrottled("429", retry_after=timedelta(minutes=9)))
 
     assert before == NOW
-    assert timedelta(minutes=8) < real.inspector.resting(["direct"]) <= timedelta(minutes=9)
+    assert (
+        timedelta(minutes=8) < real.inspector.shortest_cooldown(["direct"]) <= timedelta(minutes=9)
+    )
