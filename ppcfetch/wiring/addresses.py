@@ -26,7 +26,8 @@ DEMO_RIVALS = ("cobblecrow.example", "fernhide.example", "stout-welt.example")
 """Competing shops in the emulator. Whatever the date, one of them has recently changed a price."""
 DEMO_CLIENT = "tarnside.example"
 """The shop that the demo's user works for, which competes with `DEMO_RIVALS`."""
-DEMO_EMAIL, DEMO_LIST = "demo@ppcfetch.example", "Tarnside Boots"
+DEMO_EMAIL = "demo@ppcfetch.example"
+DEMO_LIST = "Tarnside Boots"
 EXAMPLE_DOMAINS = (
     DEMO_RIVALS[0],
     DEMO_CLIENT,
@@ -58,10 +59,7 @@ def find_addresses(settings: Settings) -> Addresses:
         emulated=settings.source_address is None and local.emulated,
         source=settings.source if settings.source_address else local.source,
     )
-    required = {
-        "PPCFETCH_DATABASE_URL": addresses.database,
-        "PPCFETCH_REDIS_URL": addresses.redis,
-    }
+    required = {"PPCFETCH_DATABASE_URL": addresses.database, "PPCFETCH_REDIS_URL": addresses.redis}
     missing = [name for name, value in required.items() if not value]
     if missing:
         raise ConfigurationError(
@@ -75,8 +73,7 @@ def find_addresses(settings: Settings) -> Addresses:
 def find_source(settings: Settings) -> Source:
     """Return the configured source, falling back to that of a running `ppcfetch up`.
 
-    If only a URL is configured, any host but Google's counts as an emulator, unless
-    PPCFETCH_ARCHIVE_EMULATED says otherwise. Raises: ConfigurationError, as `find_addresses`.
+    Raises: ConfigurationError, as `find_addresses`.
     """
     name, address = settings.source, settings.source_address
     if address is None:
@@ -85,10 +82,7 @@ def find_source(settings: Settings) -> Source:
         address = urls.archive
     host = urlsplit(address).hostname
     if name is None:
-        is_other_host = host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname
-        override = settings.archive_emulated
-        is_emulator = is_other_host if override is None else override
-        if not is_emulator:
+        if not _is_emulator_host(host, settings):
             return replace(GOOGLE, address=address, only_country=settings.only_country)
         name = EMULATOR.name
     invented = SOURCES[name].is_invented or bool(settings.source and settings.declares_emulated_ads)
@@ -101,6 +95,13 @@ def find_source(settings: Settings) -> Source:
         preview_address=preview_url,
         only_country=settings.only_country,
     )
+
+
+def _is_emulator_host(host: str | None, settings: Settings) -> bool:
+    """Classify a source that is configured by URL alone: any host but Google's is an emulator."""
+    if settings.archive_emulated is not None:
+        return settings.archive_emulated
+    return host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname
 
 
 def is_invented(settings: Settings) -> bool:

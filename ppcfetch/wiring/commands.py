@@ -38,7 +38,6 @@ from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.kinds import KINDS
 
 COMMAND_REDIS_TIMEOUT = timedelta(seconds=2)
-"""How long a command waits for Redis."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +45,6 @@ class CommandServices:
     """The services available to a command."""
 
     reading: Engine
-    """A read-only connection pool."""
     writing: Engine
     catalogue: Catalogue
     """Queries the stored ads."""
@@ -99,8 +97,7 @@ def command_services(
     settings: Settings, reading: Engine, writing: Engine, clients: Connections
 ) -> CommandServices:
     """Return the services on connections that the caller closes."""
-    # `rest` is the general-purpose Redis client. `settings.window` limits how many queued jobs are
-    # kept ready for the workers.
+    # `settings.window` limits how many queued jobs are kept ready for the workers.
     redis, keys = clients.rest, Keys()
     return CommandServices(
         reading=reading,

@@ -1,9 +1,7 @@
 """Factories shared by the site, workers and commands: connections, alarms and data cleanup.
 
-Each `open_*` function registers its cleanup on the caller's `ExitStack`. The *archive* is Google's
-ad archive, read directly or through a paid provider. An *alarm* is a lasting problem that is
-reported to operators. A *lease*, the time for which a worker may hold a job without renewing it, is
-the basis of most timeouts here.
+Each `open_*` function registers its cleanup on the caller's `ExitStack`. Most timeouts derive from
+the lease, the time for which a worker may hold a job without renewing it.
 """
 
 from collections.abc import Callable
@@ -48,7 +46,7 @@ MAX_REDIS_TIMEOUT = timedelta(seconds=5)
 MIN_REDIS_TIMEOUT = timedelta(milliseconds=500)
 FORMAT_CHANGE_COOLDOWN = timedelta(seconds=30)
 """How long the archive counts as unavailable when its response format seems to have changed."""
-PAGE_LOG_KEPT = timedelta(days=14)
+PAGE_LOG_RETENTION = timedelta(days=14)
 
 
 def open_engine(  # noqa: PLR0913 - keywords with defaults
@@ -94,7 +92,7 @@ def open_redis(stack: ExitStack, url: str, *, patience: timedelta) -> Connection
 def open_client(  # noqa: PLR0913 - half are keyword-only
     stack: ExitStack,
     settings: Settings,
-    archive: str,
+    url: str,
     limiter: PoliteRateLimiter | None = None,
     *,
     connect: Callable[[Proxy | None], Transport] = Transport,
@@ -102,19 +100,19 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
     pay: Pay | None = None,
     control_history: ControlHistory | None = None,
 ) -> ArchiveClient:
-    """Return a client for the archive at the URL `archive`; for a provider, a `ProviderClient`.
+    """Return a client for the ad archive at `url`; for a paid provider, a `ProviderClient`.
 
     `pay` accounts for billed requests. `control_history` stores the results of control queries,
     which request a domain known to have ads in order to detect false empty responses.
 
     Raises: ConfigurationError if the URL is empty, or a provider has no API key.
     """
-    if not archive:
+    if not url:
         raise ConfigurationError("PPCFETCH_ARCHIVE_URL is not set, and no `ppcfetch up` is running")
     control_domain = DomainName.parse(settings.archive_control_domain)
     make_client = partial(
-        _client_factory(settings, archive, pay),
-        proxies=settings.parsed_proxies,
+        _client_factory(settings, url, pay),
+        proxies=settings.ways,
         control=control_domain,
         control_history=control_history,
         only_country=settings.only_country,
@@ -155,27 +153,28 @@ def _client_factory(settings: Settings, url: str, pay: Pay | None) -> Callable[.
 
 
 def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarms:
-    """Return the alarms, which workers evaluate and commands display."""
-    lease, db_folder = settings.limits.lease, settings.data_dir / "postgres"
+    """Return the alarms (lasting problems), which workers evaluate and commands display."""
     post = make_alarm_sender(settings)
+    database_folder = settings.data_dir / "postgres"
+    is_embedded = settings.database_url is None and database_folder.is_dir()
+    causes = build_alarm_causes(
+        engine,
+        redis.rest,
+        lease=settings.limits.lease,
+        egresses=settings.egresses,
+        folder=database_folder if is_embedded else None,
+        pictures_mb=settings.pictures_mb,
+        backup_overdue=settings.backup_overdue,
+        every=settings.schedule_every,
+        https_address=settings.certificate_address,
+    )
     return Alarms(
         engine,
-        build_alarm_causes(
-            engine,
-            redis.rest,
-            lease=lease,
-            egresses=settings.egresses,
-            folder=db_folder if settings.database_url is None and db_folder.is_dir() else None,
-            pictures_mb=settings.pictures_mb,
-            backup_overdue=settings.backup_overdue,
-            every=settings.schedule_every,
-            https_address=settings.certificate_address,
-        ),
-        # `patience` is the grace period.
-        patience=lease,
+        causes,
+        patience=settings.limits.lease,
         # A copy that was restored as a rehearsal (a drill) must not notify anybody.
         post=(lambda news: not is_drill(engine) and post(news)) if post else None,
-        skippable=partial(skippable_alarms, engine),
+        quiet=partial(skippable_alarms, engine),  # Names the alarms that need no test now.
     )
 
 
@@ -202,7 +201,7 @@ def pruner(engine: Engine, settings: Settings, *, skip: int = 0) -> Pruner:
     policy = RetentionPolicy(
         checks=timedelta(days=settings.keep_fetches_days),
         jobs=timedelta(days=settings.keep_jobs_days),
-        page_log=PAGE_LOG_KEPT,
+        page_log=PAGE_LOG_RETENTION,
         picture_bytes=settings.pictures_mb * 2**20,
     )
     return Pruner(engine, policy, skip=skip)

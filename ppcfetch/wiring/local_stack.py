@@ -97,24 +97,10 @@ class LocalStack:
         `before_workers` runs when the schema is ready, and no worker can yet lock a row.
         Call `stop` also after an error. Raises: ConfigurationError if, say, the port is in use.
         """
-        _require_embedded_servers(self._settings)
-        if self._settings.is_billed:
-            source_key(self._settings, find_source(self._settings))  # Fails early without a key.
-        if self._settings.rapidocr_models_dir and may_transcribe(self._settings):
-            rapid_model_files(self._settings.rapidocr_models_dir)  # Fails early without a model.
-        refuse_foreign_files(
-            self._folder,
-            with_postgres=self._settings.database_url is None,
-            with_valkey=self._settings.redis_url is None,
-        )
-        self._folder.mkdir(parents=True, exist_ok=True)
-        files.lock(self._folder)
-        self._logs.mkdir(exist_ok=True)
-        self._logs.chmod(0o700)  # The logs reveal who requested which domain.
-        # Log to a file, to keep the terminal readable.
-        log = self._stack.enter_context((self._logs / "up.log").open("a", encoding="utf-8"))
-        logs.configure(stream=log, process="up")
-        _require_free_port(self._settings.host, self._settings.port)
+        self._check_prerequisites()
+        self._open_data_folder()
+        host, port = self._settings.host, self._settings.port
+        _require_free_port(host, port)
         addresses = self._start_servers()
         has_demo_shops = _keep_demo_shops(self._folder)
         ensure_secret_key(self._folder)
@@ -126,15 +112,10 @@ class LocalStack:
         if self._supervisor.stopping.is_set():
             return addresses
         if addresses.emulated:
-            port = addresses.archive.rpartition(":")[2]
-            serve = ["archive", "serve", "--port", port]
-            if has_demo_shops:
-                serve.append("--demo")
-            self._supervisor.start(self._program("archive", "ppcfetch", *serve))
+            self._start_emulator(addresses.archive, with_demo_shops=has_demo_shops)
         _import_shared_code()
-        host, site_port = self._settings.host, self._settings.port
-        site = gunicorn_arguments(host, site_port, workers=PROCESSES, threads=THREADS)
-        self._start_program("web", *site, module="gunicorn")
+        site_arguments = gunicorn_arguments(host, port, workers=PROCESSES, threads=THREADS)
+        self._start_program("web", *site_arguments, module="gunicorn")
         if before_workers is not None:
             before_workers()
         for pool in Pool:
@@ -196,6 +177,35 @@ class LocalStack:
             if waited > _WARN_AFTER_SECONDS and not has_warned:
                 has_warned = True
                 self._print_line(f"Waiting up to {READY_SECONDS:.0f} s for the site: {cause}")
+
+    def _check_prerequisites(self) -> None:
+        """Fail early if a server, API key or OCR model is missing, or if files would be lost."""
+        settings = self._settings
+        _require_embedded_servers(settings)
+        if settings.is_billed:
+            source_key(settings, find_source(settings))
+        if settings.rapidocr_models_dir and may_transcribe(settings):
+            rapid_model_files(settings.rapidocr_models_dir)
+        refuse_foreign_files(
+            self._folder,
+            with_postgres=settings.database_url is None,
+            with_valkey=settings.redis_url is None,
+        )
+
+    def _open_data_folder(self) -> None:
+        """Create and lock the data folder, and log to a file in it to keep the terminal clear."""
+        self._folder.mkdir(parents=True, exist_ok=True)
+        files.lock(self._folder)
+        self._logs.mkdir(exist_ok=True)
+        self._logs.chmod(0o700)  # The logs reveal who requested which domain.
+        log = self._stack.enter_context((self._logs / "up.log").open("a", encoding="utf-8"))
+        logs.configure(stream=log, process="up")
+
+    def _start_emulator(self, url: str, *, with_demo_shops: bool) -> None:
+        arguments = ["archive", "serve", "--port", url.rpartition(":")[2]]
+        if with_demo_shops:
+            arguments.append("--demo")
+        self._supervisor.start(self._program("archive", "ppcfetch", *arguments))
 
     def _start_transcriber(self) -> None:
         if not may_transcribe(self._settings):
@@ -259,7 +269,7 @@ def running_database(settings: Settings, *, may_create: bool = True) -> Iterator
     """Yield the database's URL, starting the embedded server temporarily if necessary.
 
     Raises: ConfigurationError if a new database would be needed, and `may_create` is false or the
-    wheels are not installed.
+    optional packages (wheels) for a local installation are missing.
     """
     local = running.find(settings.data_dir)
     if settings.database_url is not None:
@@ -270,7 +280,7 @@ def running_database(settings: Settings, *, may_create: bool = True) -> Iterator
     else:
         server = choice.database_server(settings.data_dir)
         data_root = find_data_root(server.folder) if os.access(server.folder, os.X_OK) else None
-        if not may_create and not (data_root and (data_root / "data").exists()):
+        if not may_create and (data_root is None or not (data_root / "data").exists()):
             raise ConfigurationError(
                 f"no database was found in {server.folder}: run the command in the folder where"
                 " you start ppcfetch, and as the same user; or set PPCFETCH_DATA_DIR or"
@@ -313,7 +323,7 @@ def _keep_demo_shops(folder: Path) -> bool:
 
 
 def _require_embedded_servers(settings: Settings) -> None:
-    """Raise ConfigurationError if a server has no URL, and no build of it is here."""
+    """Raise ConfigurationError if a server has no URL, and no embedded build is installed."""
     unset = []
     if settings.database_url is None and not choice.has_postgres():
         unset.append("PPCFETCH_DATABASE_URL")

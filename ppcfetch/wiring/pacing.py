@@ -31,6 +31,9 @@ SEARCH_BURST = 5
 """The burst size for searches at the default rate: enough for a domain with 400 ads."""
 PICTURE_BURST = 24
 """The burst size for pictures: about one web page of ads."""
+SEARCH_RESERVE = 0.75
+PICTURE_RESERVE = 0.93
+"""The fraction of a burst that background jobs leave for waiting users: 22 of 24 pictures."""
 SCRIPT_RATE_FACTOR = 0.4
 """Scripts get this fraction of the picture rate: their host blocks two a second in minutes."""
 MIN_SCRIPT_BURST = 1.1
@@ -48,13 +51,7 @@ Limiters = Mapping[Lane, PoliteRateLimiter]
 
 
 def build_pace_limits(settings: Settings) -> PaceLimits:
-    """Return the configured limits. Cooldowns default to long unless the archive is an emulator."""
-    cooldown = None
-    if settings.block_rest_minutes is not None:
-        cooldown = timedelta(minutes=settings.block_rest_minutes)
-    # "Cautious" means that the archive may be Google's own and no rate is configured.
-    elif settings.uses_cautious_rate or (settings.source_address and not is_invented(settings)):
-        cooldown = FIRST_BLOCK_COOLDOWN
+    """Return the request rates and budgets that the settings specify."""
     picture_rate = settings.pictures_per_second
     rates = {
         Lane.SEARCHES: settings.requests_per_second,
@@ -62,10 +59,10 @@ def build_pace_limits(settings: Settings) -> PaceLimits:
         Lane.SCRIPTS: picture_rate and picture_rate * SCRIPT_RATE_FACTOR,
     }
     limits = PaceLimits(
-        settings.egresses,
-        rates,
-        settings.requests_per_day,
-        cooldown,
+        egresses=settings.egresses,
+        rates=rates,
+        per_day=settings.requests_per_day,
+        first_rest=_first_block_cooldown(settings),
         interactive_pages=settings.interactive_pages,
         bulk_pages=settings.budget_of(Pool.BULK).pages,
         is_billed=settings.is_billed,
@@ -73,6 +70,16 @@ def build_pace_limits(settings: Settings) -> PaceLimits:
     )
     search_rules = _bucket_rules(settings, limits, Lane.SEARCHES)
     return replace(limits, reserve=search_rules.reserve_at(settings.requests_per_second or 0))
+
+
+def _first_block_cooldown(settings: Settings) -> timedelta | None:
+    """Return the wait after a first block. None, as for an emulator, means only a short backoff."""
+    if settings.block_rest_minutes is not None:
+        return timedelta(minutes=settings.block_rest_minutes)
+    # "Cautious" means that the archive may be Google's own and no rate is configured.
+    if settings.is_cautious or (settings.source_address and not is_invented(settings)):
+        return FIRST_BLOCK_COOLDOWN
+    return None
 
 
 def publish_limits(
@@ -90,8 +97,8 @@ def publish_limits(
             return
         record_pace_limits(connection, limits)
         provider = settings.source if limits.is_billed else None
-        key = settings.source_key and settings.source_key.get_secret_value()
-        is_changed = choose_provider(connection, provider, key or None)
+        key = settings.source_key.get_secret_value() if settings.source_key else None
+        is_changed = choose_provider(connection, provider, key)
         if is_changed:
             forget_search_blocks(connection)
     if is_changed:
@@ -104,16 +111,16 @@ def open_limiters(
     """Publish the limits, and return a limiter for each lane. `consumer` is the worker's name."""
     publish_limits(settings, database, redis, clock, consumer=consumer)
     limits = build_pace_limits(settings)
-    buckets = partial(_buckets, settings, database, redis, clock, consumer=consumer)
 
     def limiter(lane: Lane) -> PoliteRateLimiter:
+        buckets = _buckets(settings, database, redis, clock, lane=lane, consumer=consumer)
         if not limits.is_billed:
-            return PoliteRateLimiter(buckets(lane=lane), database, lane, limits, clock=clock)
+            return PoliteRateLimiter(buckets, database, lane, limits, clock=clock)
         if lane.is_preview:
             # Providers do not bill previews, so the daily limit does not apply to them.
             uncapped = replace(limits, per_day=None)
-            return PoliteRateLimiter(buckets(lane=lane), database, lane, uncapped, clock=clock)
-        return BilledRateLimiter(buckets(lane=lane), database, lane, limits, clock=clock)
+            return PoliteRateLimiter(buckets, database, lane, uncapped, clock=clock)
+        return BilledRateLimiter(buckets, database, lane, limits, clock=clock)
 
     return {lane: limiter(lane) for lane in Lane}
 
@@ -170,11 +177,7 @@ def _provider_limits(
 
 
 def _bucket_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRules:
-    """Return a lane's bucket size (`burst`), reserve and cooldowns after a block.
-
-    The reserve is the fraction of a bucket that background jobs leave for waiting users. For
-    example, 0.93 of a bucket of 24 keeps about 22 pictures for a user who opens a page.
-    """
+    """Return a lane's bucket size (`burst`), reserve and cooldowns after a block."""
     rules = RateRules()
     if limits.first_rest:
         # With long cooldowns, a reduced rate recovers day by day instead of with each response.
@@ -184,9 +187,9 @@ def _bucket_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRul
     if lane is Lane.SCRIPTS:
         return replace(rules, burst=max(MIN_SCRIPT_BURST, limits.rates[lane] or 0))
     if lane is Lane.PICTURES:
-        rules = replace(rules, burst=PICTURE_BURST)
-        is_default = settings.previews_per_second is None
-        return replace(rules, reserve=0.93, starts_full=True) if is_default else rules
-    if settings.uses_cautious_rate:
-        return replace(rules, burst=SEARCH_BURST, reserve=0.75, starts_full=True)
+        if settings.previews_per_second is not None:
+            return replace(rules, burst=PICTURE_BURST)
+        return replace(rules, burst=PICTURE_BURST, reserve=PICTURE_RESERVE, starts_full=True)
+    if settings.is_cautious:
+        return replace(rules, burst=SEARCH_BURST, reserve=SEARCH_RESERVE, starts_full=True)
     return replace(rules, starts_full=(limits.rates[lane] or 0) >= FULL_BUCKET_RATE)

@@ -134,7 +134,6 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
         reading = open_pool(read_only=True, idle_seconds=_READERS_IDLE_SECONDS)
         writing = open_pool()
         clients = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
-        # `rest` is the general-purpose Redis client.
         redis = clients.rest
         publisher = RedisPublisher(redis, Keys())
         probe = ConnectionProbe(addresses.database)
@@ -143,8 +142,19 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             probe.check()
             return database_facts(writing)
 
+        metrics = Metrics(
+            engine=reading,
+            redis=redis,
+            keys=Keys(),
+            lease=settings.limits.lease,
+            egresses=settings.egresses,
+            alarms=make_alarms(reading, clients, settings),
+            database_facts=examine_database,
+            every=settings.schedule_every,
+        )
         yield Services(
             catalogue=Catalogue(reading, settings.limits.lease),
+            # Accounts and signing in.
             users=Users(writing),
             sessions=Sessions(reading, writing),
             visits=Visits(reading, writing),
@@ -154,46 +164,39 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             delete_user=partial(delete_user, writing, keep_an_operator=True),
             read_own_data=partial(read_own_data, writing),
             send_mail=None if mail_server is None else partial(send, mail_server),
-            # `window` limits how many queued jobs are kept ready for the workers.
+            can_mail=None if mail_server is None else partial(_can_mail, writing, mail_server),
+            account_mail=AccountMail(writing),
+            second_factors=SecondFactors(writing),
+            address_changes=AddressChanges(writing),
+            # Requesting and tracking ads. `window` limits how many jobs are kept ready for workers.
             checks=PostgresChecks(writing, settings.window),
             content=ContentRequests(
                 writing, publisher, previews=settings.previews, window=settings.window
             ),
             publisher=publisher,
-            suggestions=SuggestionRequests(writing, publisher, window=settings.window),
             watches=Watches(reading, writing),
             lists=Lists(reading, writing),
             imports=BulkChecks(writing, settings.window),
             requesters=PostgresRequesters(reading, writing),
-            alerts=Alerts(writing),
             verdicts=Verdicts(writing),
             subscriptions=Subscriptions(
                 writing, publisher, window=settings.window, networks=settings.private_networks
             ),
-            database_facts=examine_database,
-            read_metrics=Metrics(
-                engine=reading,
-                redis=redis,
-                keys=Keys(),
-                lease=settings.limits.lease,
-                egresses=settings.egresses,
-                alarms=make_alarms(reading, clients, settings),
-                database_facts=examine_database,
-                every=settings.schedule_every,
-            ).text,
-            probe_stream=partial(require_writes, redis, Keys()),
-            account_mail=AccountMail(writing),
-            can_mail=None if mail_server is None else partial(_can_mail, writing, mail_server),
-            console=make_console(settings, reading, writing, clients),
-            write_evidence=partial(write_evidence, reading),
+            suggestions=SuggestionRequests(writing, publisher, window=settings.window),
+            alerts=Alerts(writing),
+            # Reports, secret links and evidence.
             reports=ReportLinks(writing),
-            offer_links=OfferLinks(writing),
-            list_addresses=ListSecretUrls(writing),
-            saved_ads=SavedAds(writing),
             report_choices=ReportChoices(writing),
             logos=Logos(writing),
-            second_factors=SecondFactors(writing),
-            address_changes=AddressChanges(writing),
+            saved_ads=SavedAds(writing),
+            offer_links=OfferLinks(writing),
+            list_addresses=ListSecretUrls(writing),
+            write_evidence=partial(write_evidence, reading),
+            # Operating the site.
+            console=make_console(settings, reading, writing, clients),
             form_responses=FormResponseCache(redis, Keys()),
+            database_facts=examine_database,
+            read_metrics=metrics.text,
+            probe_stream=partial(require_writes, redis, Keys()),
             limiter_storage=addresses.redis,
         )

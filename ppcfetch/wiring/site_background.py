@@ -1,7 +1,8 @@
 """Periodic background tasks that each web process runs in threads, alongside its requests."""
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from datetime import timedelta
 from functools import partial
 
 from ppcfetch.accounts.account_mail import AccountMail
@@ -25,17 +26,19 @@ from ppcfetch.wiring.connections import make_alarms, open_engine, open_redis
 from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.site import SITE_REDIS_TIMEOUT
 
-_ROUNDS_TO_PRUNE = 20
-"""Old mail and unconfirmed accounts are deleted once in this many maintenance rounds.
-
-That is five minutes by default, which is enough for data that is kept for a day or more."""
+_SWEEPS_PER_PRUNE = 20
+"""Five minutes by default, which is often enough for data that is kept for a day or more."""
 
 
 @contextmanager
 def site_background(settings: Settings) -> Iterator[None]:
     """Publish counters, retry account mail, free memory, and check alarms while no worker does."""
-    addresses, every = find_addresses(settings), settings.sweep_every
+    addresses, interval = find_addresses(settings), settings.sweep_every
     with ExitStack() as stack:
+
+        def repeat(name: str, task: Callable[[], None], every: timedelta) -> None:
+            stack.enter_context(repeat_in_background(name, task, every))
+
         application = with_release(SITE_CONNECTION)
         engine = open_engine(stack, addresses.database, application, size=1, ping=False)
         redis = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
@@ -46,23 +49,21 @@ def site_background(settings: Settings) -> Iterator[None]:
             make_alarms(engine, redis, settings),
             watch_database(engine, redis, settings),
             holder=LeaseHolder("site", this_process()),
-            turn=every * SWEEP_LOCK_ROUNDS,
+            turn=interval * SWEEP_LOCK_ROUNDS,
         )
         # Store the settings, so that `ppcfetch doctor` can compare them between processes.
         try_task("settings", partial(record_shared_settings, engine, "the site", settings.shared))
-        stack.enter_context(repeat_in_background("alarms", check_alarms, every))
-        server = settings.mail_server
-        sender = None if server is None else partial(send, server)
-        mail, site_url = AccountMail(engine), settings.links_to
-        stack.enter_context(
-            repeat_in_background("account mail", partial(mail.send_due, sender, site_url), every)
-        )
+        repeat("alarms", check_alarms, interval)
+
+        mail = AccountMail(engine)
+        mail_server = settings.mail_server
+        sender = None if mail_server is None else partial(send, mail_server)
+        repeat("account mail", partial(mail.send_due, sender, settings.links_to), interval)
         # Without a sender, `work` deletes old mail and unconfirmed accounts but sends nothing.
-        prune = partial(mail.work, None, site_url)
-        stack.enter_context(
-            repeat_in_background("old account mail", prune, every * _ROUNDS_TO_PRUNE)
-        )
+        prune = partial(mail.work, send=None, site=settings.links_to)
+        repeat("old account mail", prune, interval * _SWEEPS_PER_PRUNE)
+
         limit_free_memory()
-        stack.enter_context(repeat_in_background("memory", release_memory, RELEASE_EVERY))
+        repeat("memory", release_memory, RELEASE_EVERY)
         stack.enter_context(sharing_counts(redis.rest, Keys()))
         yield

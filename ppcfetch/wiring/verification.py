@@ -77,7 +77,7 @@ class Verifier:
 
     def run(self) -> None:
         """Run the verification that is due, unless requests to the archive are suspended."""
-        due = _due_for_this_worker(self._settings, self._database)
+        due = _find_permitted_verification(self._settings, self._database)
         if due is None:
             return
         with translate_db_errors(), self._database.connect() as connection:
@@ -108,47 +108,46 @@ class Verifier:
         acquire = self._limiters[lane].acquire
         gate = None if lane.is_preview else self._gate
         while not self._stopping.is_set():
-            permit = gate.acquire_without_job(acquire) if gate else acquire(Pool.BULK)
-            if isinstance(permit, Permit):
-                return permit
-            if permit > _MAX_PERMIT_WAIT:
+            permit_or_delay = gate.acquire_without_job(acquire) if gate else acquire(Pool.BULK)
+            if isinstance(permit_or_delay, Permit):
+                return permit_or_delay
+            if permit_or_delay > _MAX_PERMIT_WAIT:
                 break
-            self._clock.sleep(permit.total_seconds())
+            self._clock.sleep(permit_or_delay.total_seconds())
         raise NotYet("not requested: the rate limit allows none at the moment")
 
 
-def _due_for_this_worker(settings: Settings, database: Engine) -> DueVerification | None:
+def _find_permitted_verification(settings: Settings, database: Engine) -> DueVerification | None:
     """Return which verification is due, or None if there is none or this worker must not run it.
 
     Paid providers are skipped, because their searches cost money and their API is documented. So
     are restore rehearsals (drills), and sources that do not match the database.
     """
     source = find_source(settings)
-    if source.is_billed or (due := find_due_verification(database)) is None or is_drill(database):
+    if source.is_billed:
+        return None
+    due = find_due_verification(database)
+    if due is None or is_drill(database):
         return None
     with translate_db_errors(), database.connect() as connection:
         origin = read_origin(connection)
     return due if origin.kind is None or origin.accepts(source) else None
 
 
-def _run_due_probes(due: DueVerification, session: ProbeContext, database: Engine) -> bool:
-    """Run the due probes and store the result. Return True if a single spot check was enough."""
-    if due is DueVerification.TEST_REQUEST and responds_as_expected(session):
+def _run_due_probes(due: DueVerification, session: ProbeContext, database: Engine) -> None:
+    """Run the due probes and store the result. A failed spot check leads to a full verification."""
+    if due is DueVerification.ONE_QUESTION and responds_as_expected(session):
         record_good_response(database)
-        return True
+        return
     probes = verify(session, with_one_search=due is DueVerification.FIRST_PAGE)
     # If even the first probe was inconclusive (`holds` is None), there is nothing to store.
     if probes[0].holds is not None:
         store_verification(database, probes)
-    return False
 
 
 @contextmanager
 def open_session(
-    settings: Settings,
-    journal: Journal,
-    *,
-    limiter: PoliteRateLimiter | None = None,
+    settings: Settings, journal: Journal, *, limiter: PoliteRateLimiter | None = None
 ) -> Iterator[ProbeContext]:
     """Yield the clients for the probes, which record their traffic in `journal`."""
     source = find_source(settings)
@@ -158,20 +157,16 @@ def open_session(
     local_limiter.shared_by(1)
 
     def wait_for_egress() -> str:
-        while not isinstance(permit := local_limiter.acquire(), Permit):
-            clock.sleep(permit.total_seconds())
-        return permit.egress
+        while True:
+            permit_or_delay = local_limiter.acquire()
+            if isinstance(permit_or_delay, Permit):
+                return permit_or_delay.egress
+            clock.sleep(permit_or_delay.total_seconds())
 
     domain = DomainName.parse(settings.archive_control_domain)
     with ExitStack() as stack:
-        yield ProbeContext(
-            open_client(stack, settings, source.address, limiter, connect=journal.connect),
-            stack.enter_context(
-                PreviewClient(
-                    source.preview_address, proxies=settings.parsed_proxies, connect=journal.connect
-                )
-            ),
-            domain,
-            wait_for_egress,
-            source=source,
+        archive = open_client(stack, settings, source.address, limiter, connect=journal.connect)
+        previews = stack.enter_context(
+            PreviewClient(source.preview_address, proxies=settings.ways, connect=journal.connect)
         )
+        yield ProbeContext(archive, previews, domain, take_turn=wait_for_egress, source=source)

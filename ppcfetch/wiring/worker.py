@@ -1,10 +1,8 @@
 """Assemble a worker process: its connections, job handlers and periodic tasks.
 
-`workers.main` calls `open_worker` to get the `WorkerPorts`, the services that the generic worker
-loop runs on. The main kind of job runs a check, which pages through a domain's ads at a *source*
-(Google's archive, a paid provider or the emulator). A *preview* is an ad's picture or script. The
-*gate* decides which job may send the next search, and the *meter* counts billed searches. A *lease*
-is a worker's expiring right to run a job; a *sweep* is its periodic maintenance round.
+`workers.main` calls `open_worker`, and runs the generic worker loop on the services that it yields.
+`build_handlers` supplies the code for each kind of job. The main kind is a check, which pages
+through a domain's ads at the configured source: Google's archive, a paid provider or the emulator.
 """
 
 from collections.abc import Callable, Iterator, Mapping
@@ -90,13 +88,7 @@ from ppcfetch.settings import Settings, why_country_is_unread
 from ppcfetch.watches.schedule import schedule
 from ppcfetch.watches.watches import Watches
 from ppcfetch.wiring.addresses import find_addresses, find_source, is_invented
-from ppcfetch.wiring.connections import (
-    make_alarms,
-    open_client,
-    open_engine,
-    open_redis,
-    pruner,
-)
+from ppcfetch.wiring.connections import make_alarms, open_client, open_engine, open_redis, pruner
 from ppcfetch.wiring.drill import watch_database
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.origin import open_pauses, refuse_mistyped_country, with_database_country
@@ -153,8 +145,10 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
         **_content_handlers(tools, source, archive, access),
     }
     # A database may be restricted to one country, which then applies to every search.
-    in_country = partial(with_database_country, tools.database, archive, tools.clock)
-    handlers = {kind: in_country(handler) for kind, handler in search_handlers.items()}
+    handlers = {
+        kind: with_database_country(tools.database, archive, tools.clock, handler)
+        for kind, handler in search_handlers.items()
+    }
     previews = partial(
         read_previews,
         access=_preview_access(tools, limiters),
@@ -173,7 +167,8 @@ def _require_usable_source(settings: Settings, source: Source) -> None:
             f"`ppcfetch up` uses {source.title}; so that this worker keeps to its plan too, set"
             f" PPCFETCH_SOURCE={source.name}"
         )
-    if unsupported := [code for code in settings.placements if not source.can_search(code)]:
+    unsupported = [code for code in settings.placements if not source.can_search(code)]
+    if unsupported:
         raise ConfigurationError(
             f"PPCFETCH_COUNTRIES: {source.title} cannot search in {', '.join(unsupported)}"
         )
@@ -186,7 +181,7 @@ def _open_archive(
     settings = tools.settings
     gate = _gate(tools) if settings.requests_per_second else None
     default_search_limit = build_pace_limits(settings).ordinary_searches
-    meter = None
+    meter = None  # Counts the searches that a provider bills.
     if source.is_billed:
         meter = Meter(tools.database, default_search_limit, settings.pages_per_day)
     archive = open_client(
@@ -283,19 +278,20 @@ def _limiters(tools: Tools) -> Limiters:
 
 
 def _gate(tools: Tools) -> Gate:
+    """Return the gate, which decides which waiting job may send the next search."""
     return open_gate(
         tools.settings, tools.database, tools.redis, tools.clock, consumer=tools.consumer
     )
 
 
 def _preview_access(tools: Tools, limiters: Limiters) -> PreviewAccess:
-    """Return the client and limiters for previews, whose hosts have their own rate limits."""
+    """Return the client and rate limiters for downloading ads' pictures and scripts (previews)."""
     settings = tools.settings
     source = find_source(settings)
     failures = HostFailures(tools.database, tools.clock)
     client = PreviewClient(
-        source.preview_address and tools.addresses.archive,
-        proxies=settings.parsed_proxies,
+        source.preview_address and tools.addresses.archive,  # None means Google's own hosts.
+        proxies=settings.ways,
         connect=tools.connect,
         on_extra=limiters[Lane.PICTURES].charge,
         pictures=PictureCache(tools.database).get,
@@ -344,11 +340,14 @@ def open_worker(
     addresses, limits, keys = find_addresses(settings), settings.limits, Keys()
     process = this_process(settings.worker_name)
     with ExitStack() as stack:
-        # Connect and validate first. `redis.renewing` is a client reserved for heartbeats, so that
-        # they never wait; `redis.rest` is the general-purpose client.
-        open_pool = partial(
-            _open_pool, stack, addresses.database, process=process, lease=limits.lease
-        )
+
+        def open_pool(application: str, *, size: int, one_plan: bool = False) -> Engine:
+            """Return a pool whose connections show other workers that this process is alive."""
+            url, lease = addresses.database, limits.lease
+            engine = open_engine(stack, url, application, size=size, lease=lease, one_plan=one_plan)
+            hold_presence_lock(engine, process, lease)
+            return engine
+
         engine = open_pool(f"ppcfetch {pool}", size=threads + EXTRA_CONNECTIONS)
         redis = open_redis(stack, addresses.redis, patience=limits.renew)
         _require_healthy_servers(engine, redis)
@@ -356,68 +355,78 @@ def open_worker(
         # Clear an earlier database's marker from Redis now. Otherwise, until the first sweep, the
         # next worker would think that this one belongs to another installation.
         RedisStreamMaintenance(redis.rest, keys).forget_other_epoch(read_epoch(engine))
+
         name = _register_worker(
             stack, engine, redis, pool=pool, settings=settings, threads=threads, process=process
         )
         mark_crashed = _track_crashes(stack, engine, process, pool)
         # Have stored ad texts analysed again, if this release has changed the rules for that.
         queue_outdated(engine)
+
         consumer = name.holder.consumer
         tools = Tools(stack, settings, addresses, engine, redis, SystemClock(), consumer, kinds)
         handlers = make_handlers(tools)
         publish = partial(publish_limits, settings, engine, redis, tools.clock, consumer=consumer)
-        pauses = open_pauses(engine, find_source(settings), publish)
-        open_jobs = partial(
-            PostgresJobs, limits=limits, kinds=kinds, runnable_kinds=handlers.keys()
-        )
-        leasing = open_pool(f"ppcfetch lease {pool}", size=LEASE_CONNECTIONS, one_plan=True)
-        yield WorkerPorts(
-            # Taking jobs, renewing their leases (`heartbeat_jobs`), and acknowledging their
-            # messages.
+        pauses = open_pauses(engine, find_source(settings), on_release=publish)
+
+        # Heartbeats have their own connections (`heartbeat_pool` and `redis.renewing`), so that
+        # they never wait for other work.
+        lease_pool = open_pool(f"ppcfetch lease {pool}", size=LEASE_CONNECTIONS, one_plan=True)
+        heartbeat_pool = open_pool(f"ppcfetch beat {pool}", size=1)
+        job_store = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
+        prune = pruner(engine, settings, skip=_PRUNE_SKIPS).prune
+        ports = WorkerPorts(
             holder=name.holder,
-            name_lock=name,
-            jobs=open_jobs(leasing),
-            presence=PostgresPresence(leasing, limits, sending_kinds={MESSAGE}),
+            name=name,
+            jobs=job_store(lease_pool),
+            presence=PostgresPresence(lease_pool, limits, sending={MESSAGE}),
             signs_of_life=RedisSignsOfLife(redis.renewing, keys),
-            heartbeat_jobs=open_jobs(open_pool(f"ppcfetch beat {pool}", size=1)),
+            heartbeat_jobs=job_store(heartbeat_pool),
             deliveries=RedisDeliveries(
                 redis, keys, pool=pool, consumer=consumer, lease=limits.lease
             ),
             acks=RedisAcknowledger(redis.rest, keys, pool),
             renewing_acks=RedisAcknowledger(redis.renewing, keys, pool),
-            sweep_store=PostgresSweepStore(
-                engine, limits, pruner(engine, settings, skip=_PRUNE_SKIPS).prune, settings.window
-            ),
+            due=PostgresSweepStore(engine, limits, prune, settings.window),
             publisher=RedisPublisher(redis.rest, keys),
             maintenance=RedisStreamMaintenance(redis.rest, keys),
             pauses=pauses,
             handlers=handlers,
             clock=tools.clock,
-            # Periodic tasks; `queue_messages` queues notifications.
-            schedule=_make_scheduler(settings, engine, redis, pauses),
-            queue_messages=partial(queue_due, engine, settings.schedule_every),
-            update_alerts=partial(
-                update_alerts,
-                engine,
-                settings.sweep_every / 4,
-                settings.pages_per_day,
-                searches_names=find_source(settings).offers(Feature.NAME_SEARCH),
-            ),
-            judge_wordings=partial(
-                _derive_events, engine, settings, _chart_sampler(engine, settings)
-            ),
-            check_alarms=_make_monitor(tools),
-            # Wakes the jobs that wait for the rate limit. This is needed even without a limit,
-            # because jobs may still be waiting under an earlier one.
-            wake_next=partial(_gate(tools).wake_next, RedisPublisher(redis.rest, keys)),
-            # Hooks for shutdown, for skipping idle tasks, and for reporting the worker's health.
-            interrupt_waits=tools.stopping.close,
-            idle_tasks=partial(idle_tasks, engine),
-            report_database=watch_database(engine, redis, settings),
-            is_first_start=read_sweeper_lock(engine) is None,
+            hurry=tools.stopping.close,
             record_crash=mark_crashed,
-            try_login=partial(_check_logins, ConnectionProbe(addresses.database), addresses.redis),
         )
+        yield _with_periodic_tasks(ports, tools)
+
+
+def _with_periodic_tasks(ports: WorkerPorts, tools: Tools) -> WorkerPorts:
+    """Add the health checks, and the tasks of the sweep (a worker's periodic maintenance round)."""
+    settings, database, redis = tools.settings, tools.database, tools.redis
+    sampler = None  # Only the demo samples example ads for its chart markers.
+    if settings.has_own_emulator and settings.previews > 0:
+        sampler = ChartSampler(database, previews=settings.previews)
+    return replace(
+        ports,
+        schedule=_make_scheduler(settings, database, redis, ports.pauses),
+        queue_messages=partial(queue_due, database, settings.schedule_every),
+        update_alerts=partial(
+            update_alerts,
+            database,
+            length=settings.sweep_every / 4,
+            pages_per_day=settings.pages_per_day,
+            searches_names=find_source(settings).offers(Feature.NAME_SEARCH),
+        ),
+        judge_wordings=partial(_derive_events, database, settings, sampler),
+        watch=_make_monitor(tools),
+        # Needed even without a rate limit, because jobs may still be waiting under an earlier one.
+        wake_next=partial(_gate(tools).wake_next, RedisPublisher(redis.rest, Keys())),
+        idle_tasks=partial(idle_tasks, database),
+        report_database=watch_database(database, redis, settings),
+        is_first_start=read_sweeper_lock(database) is None,
+        log_in=partial(
+            _check_logins, ConnectionProbe(tools.addresses.database), tools.addresses.redis
+        ),
+    )
 
 
 def _check_logins(database: ConnectionProbe, redis_url: str) -> None:
@@ -426,39 +435,19 @@ def _check_logins(database: ConnectionProbe, redis_url: str) -> None:
     check_redis_login(redis_url)
 
 
-def _open_pool(
-    stack: ExitStack,
-    url: str,
-    application: str,
-    *,
-    process: str,
-    lease: timedelta,
-    size: int,
-    one_plan: bool = False,
-) -> Engine:
-    """Return a pool whose connections each show other workers that this process is alive."""
-    engine = open_engine(stack, url, application, size=size, lease=lease, one_plan=one_plan)
-    hold_presence_lock(engine, process, lease)
-    return engine
-
-
-def _chart_sampler(database: Engine, settings: Settings) -> ChartSampler | None:
-    """Return the sampler of example ads for the demo's chart markers; None outside the demo."""
-    is_wanted = settings.has_own_emulator and settings.previews > 0
-    return ChartSampler(database, previews=settings.previews) if is_wanted else None
-
-
 def _derive_events(database: Engine, settings: Settings, sampler: ChartSampler | None) -> int:
     """Process the follow-up work queued by finished checks, and return how many items were done.
 
-    Each of the four tasks gets a quarter of the sweep interval, and runs even if another fails.
+    Each task gets an equal share of the sweep interval, and runs even if another fails.
     """
-    done, time_limit = 0, settings.sweep_every / 4
     finish = partial(finish_queued, previews=settings.previews, placements=settings.placements)
+    tasks = (finish, count_queued, process_wording_queue, backfill_events)
+    time_limit = settings.sweep_every / len(tasks)
+    done = 0
     with DeferredErrors() as failures:
-        for derive in (finish, count_queued, process_wording_queue, backfill_events):
+        for task in tasks:
             with failures.kept():
-                done += derive(database, time_limit)
+                done += task(database, time_limit)
         if sampler:
             sampler.queue_samples()
     return done
@@ -492,9 +481,9 @@ def _require_healthy_servers(database: Engine, redis: Connections) -> None:
         partial(read_epoch, database),
     )
     faults = [finding for finding in findings if finding.verdict is Severity.BAD]
-    # `away` means that a server is unreachable or refuses writes; `found` describes the fault.
-    if any(fault.away for fault in faults):
-        raise Unavailable("; ".join(fault.found for fault in faults if fault.away))
+    outages = [fault for fault in faults if fault.away]  # Unreachable, or refusing writes.
+    if outages:
+        raise Unavailable("; ".join(outage.found for outage in outages))
     if faults:
         raise ConfigurationError(
             "\n".join(f"{fault.check}: {fault.found} ({fault.advice})" for fault in faults)
