@@ -1,13 +1,12 @@
 """`ppcfetch db`, `backup` and `restore`: migrate, back up and restore the database.
 
-A *drill* is a restore rehearsal: the copy contacts nobody until `db go-live`. After a restore, a
-*notice* lists what the operator must redo. A database holds one *kind* of ads: real, or invented
-for the demo. A *position* is the serial number by which API clients poll for news.
+A *drill* is a rehearsal of a restore: the restored copy contacts nobody until `db go-live`.
 """
 
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import asdict
+from functools import partial
 from pathlib import Path
 from typing import IO, cast
 
@@ -47,7 +46,8 @@ from ppcfetch.wiring.local_stack import running_database
 
 REDIS_RIGHTS = "reset on >PASSWORD ~{ppcfetch}:* +@all -@admin -@dangerous +info"
 """The Redis ACL rules that restrict a user to ppcfetch's keys and to safe commands."""
-_VACUUM_HINT_MIB = 50
+_MIB = 2**20
+_VACUUM_HINT_BYTES = 50 * _MIB
 """If an upgrade grows the database by more than this, the command suggests VACUUM FULL."""
 
 
@@ -70,8 +70,8 @@ def upgrade(*, dry_run: bool, as_json: bool) -> None:
     if dry_run:
         _print_upgrade_plan(old_revision, as_json=as_json)
         return
-    # Show progress only for an older schema, not for an empty or up-to-date database.
-    if old_revision in migrate.revisions()[:-1]:
+    has_older_schema = old_revision in migrate.revisions()[:-1]
+    if has_older_schema:
         _upgrade_with_progress(url)
     else:
         migrate.upgrade(url)
@@ -111,8 +111,8 @@ def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
         if kind is not None:
             set_kind(connection, AdKind(kind))
             record_audit(connection, audit_entry(AuditAction.SET_KIND, reason), f"{kind} ads")
-        # The warning says why workers will not run, such as a source of the other kind.
-        after, warning = read_kind(connection), read_origin(connection).warning
+        after = read_kind(connection)
+        warning = read_origin(connection).warning  # Why workers will not run, if they will not.
     if as_json:
         print_json({"before": before, "kind": after})
     elif after is None:
@@ -142,20 +142,18 @@ def _print_upgrade_plan(revision: str | None, *, as_json: bool) -> None:
 
 
 def _upgrade_with_progress(url: str) -> None:
-    def echo(line: str) -> None:
-        click.echo(line, err=True)
-
-    old_mib, needed_mib = (size_bytes / 2**20 for size_bytes in migrate.disk_space(url))
+    echo = partial(click.echo, err=True)
+    old_size, extra_size = migrate.disk_space(url)
     echo(
-        f"The database takes {old_mib:,.0f} MiB, and the upgrade may need up to"
-        f" {needed_mib:,.0f} MiB more on its disk. Ctrl-C undoes it."
+        f"The database takes {old_size / _MIB:,.0f} MiB, and the upgrade may need up to"
+        f" {extra_size / _MIB:,.0f} MiB more on its disk. Ctrl-C undoes it."
     )
     migrate.upgrade(url, progress=lambda step, steps, title: echo(f"  {step} of {steps}, {title}"))
-    new_mib = migrate.disk_space(url)[0] / 2**20
-    if new_mib > old_mib + _VACUUM_HINT_MIB:
+    new_size, _ = migrate.disk_space(url)
+    if new_size - old_size > _VACUUM_HINT_BYTES:
         echo(
-            f"It now takes {new_mib:,.0f} MiB. New rows reuse the space of old ones; to get it back"
-            " at once, run VACUUM FULL while ppcfetch is stopped."
+            f"It now takes {new_size / _MIB:,.0f} MiB. New rows reuse the space of old ones; to"
+            " get it back at once, run VACUUM FULL while ppcfetch is stopped."
         )
 
 
@@ -210,7 +208,7 @@ def backup(file: Path, *, as_json: bool) -> None:
     else:
         destination = "standard output" if use_stderr else file
         click.echo(
-            f"Wrote {summary.rows:,} rows to {destination} ({size / 2**20:,.1f} MiB).",
+            f"Wrote {summary.rows:,} rows to {destination} ({size / _MIB:,.1f} MiB).",
             err=use_stderr,
         )
 
@@ -218,6 +216,7 @@ def backup(file: Path, *, as_json: bool) -> None:
 def _write_backup(url: str, file: Path) -> tuple[Backup, int]:
     """Write a backup without destroying another; return its metadata and its size in bytes."""
     older = OlderBackup(file)
+    # The callback runs at the end of the block, when `summary` has been assigned.
     with new_file(file, before_replacing=lambda: older.keep_unless_of(summary.epoch)) as out:
         writer = CountingWriter(out)
         summary = back_up(url, cast("IO[bytes]", writer))
@@ -253,25 +252,25 @@ def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bo
         with prefix_errors(file), open_input(file) as content:
             summary = verify(content)
     else:
-        with (
-            running_database(load_settings()) as url,
-            prefix_errors(file),
-            open_input(file) as content,
-        ):
-            action = audit_entry(AuditAction.RESTORE_DRILL if drill else AuditAction.RESTORE, None)
-            summary = restore_from(url, content, as_drill=drill, record=action.record)
-            with translate_db_errors(), maintenance_engine(url).connect() as connection:
-                notice, warning = read_restore_notice(connection), read_origin(connection).warning
+        summary, notice, warning = _restore_file(file, as_drill=drill)
     _print_omitted(summary)
+    contents = f"{summary.rows:,} rows as they were at {summary.made_at}"
     if as_json:
         print_json({"file": str(file), **asdict(summary), "drill": drill, **_notice_fields(notice)})
     elif check:
-        click.echo(
-            f"The backup is intact: {summary.rows:,} rows as they were at {summary.made_at}."
-        )
+        click.echo(f"The backup is intact: {contents}.")
     else:
-        click.echo(f"Restored {summary.rows:,} rows as they were at {summary.made_at}.")
+        click.echo(f"Restored {contents}.")
         _print_notice(notice, warning)
+
+
+def _restore_file(file: Path, *, as_drill: bool) -> tuple[Backup, RestoreNotice | None, str]:
+    """Restore a backup. Return its summary, the operator's checklist, and any source warning."""
+    with running_database(load_settings()) as url, prefix_errors(file), open_input(file) as content:
+        action = audit_entry(AuditAction.RESTORE_DRILL if as_drill else AuditAction.RESTORE, None)
+        summary = restore_from(url, content, as_drill=as_drill, record=action.record)
+        with translate_db_errors(), maintenance_engine(url).connect() as connection:
+            return summary, read_restore_notice(connection), read_origin(connection).warning
 
 
 @db.command("go-live")

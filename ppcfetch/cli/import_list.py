@@ -35,7 +35,6 @@ from ppcfetch.watches.budget.cost import read_cost
 from ppcfetch.wiring.commands import CommandServices, open_commands
 
 MAX_PRINTED_REFUSALS = 20
-"""How many rejected lines are printed without `--json`."""
 EXIT_INTERRUPTED = 130
 _INTERRUPTED = "interrupted"
 
@@ -83,23 +82,23 @@ def import_list(
         # Let the parser look up which domains are already in the database.
         entries.stored = services.imports.stored
         # Entries are parsed in batches, unless a size check or a cost estimate needs them all.
-        all_entries = () if name is None else _read_all(entries)
+        has_list = name is not None
+        all_entries = _read_all(entries) if has_list else ()
         target = _prepare_target(services, name, email, all_entries, role=role, dry_run=dry_run)
         request = BulkRequest(
-            CheckReason.IMPORT,
-            settings.stale_after,
-            target.requester,
-            settings.depth,
+            reason=CheckReason.IMPORT,
+            window=settings.stale_after,
+            requester=target.requester,
+            depth=settings.depth,
             rivals=_rivals_among(all_entries),
         )
-        # There is a quota only if ads come from a paid provider.
-        is_billed = services.catalogue.read(read_quota) is not None
+        is_billed = services.catalogue.read(read_quota) is not None  # Only providers have a quota.
         if is_billed:
             all_entries = all_entries or list(entries)
             _print_cost(services, all_entries, request)
         run_import = partial(
             import_domains,
-            entries if name is None and not is_billed else all_entries,
+            all_entries if has_list or is_billed else entries,
             request,
             imports=services.imports,
             publisher=services.publisher,
@@ -119,7 +118,6 @@ def _print_cost(
 ) -> None:
     """Print what a paid provider of ad data will charge, before anything is queued."""
     domains = {entry.domain for entry in entries if entry.domain}
-    # `window` is how long a domain stays fresh; `depth` is how far back its ads are read.
     cost = services.catalogue.read(read_cost, domains, request.window, request.depth)
     if cost.searches:
         click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
@@ -177,27 +175,29 @@ def _prepare_target(
     account = services.users.by_email(EmailAddress.parse(email))
     if account is None:
         raise PpcFetchError(f"{email} has no account; `ppcfetch user add` creates one")
-    owner = account.user.id
+    owner_id = account.user.id
     domains = list(dict.fromkeys(entry.domain for entry in entries if entry.domain))
     rivals = _rivals_among(entries)
-    existing_id = services.lists.named(owner, name)
-    services.lists.require_room(existing_id, owner, domains)
+    existing_id = services.lists.named(owner_id, name)
+    services.lists.require_room(existing_id, owner_id, domains)
     if dry_run or not domains:
-        return _ImportTarget(list_requester(owner))
-    list_id = existing_id or services.lists.create(owner, name)
+        return _ImportTarget(list_requester(owner_id))
+    list_id = existing_id or services.lists.create(owner_id, name)
 
     def save_batch(batch: Sequence[DomainName]) -> None:
-        services.lists.add(list_id, owner, batch, [domain for domain in batch if domain in rivals])
+        batch_rivals = [domain for domain in batch if domain in rivals]
+        services.lists.add(list_id, owner_id, batch, batch_rivals)
         if role:
-            services.lists.set_role(list_id, owner, batch, Role(role))
+            services.lists.set_role(list_id, owner_id, batch, Role(role))
 
-    return _ImportTarget(list_requester(owner), save_batch)
+    return _ImportTarget(list_requester(owner_id), save_batch)
 
 
 def _rivals_among(entries: Sequence[ListEntry]) -> frozenset[DomainName]:
     """Return the domains that the file labels as a rival and never as a client."""
     clients = {entry.domain for entry in entries if entry.is_rival is False}
-    return frozenset(entry.domain for entry in entries if entry.domain and entry.is_rival) - clients
+    rivals = frozenset(entry.domain for entry in entries if entry.domain and entry.is_rival)
+    return rivals - clients
 
 
 def _read_all(entries: DomainList) -> Sequence[ListEntry]:
@@ -207,16 +207,12 @@ def _read_all(entries: DomainList) -> Sequence[ListEntry]:
         all_entries.append(entry)
         if entry.domain:
             domains.add(entry.domain)
-            _reject_oversized_list(len(domains))
+        if len(domains) > MAX_DOMAINS:
+            raise PpcFetchError(
+                f"a list can have at most {MAX_DOMAINS:,} domains, so nothing was imported:"
+                " split the file into several lists, or leave out --list"
+            )
     return all_entries
-
-
-def _reject_oversized_list(domain_count: int) -> None:
-    if domain_count > MAX_DOMAINS:
-        raise PpcFetchError(
-            f"a list can have at most {MAX_DOMAINS:,} domains, so nothing was imported:"
-            " split the file into several lists, or leave out --list"
-        )
 
 
 def print_parser_notes(entries: DomainList) -> None:
@@ -264,14 +260,14 @@ def _no_domains_message(file: Path, entries: DomainList) -> str:
 
 def _print_report(
     report: ImportResult,
-    stopped: str | None,
+    stop_reason: str | None,
     entries: DomainList,
     *,
     dry_run: bool,
     as_json: bool,
 ) -> None:
     """Print the counts, the rejected lines and, after an interruption, the line to resume at."""
-    next_line = report.lines + 1 if stopped else None
+    next_line = report.lines + 1 if stop_reason else None
     if as_json:
         refused = [{"line": entry.line, "reason": entry.reason} for entry in report.refused]
         details = {
@@ -282,24 +278,23 @@ def _print_report(
             "columns": [asdict(column) for column in entries.columns],
             "notes": entries.notes,
         }
-        print_json({**asdict(report), **details, "stopped": stopped, "continue_at": next_line})
+        print_json({**asdict(report), **details, "stopped": stop_reason, "continue_at": next_line})
         return
     print_parser_notes(entries)
     for entry in report.refused[:MAX_PRINTED_REFUSALS]:
         click.echo(f"line {entry.line:,}: {entry.reason}", err=True)
-    if report.refusals > MAX_PRINTED_REFUSALS:
-        click.echo(
-            f"and {report.refusals - MAX_PRINTED_REFUSALS:,} more; --json lists them", err=True
-        )
-    if report.valid or stopped:
+    unprinted_count = report.refusals - MAX_PRINTED_REFUSALS
+    if unprinted_count > 0:
+        click.echo(f"and {unprinted_count:,} more; --json lists them", err=True)
+    if report.valid or stop_reason:
         verb = "would be requested" if dry_run else "requested"
         click.echo(
             f"{report.asked:,} {verb}; {report.fresh:,} fresh, {report.active:,} being fetched,"
             f" {report.duplicate:,} repeated in the list, {report.refusals:,} refused"
         )
-    if stopped:
+    if stop_reason:
         click.echo(
-            f"Stopped before line {next_line:,}: {stopped}. To continue there, run the same command"
-            " again: it skips what has been requested.",
+            f"Stopped before line {next_line:,}: {stop_reason}. To continue there, run the same"
+            " command again: it skips what has been requested.",
             err=True,
         )

@@ -26,7 +26,7 @@ class OlderBackup:
     """The file, if any, that has the name of a new backup."""
 
     def __init__(self, path: Path) -> None:
-        """Read the file. Raises: OSError; PpcFetchError if it holds something else."""
+        """Read the file. Raises: OSError; PpcFetchError if it has content but is no backup."""
         self._path = Path(os.path.realpath(path))
         self._epoch: str | None = None
         self._modified_ns: int | None = None
@@ -53,7 +53,7 @@ class OlderBackup:
 
 
 def _read_epoch(file: IO[bytes]) -> str | None:
-    """Return the epoch of an intact backup, or None if it has none, or is damaged or unpacked.
+    """Return a backup's epoch; None if the backup has none, or is damaged or uncompressed.
 
     Raises: PpcFetchError if the file is certainly no backup.
     """

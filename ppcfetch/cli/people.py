@@ -8,6 +8,7 @@ import os
 import sys
 from dataclasses import asdict
 from datetime import timedelta
+from functools import partial
 
 import click
 
@@ -25,13 +26,7 @@ from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.users import EmailAddress, User, UserAccount
-from ppcfetch.cli.terminal import (
-    audit_entry,
-    json_option,
-    print_json,
-    print_rows,
-    reason_option,
-)
+from ppcfetch.cli.terminal import audit_entry, json_option, print_json, print_rows, reason_option
 from ppcfetch.errors import NotFound
 from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.audit import AuditAction
@@ -39,6 +34,16 @@ from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import is_local_link
 from ppcfetch.wiring.commands import CommandServices, open_commands
+
+CHANGE_CONFIRMATIONS = {
+    AuditAction.MAKE_OPERATOR: ("is an operator", {"operator": True}),
+    AuditAction.REMOVE_OPERATOR: ("is not an operator", {"operator": False}),
+    AuditAction.MAKE_COLLEAGUE: ("is a colleague", {"colleague": True}),
+    AuditAction.REMOVE_COLLEAGUE: ("is not a colleague", {"colleague": False}),
+    AuditAction.DISABLE_USER: ("is disabled and was signed out", {"disabled": True}),
+    AuditAction.ENABLE_USER: ("can sign in", {"disabled": False}),
+}
+"""Maps each account change to its confirmation text and its JSON fields."""
 
 link_option = click.option(
     "--link", is_flag=True, help="Do not ask for a password; print a link that sets it."
@@ -83,14 +88,7 @@ def list_users(*, as_json: bool) -> None:
 @click.option("--colleague", is_flag=True, help="Let the user edit the team's lists.")
 @link_option
 @json_option
-def add(
-    email: str,
-    *,
-    operator: bool,
-    link: bool,
-    as_json: bool,
-    colleague: bool = False,
-) -> None:
+def add(email: str, *, operator: bool, colleague: bool, link: bool, as_json: bool) -> None:
     """Create an account for EMAIL.
 
     You are asked for a password. If you give none, the command prints a link with which the user
@@ -116,7 +114,8 @@ def add(
     if as_json:
         print_json({"id": added.id, "email": added.email, "operator": added.operator, "link": url})
         return
-    click.echo(f"{added.email} has an account{' and is an operator' if added.operator else ''}.")
+    role = " and is an operator" if added.operator else ""
+    click.echo(f"{added.email} has an account{role}.")
     _print_link(url, INVITATION_TTL)
 
 
@@ -276,17 +275,6 @@ def _require_account(services: CommandServices, email: str) -> UserAccount:
     return account
 
 
-CHANGE_CONFIRMATIONS = {
-    AuditAction.MAKE_OPERATOR: ("is an operator", {"operator": True}),
-    AuditAction.REMOVE_OPERATOR: ("is not an operator", {"operator": False}),
-    AuditAction.MAKE_COLLEAGUE: ("is a colleague", {"colleague": True}),
-    AuditAction.REMOVE_COLLEAGUE: ("is not a colleague", {"colleague": False}),
-    AuditAction.DISABLE_USER: ("is disabled and was signed out", {"disabled": True}),
-    AuditAction.ENABLE_USER: ("can sign in", {"disabled": False}),
-}
-"""Maps each account change to its confirmation text and its JSON fields."""
-
-
 def _apply_change(email: str, action: AuditAction, reason: str | None, *, as_json: bool) -> None:
     address = EmailAddress.parse(email)
     with open_commands(load_settings()) as services:
@@ -310,9 +298,7 @@ def _ask_for_password() -> str | None:
         "Password (leave empty for a link)", default="", hide_input=True, show_default=False
     )
     if password:
-        click.prompt(
-            "Repeat it", hide_input=True, value_proc=lambda again: _require_match(password, again)
-        )
+        click.prompt("Repeat it", hide_input=True, value_proc=partial(_require_match, password))
     return password or None
 
 

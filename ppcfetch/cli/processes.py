@@ -7,11 +7,12 @@ with OCR, so that they can be searched and compared.
 import os
 import signal
 import sys
-from contextlib import ExitStack, closing
+from contextlib import closing
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
 from threading import Event
+from typing import TYPE_CHECKING
 
 import click
 import structlog
@@ -31,13 +32,17 @@ from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import any_host_warning, find_addresses, may_transcribe, secret_key
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
+if TYPE_CHECKING:
+    from ppcfetch.infrastructure.database.engine import Engine
+
 NICENESS = 10
 _DISABLED_MESSAGE = "PPCFETCH_TRANSCRIBE is false, so pictures are not read"
 
 install_ocr_option = click.option(
     "--install-ocr",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    callback=lambda _context, _option, lock: lock if has_rapid_wheels() else None,
+    # Ignore the option on a platform for which RapidOCR has no packages.
+    callback=lambda _context, _option, lock_file: lock_file if has_rapid_wheels() else None,
     help="Lock file from which to install RapidOCR, if there is no other OCR engine.",
 )
 
@@ -96,18 +101,14 @@ def transcribe(
     Some characters will be misread; use --sample to judge the accuracy.
     """
     if idle_if_off and not may_transcribe(load_settings()):
-        signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-        click.echo(_DISABLED_MESSAGE, err=True)
-        signal.pause()
+        _idle_until_sigterm()
     if install_ocr is None and (missing := ocr_install_advice()):
         raise ConfigurationError(missing)
-    from ppcfetch.ad_content.reader_process import ReaderProcess
-    from ppcfetch.ad_content.transcribe import read_sample, sending_heartbeats, transcribe_all
-    from ppcfetch.archive.content import Words
+    # Imports are late in this module, because `ppcfetch up` loads it and must stay small.
+    from ppcfetch.ad_content.transcribe import sending_heartbeats
     from ppcfetch.infrastructure.database.engine import make_engine
     from ppcfetch.infrastructure.database.releases import with_release
     from ppcfetch.operations.running_releases import TRANSCRIBER_CONNECTION
-    from workers.signals import on_signals
 
     settings = load_settings()
     if sample is None:
@@ -115,29 +116,50 @@ def transcribe(
             raise ConfigurationError(_DISABLED_MESSAGE)
         logs.configure()
         os.nice(NICENESS)
-    if rapid_models := settings.rapidocr_models_dir:
-        rapid_model_files(rapid_models)  # Fail now, since RapidOCR may be loaded much later.
+    models_dir = settings.rapidocr_models_dir
+    if models_dir:
+        rapid_model_files(models_dir)  # Fail now, since RapidOCR may be loaded much later.
     os.environ.setdefault("OMP_THREAD_LIMIT", "1")
-    with ExitStack() as stack:
-        database_url = find_addresses(settings).database
-        application = with_release(TRANSCRIBER_CONNECTION)
-        engine = make_engine(database_url, application=application, pool_size=1, ping=False)
-        stack.callback(engine.dispose)
+    database_url = find_addresses(settings).database
+    application = with_release(TRANSCRIBER_CONNECTION)
+    engine = make_engine(database_url, application=application, pool_size=1, ping=False)
+    try:
         if install_ocr is not None:
-            ensure_engine(
-                install_ocr, partial(sending_heartbeats, engine, "RapidOCR (being installed)")
-            )
-        if sample is not None:
-            from ppcfetch.ad_content.screenshots import PictureReader
+            heartbeats = partial(sending_heartbeats, engine, "RapidOCR (being installed)")
+            ensure_engine(install_ocr, heartbeats)
+        if sample is None:
+            _transcribe_until_stopped(engine, models_dir)
+        else:
+            _print_sample(engine, models_dir, sample, as_json=as_json)
+    finally:
+        engine.dispose()
 
-            read_picture = stack.enter_context(PictureReader(rapid_models=rapid_models)).read
-            rows = [asdict(words or Words()) for words in read_sample(engine, read_picture, sample)]
-            empty = "There are no pictures of text ads yet."
-            print_rows(rows, as_json=as_json, title="Words in pictures", empty=empty)
-            return
-        stopping = Event()  # Handle signals first, or an early one would orphan the OCR process.
-        on_signals((signal.SIGTERM, signal.SIGINT), stopping.set)
-        reader = stack.enter_context(closing(ReaderProcess(rapid_models=rapid_models)))
+
+def _idle_until_sigterm() -> None:
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    click.echo(_DISABLED_MESSAGE, err=True)
+    signal.pause()
+
+
+def _print_sample(engine: "Engine", models_dir: Path | None, count: int, *, as_json: bool) -> None:
+    from ppcfetch.ad_content.screenshots import PictureReader
+    from ppcfetch.ad_content.transcribe import read_sample
+    from ppcfetch.archive.content import Words
+
+    with PictureReader(rapid_models=models_dir) as reader:
+        rows = [asdict(words or Words()) for words in read_sample(engine, reader.read, count)]
+        empty = "There are no pictures of text ads yet."
+        print_rows(rows, as_json=as_json, title="Words in pictures", empty=empty)
+
+
+def _transcribe_until_stopped(engine: "Engine", models_dir: Path | None) -> None:
+    from ppcfetch.ad_content.reader_process import ReaderProcess
+    from ppcfetch.ad_content.transcribe import transcribe_all
+    from workers.signals import on_signals
+
+    stopping = Event()  # Handle signals first, or an early one would orphan the OCR process.
+    on_signals((signal.SIGTERM, signal.SIGINT), stopping.set)
+    with closing(ReaderProcess(rapid_models=models_dir)) as reader:
         transcribe_all(
             engine,
             reader.transcribe,

@@ -65,8 +65,10 @@ def show(
         raise click.UsageError("name a domain, or use --from FILE or --all")
     targets = [parse_target(domain) for domain in domains]
     with open_commands(load_settings()) as services:
-        targets += _domains_in_file(file, services.imports.stored)
-        rows = list(_domain_rows(services.catalogue, None if every else targets))
+        if file is not None:
+            targets += _domains_in_file(file, services.imports.stored)
+        catalogue = services.catalogue
+        rows = list(_all_overviews(catalogue) if every else _overviews_of(catalogue, targets))
     if as_csv:
         writer = csv.writer(sys.stdout)
         writer.writerow(OVERVIEW_COLUMNS)
@@ -183,15 +185,13 @@ def _table_row(row: DomainOverview) -> dict[str, object]:
         "new": cell(row.new),
         "gone_quiet": None if extent.may_lack_running_ads else cell(row.gone_quiet),
         "ads": cell(row.ads),
-        "advertisers": row.advertisers and advertisers,
-        "checked": row.checked_at and f"{row.checked_at:%Y-%m-%d}",
+        "advertisers": advertisers if row.advertisers else row.advertisers,
+        "checked": f"{row.checked_at:%Y-%m-%d}" if row.checked_at else None,
     }
 
 
-def _domains_in_file(file: Path | None, find_stored: Stored) -> Iterator[DomainName]:
+def _domains_in_file(file: Path, find_stored: Stored) -> Iterator[DomainName]:
     """Yield the domains in a file, and report invalid lines on standard error."""
-    if file is None:
-        return
     with open_domain_file(file) as entries:
         entries.stored = find_stored
         for entry in entries:
@@ -202,16 +202,14 @@ def _domains_in_file(file: Path | None, find_stored: Stored) -> Iterator[DomainN
         print_parser_notes(entries)
 
 
-def _domain_rows(
-    catalogue: Catalogue, domains: Sequence[DomainName] | None
-) -> Iterator[DomainOverview]:
-    """Yield the statistics of `domains`, or of all checked domains if None, querying in batches."""
-    if domains is not None:
-        remaining = iter(dict.fromkeys(domains))
-        while batch := list(islice(remaining, OVERVIEW_BATCH_SIZE)):
-            yield from catalogue.read(read_domain_overviews, batch)
-        return
+def _overviews_of(catalogue: Catalogue, domains: Sequence[DomainName]) -> Iterator[DomainOverview]:
+    remaining = iter(dict.fromkeys(domains))
+    while batch := list(islice(remaining, OVERVIEW_BATCH_SIZE)):
+        yield from catalogue.read(read_domain_overviews, batch)
+
+
+def _all_overviews(catalogue: Catalogue) -> Iterator[DomainOverview]:
     last_name = ""
-    while stored := catalogue.read(checked_domains, last_name):
-        yield from catalogue.read(read_domain_overviews, stored)
-        last_name = stored[-1].name
+    while batch := catalogue.read(checked_domains, last_name):
+        yield from catalogue.read(read_domain_overviews, batch)
+        last_name = batch[-1].name

@@ -106,11 +106,10 @@ def print_rows(
     """Print rows with identical keys as JSON or a table. An empty table prints `empty` instead."""
     if as_json:
         print_json(rows)
-        return
-    if not rows:
+    elif rows:
+        console().print(_build_table(rows, title))
+    else:
         click.echo(empty)
-        return
-    console().print(_build_table(rows, title))
 
 
 def print_wide_rows(

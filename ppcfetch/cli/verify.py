@@ -1,8 +1,6 @@
 """`ppcfetch archive verify`: test whether Google's ad archive still responds as expected.
 
-`ppcfetch.archive.verify` runs the probes, and this module prints and stores their results. A
-probe's `holds` is True if it passed, False if it failed and None if it was inconclusive.
-`session.refusal` is an error, such as a block, that ended the run early.
+`ppcfetch.archive.verify` runs the probes, and this module prints and stores their results.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -44,13 +42,19 @@ def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
         print_json([asdict(probe) for probe in probes])
     else:
         _print_table(probes, settings.archive_control_domain)
-    is_as_expected = all(probe.holds is not False for probe in probes)
     for line in _explain_failures(session, probes):
         click.echo(line, err=as_json)
+    has_failures = bool(_failed_probes(probes))
+    is_complete = not session.refusal  # A refusal, such as a block, ends the run early.
     # An incomplete run without failures must not clear an alarm about the probes it skipped.
-    if not (session.refusal and is_as_expected):
+    if is_complete or has_failures:
         _store_result(settings, session.source, probes)
-    return is_as_expected and not (session.refusal or session.control_problem)
+    return is_complete and not has_failures and not session.control_problem
+
+
+def _failed_probes(probes: Sequence[ProbeResult]) -> list[ProbeResult]:
+    """Return the probes that failed. An inconclusive probe, whose `holds` is None, has not."""
+    return [probe for probe in probes if probe.holds is False]
 
 
 def _save(contents_by_name: Mapping[str, bytes], folder: Path) -> None:
@@ -65,8 +69,7 @@ def _save(contents_by_name: Mapping[str, bytes], folder: Path) -> None:
 
 def _explain_failures(session: ProbeContext, probes: Sequence[ProbeResult]) -> Iterator[str]:
     """Yield why the verification has stopped, and the advice for each cause of a failure."""
-    failures = [probe.found for probe in probes if probe.holds is False]
-    all_advice = [advice_for(failure) or Advice.UNREADABLE for failure in failures]
+    all_advice = [advice_for(probe.found) or Advice.UNREADABLE for probe in _failed_probes(probes)]
     if session.control_problem:
         yield f"Verified in all countries, because {session.control_problem}."
         all_advice.append(Advice.CONTROL)
@@ -92,9 +95,8 @@ def _print_table(probes: Sequence[ProbeResult], domain: str) -> None:
         for probe in probes
     ]
     print_rows(rows, as_json=False, title=f"What the archive answers about {domain}", empty="")
-    for probe in probes:
-        if probe.holds is False:
-            click.echo(f"{probe.name}: {probe.breaks}")
+    for probe in _failed_probes(probes):
+        click.echo(f"{probe.name}: {probe.breaks}")
 
 
 def _store_result(settings: Settings, source: Source, probes: Sequence[ProbeResult]) -> None:

@@ -112,7 +112,7 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
     control_domain = DomainName.parse(settings.archive_control_domain)
     make_client = partial(
         _client_factory(settings, url, pay),
-        proxies=settings.ways,
+        proxies=settings.parsed_proxies,
         control=control_domain,
         control_history=control_history,
         only_country=settings.only_country,
@@ -174,7 +174,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
         patience=settings.limits.lease,
         # A copy that was restored as a rehearsal (a drill) must not notify anybody.
         post=(lambda news: not is_drill(engine) and post(news)) if post else None,
-        quiet=partial(skippable_alarms, engine),  # Names the alarms that need no test now.
+        skippable=partial(skippable_alarms, engine),
     )
 
 

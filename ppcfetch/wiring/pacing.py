@@ -77,7 +77,7 @@ def _first_block_cooldown(settings: Settings) -> timedelta | None:
     if settings.block_rest_minutes is not None:
         return timedelta(minutes=settings.block_rest_minutes)
     # "Cautious" means that the archive may be Google's own and no rate is configured.
-    if settings.is_cautious or (settings.source_address and not is_invented(settings)):
+    if settings.uses_cautious_rate or (settings.source_address and not is_invented(settings)):
         return FIRST_BLOCK_COOLDOWN
     return None
 
@@ -190,6 +190,6 @@ def _bucket_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRul
         if settings.previews_per_second is not None:
             return replace(rules, burst=PICTURE_BURST)
         return replace(rules, burst=PICTURE_BURST, reserve=PICTURE_RESERVE, starts_full=True)
-    if settings.is_cautious:
+    if settings.uses_cautious_rate:
         return replace(rules, burst=SEARCH_BURST, reserve=SEARCH_RESERVE, starts_full=True)
     return replace(rules, starts_full=(limits.rates[lane] or 0) >= FULL_BUCKET_RATE)

@@ -136,7 +136,7 @@ def _find_permitted_verification(settings: Settings, database: Engine) -> DueVer
 
 def _run_due_probes(due: DueVerification, session: ProbeContext, database: Engine) -> None:
     """Run the due probes and store the result. A failed spot check leads to a full verification."""
-    if due is DueVerification.ONE_QUESTION and responds_as_expected(session):
+    if due is DueVerification.TEST_REQUEST and responds_as_expected(session):
         record_good_response(database)
         return
     probes = verify(session, with_one_search=due is DueVerification.FIRST_PAGE)
@@ -167,6 +167,8 @@ def open_session(
     with ExitStack() as stack:
         archive = open_client(stack, settings, source.address, limiter, connect=journal.connect)
         previews = stack.enter_context(
-            PreviewClient(source.preview_address, proxies=settings.ways, connect=journal.connect)
+            PreviewClient(
+                source.preview_address, proxies=settings.parsed_proxies, connect=journal.connect
+            )
         )
         yield ProbeContext(archive, previews, domain, take_turn=wait_for_egress, source=source)

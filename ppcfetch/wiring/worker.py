@@ -291,7 +291,7 @@ def _preview_access(tools: Tools, limiters: Limiters) -> PreviewAccess:
     failures = HostFailures(tools.database, tools.clock)
     client = PreviewClient(
         source.preview_address and tools.addresses.archive,  # None means Google's own hosts.
-        proxies=settings.ways,
+        proxies=settings.parsed_proxies,
         connect=tools.connect,
         on_extra=limiters[Lane.PICTURES].charge,
         pictures=PictureCache(tools.database).get,
@@ -373,13 +373,15 @@ def open_worker(
         # they never wait for other work.
         lease_pool = open_pool(f"ppcfetch lease {pool}", size=LEASE_CONNECTIONS, one_plan=True)
         heartbeat_pool = open_pool(f"ppcfetch beat {pool}", size=1)
-        job_store = partial(PostgresJobs, limits=limits, kinds=kinds, runs=handlers.keys())
+        job_store = partial(
+            PostgresJobs, limits=limits, kinds=kinds, runnable_kinds=handlers.keys()
+        )
         prune = pruner(engine, settings, skip=_PRUNE_SKIPS).prune
         ports = WorkerPorts(
             holder=name.holder,
-            name=name,
+            name_lock=name,
             jobs=job_store(lease_pool),
-            presence=PostgresPresence(lease_pool, limits, sending={MESSAGE}),
+            presence=PostgresPresence(lease_pool, limits, sending_kinds={MESSAGE}),
             signs_of_life=RedisSignsOfLife(redis.renewing, keys),
             heartbeat_jobs=job_store(heartbeat_pool),
             deliveries=RedisDeliveries(
@@ -387,13 +389,13 @@ def open_worker(
             ),
             acks=RedisAcknowledger(redis.rest, keys, pool),
             renewing_acks=RedisAcknowledger(redis.renewing, keys, pool),
-            due=PostgresSweepStore(engine, limits, prune, settings.window),
+            sweep_store=PostgresSweepStore(engine, limits, prune, settings.window),
             publisher=RedisPublisher(redis.rest, keys),
             maintenance=RedisStreamMaintenance(redis.rest, keys),
             pauses=pauses,
             handlers=handlers,
             clock=tools.clock,
-            hurry=tools.stopping.close,
+            interrupt_waits=tools.stopping.close,
             record_crash=mark_crashed,
         )
         yield _with_periodic_tasks(ports, tools)
@@ -417,13 +419,13 @@ def _with_periodic_tasks(ports: WorkerPorts, tools: Tools) -> WorkerPorts:
             searches_names=find_source(settings).offers(Feature.NAME_SEARCH),
         ),
         judge_wordings=partial(_derive_events, database, settings, sampler),
-        watch=_make_monitor(tools),
+        check_alarms=_make_monitor(tools),
         # Needed even without a rate limit, because jobs may still be waiting under an earlier one.
         wake_next=partial(_gate(tools).wake_next, RedisPublisher(redis.rest, Keys())),
         idle_tasks=partial(idle_tasks, database),
         report_database=watch_database(database, redis, settings),
         is_first_start=read_sweeper_lock(database) is None,
-        log_in=partial(
+        try_login=partial(
             _check_logins, ConnectionProbe(tools.addresses.database), tools.addresses.redis
         ),
     )

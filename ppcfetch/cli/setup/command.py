@@ -107,16 +107,16 @@ def _warn_of_overrides(questions: Questions, environment: Mapping[str, str]) -> 
 
 def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack) -> None:
     """Ask all the questions, and only then write the database and the settings file."""
-    # Restore the Ctrl-C handler at the end; it is disabled below.
+    # Saving disables the Ctrl-C handler, so restore it at the end.
     stack.callback(signal.signal, signal.SIGINT, signal.getsignal(signal.SIGINT))
     _choose_data_dir(questions)
     settings = questions.settings()
     # Open the database lazily, so that an aborted setup does not create an embedded one.
     open_database = cache(partial(_open_database, stack, settings))
     is_new = settings.database_url is None and not (settings.data_dir / "postgres").exists()
+    # `engine` is None if there is no schema yet.
     engine = None if is_new else _engine_if_migrated(*open_database())
-    # `engine` is None if there is no schema yet. A drill is a backup restored as a rehearsal.
-    if engine is not None and is_drill(engine):
+    if engine is not None and is_drill(engine):  # A backup that was restored as a rehearsal.
         raise NotAllowedNow(
             "this database is a copy for a drill, and setup would try the source and the mail"
             " server: run `ppcfetch db go-live` first, or choose another database"
@@ -128,16 +128,14 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
     operator = first_operator(engine, other_than=DEMO_EMAIL) if engine else None
     address, password = questions.ask_for_account(operator, partial(_has_account, engine))
     questions.ask_for_mail(address)
+
     # Ignore Ctrl-C for a few seconds, so that the account is not saved without the settings.
     signal.signal(signal.SIGINT, lambda *_: None)
     click.echo("\nSaving …")
     url, database = open_database()
     if engine is None:
         migrate.upgrade(url)
-    country = questions.answers["only_country"]
-    with translate_db_errors(), database.begin() as connection:
-        # `choose_country` returns the country in effect, which differs if it is already final.
-        require_same_country(choose_country(connection, country, replaces=True), country)
+    _save_country(database, questions.answers["only_country"])
     if questions.old_address:
         _change_address(database, EmailAddress(questions.old_address), address)
     action = audit_entry(AuditAction.ADD_USER, "ppcfetch setup")
@@ -146,6 +144,13 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
         (settings.data_dir / DEMO_LOGIN).unlink(missing_ok=True)
         click.echo(f"Your data is in {settings.data_dir}.")
     env_file.save(questions.answers)
+
+
+def _save_country(database: Engine, country: str | None) -> None:
+    """Store the country. Raises: ConfigurationError if another country is already final."""
+    with translate_db_errors(), database.begin() as connection:
+        country_in_effect = choose_country(connection, country, replaces=True)
+        require_same_country(country_in_effect, country)
 
 
 def _change_address(database: Engine, old: EmailAddress, new: EmailAddress) -> None:
@@ -214,7 +219,7 @@ def _has_account(engine: Engine | None, address: EmailAddress) -> bool:
     """Return whether the account exists. Raises: NotAllowedNow if it is the demo's or disabled."""
     if address.text == DEMO_EMAIL:
         raise NotAllowedNow("That is the demo's address; please give your own.")
-    account = engine and Users(engine).by_email(address)
+    account = Users(engine).by_email(address) if engine else None
     if account and account.is_disabled:
         raise NotAllowedNow(f"{address.text} is disabled; `ppcfetch user enable` undoes that.")
     return account is not None

@@ -164,33 +164,38 @@ class Questions:
         name = (given.get("source") or self._ask(question, "--source", default)).strip().lower()
         if name not in REAL_SOURCES:  # Do not echo the value: it may be an API key.
             raise ConfigurationError(f"The source must be one of {', '.join(REAL_SOURCES)}.")
-        key = None
-        if SOURCES[name].is_billed:
-            # One provider's key must never be sent to another.
-            old_key = self.saved.get("source_key") if saved_source in {name, ""} else None
-            question = f"API key of your {SOURCES[name].title} account"
-            key = given.get("source_key") or self._ask_secret(
-                question, "PPCFETCH_SOURCE_KEY", old_key
-            )
-            if not key.strip():
-                raise ConfigurationError(f"{SOURCES[name].title} needs a key, and none was given.")
-        trial = {"source": name, "source_key": key and key.strip()}
-        trial["source_url"] = self._current_value("source_url")
+        key = self._ask_for_key(given, name, saved_source) if SOURCES[name].is_billed else None
+        trial = {"source": name, "source_key": key, "source_url": self._current_value("source_url")}
         for setting in _UNASKED_SOURCE_SETTINGS:
             if setting in self.given:
                 trial[setting] = self.given[setting]
+        self._test_source(trial)
+        self.answers |= trial
+
+    def _ask_for_key(self, given: Mapping[str, str], source: str, saved_source: str) -> str:
+        title = SOURCES[source].title
+        # One provider's key must never be sent to another.
+        saved_key = self.saved.get("source_key") if saved_source in {source, ""} else None
+        question = f"API key of your {title} account"
+        key = given.get("source_key") or self._ask_secret(
+            question, "PPCFETCH_SOURCE_KEY", saved_key
+        )
+        if not key.strip():
+            raise ConfigurationError(f"{title} needs a key, and none was given.")
+        return key.strip()
+
+    def _test_source(self, trial: Mapping[str, str | None]) -> None:
+        """Contact the source. A temporary outage is tolerated if its settings are unchanged."""
         settings = self.settings(**trial)
         try:
             click.echo(_contact_source(settings))
         except PpcFetchError as error:
             if advice := advice_for(error):
                 error.args = (f"{str(error).rstrip('.')}. {advice.sentence}",)
-            # Tolerate a temporary outage if the source's settings are unchanged.
             is_temporary = isinstance(error, ArchiveUnavailable | ArchiveBlocked | ArchiveThrottled)
             if not (is_temporary and self._is_saved(trial)):
                 raise
             click.echo(f"The source stays, but does not answer now: {printable(error)}", err=True)
-        self.answers |= trial
 
     def _try_mail(self, given: Mapping[str, str], email: EmailAddress) -> None:
         url, sender = given.get("mail_url"), given.get("mail_from")
@@ -204,12 +209,7 @@ class Questions:
         default = self.saved.get("mail_from", email.text)
         sender = sender or self._ask("Send mail from", "--mail-from", default)
         trial = {"mail_url": url, "mail_from": sender}
-        # Whoever first sets up mail receives the alarms. Alarms turned off later stay off.
-        alarms = self._current_value("alarm_mail") or (None if saved_url else email.text)
-        # If the alarms went to the user's former address, they follow it to the new one.
-        if alarms and alarms == self.old_address:
-            alarms = email.text
-        alarm_setting = {"alarm_mail": alarms}
+        alarm_setting = {"alarm_mail": self._alarm_recipient(email)}
         current = self.settings()
         if current.mail_needs_site_url:
             question = "Address of the site, for links in mail"
@@ -223,6 +223,14 @@ class Questions:
             click.echo(f"Alarms go to {settings.alarm_mail} (PPCFETCH_ALARM_MAIL).")
         self.answers |= trial | alarm_setting
 
+    def _alarm_recipient(self, email: EmailAddress) -> str | None:
+        recipient = self._current_value("alarm_mail")
+        if not recipient:
+            # Whoever first sets up mail receives the alarms. Alarms turned off later stay off.
+            return None if self.saved.get("mail_url") else email.text
+        # If the alarms went to the user's former address, they follow it to the new one.
+        return email.text if recipient == self.old_address else recipient
+
     def _ask_for_mail_url(self, saved_url: str | None, email: EmailAddress) -> str:
         """Prompt for server, user name and password. Return an SMTP URL, or `_NO_MAIL`."""
         try:
@@ -234,13 +242,7 @@ class Questions:
         server = self._ask(question, "PPCFETCH_MAIL_URL", self._typed_server or old_server)
         if server.lower() == _NO_MAIL:
             return _NO_MAIL
-        if "@" in server or "/" in server:
-            raise ConfigurationError("Give only the mail server's name, and perhaps its port.")
-        try:
-            # Only validate the host and port; the sender is a placeholder.
-            MailServer.parse(f"smtp://{server}", "any@mail.example")
-        except ValueError:
-            raise ConfigurationError("Give a name, and after a colon a port up to 65535.") from None
+        _validate_mail_server(server)
         if server != self._typed_server:
             self._typed_user = None
         self._typed_server = server  # The default for a retry, so Enter keeps mail on.
@@ -306,6 +308,16 @@ class Questions:
 
     def _is_saved(self, trial: Mapping[str, str | None]) -> bool:
         return all(self.saved.get(name) == value for name, value in trial.items())
+
+
+def _validate_mail_server(server: str) -> None:
+    if "@" in server or "/" in server:
+        raise ConfigurationError("Give only the mail server's name, and perhaps its port.")
+    try:
+        # Only validate the host and port; the sender is a placeholder.
+        MailServer.parse(f"smtp://{server}", "any@mail.example")
+    except ValueError:
+        raise ConfigurationError("Give a name, and after a colon a port up to 65535.") from None
 
 
 def _contact_source(settings: Settings) -> str:
