@@ -62,7 +62,7 @@ class RoleReader:
         """The first line of a section of rivals that has just ended."""
         self._last_line = 0
         self._spacing = 1
-        """The latest gap between lines with domains: 2 in a double-spaced e-mail."""
+        """The gap above the latest line that inherited its role: 2 in a double-spaced e-mail."""
         self._title_role: bool | None = None
 
     @property
