@@ -57,7 +57,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     app.extensions["ppcfetch.progress"] = SharedProgress(services.catalogue.state)
     app.extensions["ppcfetch.pages"] = PageCache(services.catalogue)
 
-    # Request hooks run in the order in which they are installed, and several depend on it.
+    # The order matters: `before_request` hooks run as installed, and `after_request` in reverse.
     errors.install(app, account.FORMS | password_links.FORMS | second_factor.FORMS)
     if follows_origin:
         origin.install(app, services.catalogue)
