@@ -21,7 +21,7 @@ SELECT process, server_started_at, seen_at,
 FROM worker_runs LEFT JOIN workers USING (process) WHERE died_at IS NULL
 """)
 
-# Dates each death at the expiry of the worker's registration, or now if that is earlier or unknown.
+# Dates each death at the expiry of the worker's registration, or now if it is missing or unexpired.
 _MARK_DEAD = text("""
 UPDATE worker_runs SET died_at = least(
     clock_timestamp(), (SELECT max(expires_at) FROM workers WHERE process = worker_runs.process)
