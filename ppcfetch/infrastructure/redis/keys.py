@@ -61,7 +61,7 @@ class Keys:
         return f"{self.prefix}:consumer:{name}"
 
     def alive(self, process_key: int) -> str:
-        """The heartbeat of a worker process that is running jobs."""
+        """The sign of life of a worker process that has jobs; see `ppcfetch.queue.liveness`."""
         return f"{self.prefix}:alive:{process_key}"
 
     @staticmethod
