@@ -188,7 +188,10 @@ class RedisInspector:
 
 
 def read_overdue_ids(client: Redis, stream: str, group: str, idle: timedelta) -> set[bytes]:
-    """Return the message IDs of deliveries idle for this long. Raises: StreamUnavailable."""
+    """Return the message IDs of deliveries idle for this long, up to MAX_COUNTED.
+
+    Raises: StreamUnavailable.
+    """
     milliseconds = round(idle / timedelta(milliseconds=1))
     with translate_redis_errors():
         try:
