@@ -102,8 +102,8 @@ def limit_unread(
 ) -> NewsSelection:
     """Narrow a selection of unread news if it would be slow to load after a long absence.
 
-    `since` is when the user last read the news. A user who returns after three months gets only the
-    last week's new ads, provided that this skips more than `_MAX_OLD_EVENTS` events.
+    `since` is when the user last read the news. If that is over `_LONG_ABSENCE` ago, they get only
+    the last week's new ads, provided that this skips more than `_MAX_OLD_EVENTS` events.
     """
     now = datetime.now(UTC)
     if now - since <= _LONG_ABSENCE:
