@@ -98,7 +98,10 @@ def find_source(settings: Settings) -> Source:
 
 
 def _is_emulator_host(host: str | None, settings: Settings) -> bool:
-    """Classify a source that is configured by URL alone: any host but Google's is an emulator."""
+    """Classify a source that is configured by URL alone.
+
+    Any host but Google's is an emulator, unless PPCFETCH_ARCHIVE_EMULATED says otherwise.
+    """
     if settings.archive_emulated is not None:
         return settings.archive_emulated
     return host is not None and host != urlsplit(PUBLIC_ARCHIVE).hostname

@@ -45,6 +45,7 @@ class CommandServices:
     """The services available to a command."""
 
     reading: Engine
+    """A read-only connection pool."""
     writing: Engine
     catalogue: Catalogue
     """Queries the stored ads."""
