@@ -50,15 +50,15 @@ _SEQUENCES = ("0123456789" * 3, "9876543210" * 3, "abcdefghijklmnopqrstuvwxyz" *
 class Passwords:
     """Hashes and verifies passwords, with at most `at_once` hashes running concurrently.
 
-    Raises: NotAllowedNow from `hash` and `verify` if no slot becomes free within `patience`.
+    Raises: NotAllowedNow from `hash` and `verify` if no slot becomes free within `timeout`.
     """
 
     def __init__(
-        self, *, at_once: int = MAX_CONCURRENT_HASHES, patience: timedelta = _SLOT_TIMEOUT
+        self, *, at_once: int = MAX_CONCURRENT_HASHES, timeout: timedelta = _SLOT_TIMEOUT
     ) -> None:
         self._hasher = _new_hasher()
         self._slots = BoundedSemaphore(at_once)
-        self._timeout = patience
+        self._timeout = timeout
         self._dummy_hash = _make_dummy_hash()
 
     def check(self, password: str, *, email: str) -> None:

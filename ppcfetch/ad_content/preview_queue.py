@@ -13,7 +13,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.ad_content.window import DueAd, PendingPreviews, Priority
 from ppcfetch.archive.ad import PreviewKind
-from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.queue.job import Job
 
@@ -130,7 +130,7 @@ def take_next_domains(connection: Connection, slots: int) -> Sequence[str]:
     postponed and free its slot for the next, until the whole queue had become postponed jobs, which
     resume in no particular order.
     """
-    if read_pace(connection, Lane.PICTURES).continues_at:
+    if read_pace(connection, RequestKind.PICTURES).continues_at:
         return []
     return connection.scalars(_TAKE_NEXT_DOMAINS, {"slots": slots}).all()
 

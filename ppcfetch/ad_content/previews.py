@@ -71,9 +71,9 @@ class PreviewAccess:
     """How long the rate limiters take to allow another full batch."""
     database: Engine
     clock: Clock = field(default_factory=SystemClock)
-    patience: timedelta = timedelta(0)
+    max_wait: timedelta = timedelta(0)
     """The longest wait for a rate limiter before the job is postponed instead."""
-    lanes: int = PREVIEW_SLOTS
+    slots: int = PREVIEW_SLOTS
     """How many bulk preview jobs may run concurrently."""
 
 
@@ -93,7 +93,7 @@ def read_previews(
         due = due_ads(connection, run.lease.job.task["domain"], window)
     if due:
         yield from _PreviewRun(run, due, access, steps, window=window).read()
-    finish = partial(queue_successors, job=run.lease.job, window=window, slots=access.lanes)
+    finish = partial(queue_successors, job=run.lease.job, window=window, slots=access.slots)
     steps.save(run, run.lease.job.checkpoint, write=finish, ended=True)
 
 
@@ -293,8 +293,8 @@ class _PreviewRun:
             yield from self._save()
         waited = timedelta(seconds=access.clock.monotonic() - self._saved_at)
         # A bulk job may sleep on its thread only if older running jobs do not fill all the slots.
-        has_slot = self._job.pool is Pool.INTERACTIVE or self._competing.older < access.lanes
-        if waited + wait > access.patience or not has_slot:
+        has_slot = self._job.pool is Pool.INTERACTIVE or self._competing.older < access.slots
+        if waited + wait > access.max_wait or not has_slot:
             yield from self._save()
             # Wait longer the more jobs share the rate limit, so they do not all retry together.
             delay = min(max(wait, access.pause * self._competing.jobs), MAX_POSTPONEMENT)

@@ -1,6 +1,6 @@
 """Reports how fast requests may currently be sent to the ad archive, for web pages and alarms.
 
-A *lane* is a kind of request with its own rate limit, such as searches or pictures. Its *pace* is
+Each kind of request, such as searches or pictures, has its own rate limit. Its *pace* is
 the rate currently allowed, and any wait before requests resume. The pace depends on:
 
 - the limits that workers store when they start, including a daily budget of requests;
@@ -57,7 +57,7 @@ _ADVICE_BY_PAUSE = {
 }
 
 
-class Lane(StrEnum):
+class RequestKind(StrEnum):
     """A kind of request that has its own host, and therefore its own rate limit."""
 
     SEARCHES = "searches"
@@ -66,8 +66,8 @@ class Lane(StrEnum):
 
     @property
     def is_preview(self) -> bool:
-        """Whether the lane downloads the content of ads, rather than searching for ads."""
-        return self is not Lane.SEARCHES
+        """Whether these requests download the content of ads, rather than search for ads."""
+        return self is not RequestKind.SEARCHES
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,10 +75,10 @@ class PaceLimits:
     """The limits that the workers were started with."""
 
     egresses: tuple[str, ...]
-    rates: Mapping[Lane, float | None]
+    rates: Mapping[RequestKind, float | None]
     """Requests per second for each egress; None for no limit."""
     per_day: int | None = None
-    """The daily budget of requests, shared by all lanes."""
+    """The daily budget of requests, shared by all kinds of request."""
     first_rest: timedelta | None = None
     """The first cooldown after a block; None to use only the short backoff of other failures."""
     interactive_pages: int = 20
@@ -102,29 +102,29 @@ class PaceLimits:
         # For example, 1,000 an hour on one egress gives a burst of 100, and 900 spread evenly.
         per_hour = (quota.per_hour or _DEFAULT_SEARCHES_PER_HOUR) / len(self.egresses)
         burst = min(per_hour / 2, _MAX_BURST)
-        rate = min((per_hour - burst) / 3600, self.rates.get(Lane.SEARCHES) or inf)
+        rate = min((per_hour - burst) / 3600, self.rates.get(RequestKind.SEARCHES) or inf)
         burst = max(burst, _MIN_BURST)
         return replace(
             self,
-            rates={**self.rates, Lane.SEARCHES: rate},
+            rates={**self.rates, RequestKind.SEARCHES: rate},
             burst=burst,
             reserve=burst * _INTERACTIVE_RESERVE,
         )
 
-    def allowance(self, lane: Lane, pool: Pool) -> int | None:
-        """Return the daily request count at which a lane stops for a pool; None for no limit.
+    def allowance(self, request_kind: RequestKind, pool: Pool) -> int | None:
+        """Return the daily request count at which a pool stops these requests; None if never.
 
         Less urgent work stops earlier: background previews at 60% of the budget, for example.
         """
-        if self.per_day is None or (self.is_billed and lane.is_preview):
+        if self.per_day is None or (self.is_billed and request_kind.is_preview):
             return None
-        percentages = _PREVIEW_BUDGET_PERCENT if lane.is_preview else _SEARCH_BUDGET_PERCENT
+        percentages = _PREVIEW_BUDGET_PERCENT if request_kind.is_preview else _SEARCH_BUDGET_PERCENT
         return max(self.per_day * percentages[pool] // 100, 1)
 
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """The current request rate and waiting time for one lane and worker pool."""
+    """The current request rate and waiting time for one kind of request and worker pool."""
 
     per_second: float | None = None
     """The combined rate of all usable egresses, after slowdowns; None for no limit."""
@@ -218,33 +218,33 @@ def _load_limits_and_quota(connection: Connection, encoded: str) -> tuple[PaceLi
 
 def read_pace(
     connection: Connection,
-    lane: Lane = Lane.SEARCHES,
+    request_kind: RequestKind = RequestKind.SEARCHES,
     pool: Pool = Pool.BULK,
     *,
     is_automatic: bool = False,
 ) -> Pace:
-    """Return a lane's pace for a worker pool. It is unlimited until a worker has started.
+    """Return a pool's pace for one kind of request. It is unlimited until a worker has started.
 
     Set `is_automatic` for scheduled work (watches, lists, alerts), which gets only part of a quota.
     """
-    row = connection.execute(_SELECT_LIMITS_AND_OUTAGE, {"lane": lane}).one_or_none()
+    row = connection.execute(_SELECT_LIMITS_AND_OUTAGE, {"lane": request_kind}).one_or_none()
     if row is None:
         return Pace()
     now = row.now
     limits, search_quota = _load_limits_and_quota(connection, row.value)
-    quota = None if lane.is_preview else search_quota
+    quota = None if request_kind.is_preview else search_quota
     blocks: Mapping[str, BlockStatus] = {}
     if limits.first_rest:
-        blocks = read_block_statuses(connection, now, of_previews=lane.is_preview)
+        blocks = read_block_statuses(connection, now, of_previews=request_kind.is_preview)
     statuses = [blocks.get(egress, BlockStatus()) for egress in limits.egresses]
 
     # Only the egresses that are available soonest contribute to the rate.
     soonest = min(statuses, key=lambda status: status.cooldown)
     usable = [status for status in statuses if status.cooldown == soonest.cooldown]
     rate_multiple = sum(status.rate_fraction for status in usable)
-    rate = limits.rates.get(lane)
+    rate = limits.rates.get(request_kind)
 
-    daily_limit = limits.allowance(lane, pool)
+    daily_limit = limits.allowance(request_kind, pool)
     left_today = max(daily_limit - requests_today(connection, now), 0) if daily_limit else 0
     until_midnight = next_midnight(now) - now
 
@@ -266,6 +266,6 @@ def read_pace(
         until_midnight=until_midnight,
         quota=quota,
         hold=hold,
-        provider_would_help=not (lane.is_preview or limits.is_billed),
+        provider_would_help=not (request_kind.is_preview or limits.is_billed),
         outage=describe_outage(row.outage),
     )

@@ -17,7 +17,7 @@ from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind,
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.order import last_shown_times, without_strays
-from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.pace import RequestKind
 from ppcfetch.archive.placements import placement_query
 from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.overlay import overlay_parts
@@ -82,23 +82,23 @@ class ProbeContext:
     take_turn: Callable[[], str]
     """Waits until a request is allowed, and returns the egress (proxy or direct route) to use."""
     first_page: ArchivePage = field(default_factory=lambda: ArchivePage((), None, None))
-    paced: Callable[[Lane, Callable[..., Any]], Any] | None = None
+    paced: Callable[[RequestKind, Callable[..., Any]], Any] | None = None
     """Sends a request within the workers' rate limits, in place of `take_turn`."""
     source: Source = GOOGLE
     refusal: NotYet | None = None
     """The error that ended the verification early, such as a block. It does not fail a probe."""
-    last_lane: Lane = Lane.SEARCHES
+    last_request_kind: RequestKind = RequestKind.SEARCHES
     """The kind of the latest request."""
     control_problem: ControlHasNoAds | None = None
     """Set if the probes dropped the site's country filter, because the domain used to verify empty
     results has no ads in that country. This does not mean that the archive has changed."""
 
-    def send(self, lane: Lane, request: Callable[..., T], *arguments: object) -> T:
+    def send(self, request_kind: RequestKind, request: Callable[..., T], *arguments: object) -> T:
         """Call a client method under the rate limit, passing it the egress as `via`."""
-        self.last_lane = lane
+        self.last_request_kind = request_kind
         if self.paced is None:
             return request(*arguments, via=self.take_turn())
-        result: T = self.paced(lane, partial(request, *arguments))
+        result: T = self.paced(request_kind, partial(request, *arguments))
         return result
 
     @property
@@ -108,7 +108,7 @@ class ProbeContext:
 
     def search(self, query: Query, cursor: str | None = None) -> ArchivePage:
         """Return a page of a search."""
-        return self.send(Lane.SEARCHES, self.archive.page, query, cursor)
+        return self.send(RequestKind.SEARCHES, self.archive.page, query, cursor)
 
     def count_warnings(self, *kinds: str) -> int:
         """Sum the counts of the first page's warnings that contain any of these substrings."""
@@ -295,7 +295,7 @@ def _probe_filter(placement: str, context: ProbeContext) -> ProbeOutcome:
 def _probe_details(context: ProbeContext) -> ProbeOutcome:
     def fetch_details(ad: Ad) -> AdDetails:
         request = context.archive.details
-        return context.send(Lane.SEARCHES, request, ad.advertiser_id, ad.creative_id)
+        return context.send(RequestKind.SEARCHES, request, ad.advertiser_id, ad.creative_id)
 
     try:
         details = fetch_details(context.ads[0])
@@ -308,7 +308,7 @@ def _probe_details(context: ProbeContext) -> ProbeOutcome:
 
 def _probe_script(context: ProbeContext) -> ProbeOutcome:
     def read(preview: Preview) -> ProbeOutcome:
-        ad = context.send(Lane.SCRIPTS, context.previews.read_script, preview)
+        ad = context.send(RequestKind.SCRIPTS, context.previews.read_script, preview)
         return True, "words" if ad.words else "a picture"
 
     return _try_preview(context, PreviewKind.SCRIPT, read)
@@ -316,7 +316,7 @@ def _probe_script(context: ProbeContext) -> ProbeOutcome:
 
 def _probe_picture(context: ProbeContext) -> ProbeOutcome:
     def read(preview: Preview) -> ProbeOutcome:
-        picture = context.send(Lane.PICTURES, context.previews.read, preview).picture
+        picture = context.send(RequestKind.PICTURES, context.previews.read, preview).picture
         return picture is not None, f"{picture.width} × {picture.height}" if picture else "nothing"
 
     return _try_preview(context, PreviewKind.IMAGE, read)
@@ -324,7 +324,7 @@ def _probe_picture(context: ProbeContext) -> ProbeOutcome:
 
 def _probe_web_page(context: ProbeContext) -> ProbeOutcome:
     def read(preview: Preview) -> ProbeOutcome:
-        content = context.send(Lane.PICTURES, context.previews.read, preview)
+        content = context.send(RequestKind.PICTURES, context.previews.read, preview)
         return True, "words or a link" if content.words else "a page without words"
 
     return _try_preview(context, PreviewKind.PAGE, read)
@@ -337,7 +337,9 @@ def _probe_advertiser_ads(context: ProbeContext) -> ProbeOutcome:
 
 
 def _probe_profile(context: ProbeContext) -> ProbeOutcome:
-    profile = context.send(Lane.SEARCHES, context.archive.advertiser, context.ads[0].advertiser_id)
+    profile = context.send(
+        RequestKind.SEARCHES, context.archive.advertiser, context.ads[0].advertiser_id
+    )
     if profile is None:
         return False, "an unknown ID"
     if not profile.name:
@@ -349,7 +351,7 @@ def _probe_name_search(context: ProbeContext) -> ProbeOutcome:
     names = [ad.advertiser_name for ad in context.ads if ad.advertiser_name]
     if not names:
         return None, "the ads have no names"
-    matches = context.send(Lane.SEARCHES, context.archive.suggestions, names[0].lower())
+    matches = context.send(RequestKind.SEARCHES, context.archive.suggestions, names[0].lower())
     complete = sum(
         bool(entry.name and entry.country and entry.ads_max) for entry in matches.advertisers
     )
@@ -358,7 +360,7 @@ def _probe_name_search(context: ProbeContext) -> ProbeOutcome:
 
 def _probe_domain_search(context: ProbeContext) -> ProbeOutcome:
     label = context.domain.name.partition(".")[0]
-    matches = context.send(Lane.SEARCHES, context.archive.suggestions, label)
+    matches = context.send(RequestKind.SEARCHES, context.archive.suggestions, label)
     count = sum(label in domain for domain in matches.domains)
     return count > 0, f"{count} domains"
 

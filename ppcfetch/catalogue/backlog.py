@@ -13,7 +13,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.archive.pace import Lane, Pace, read_pace
+from ppcfetch.archive.pace import Pace, RequestKind, read_pace
 from ppcfetch.catalogue.unread import UNCLEAR, UNSUPPORTED
 from ppcfetch.formatting import _, duration, format_moment, plural
 from ppcfetch.infrastructure.database.cached_plans import planned_once
@@ -132,8 +132,8 @@ def _with_downloads(
     queue = connection.execute(
         _COUNT_QUEUED_REQUESTS, {"pictures": counts.pictures, "scripts": counts.scripts}
     ).one()
-    picture_pace = _read_request_rate(connection, Lane.PICTURES)
-    script_pace = _read_request_rate(connection, Lane.SCRIPTS)
+    picture_pace = _read_request_rate(connection, RequestKind.PICTURES)
+    script_pace = _read_request_rate(connection, RequestKind.SCRIPTS)
     resumes_at = picture_pace.continues_at or queue.resumes_at
     # Picture downloads, script downloads and OCR run in parallel, so the slowest decides. The
     # `wait` until requests resume is subtracted here, because it is added once below.
@@ -197,8 +197,8 @@ def _describe_outlook(backlog: Backlog, *, with_caveat: bool) -> str:
     return _("That takes about {}.").format(duration(backlog.time))
 
 
-def _read_request_rate(connection: Connection, lane: Lane) -> Pace:
-    pace = read_pace(connection, lane)
+def _read_request_rate(connection: Connection, request_kind: RequestKind) -> Pace:
+    pace = read_pace(connection, request_kind)
     return replace(pace, per_second=pace.per_second or UNLIMITED_RATE)
 
 

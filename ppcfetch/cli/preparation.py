@@ -122,7 +122,7 @@ def _request_examples(services: CommandServices, domains: tuple[str, ...]) -> No
 
 def _main(arguments: list[str]) -> None:
     def retry(step: Callable[[], object]) -> None:
-        retry_while_busy(step, patience=timedelta(seconds=READY_SECONDS), say=click.echo)
+        retry_while_busy(step, timeout=timedelta(seconds=READY_SECONDS), say=click.echo)
 
     logs.configure(level=logs.WARNING)
     try:

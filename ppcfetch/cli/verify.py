@@ -75,7 +75,7 @@ def _explain_failures(session: ProbeContext, probes: Sequence[ProbeResult]) -> I
         all_advice.append(Advice.CONTROL)
     if session.refusal:
         yield f"Stopped: {session.refusal}. This is no sign that the archive has changed."
-    refusal_advice = advice_for(session.refusal, of_previews=session.last_lane.is_preview)
+    refusal_advice = advice_for(session.refusal, of_previews=session.last_request_kind.is_preview)
     if refusal_advice:
         all_advice.append(refusal_advice)
     if refusal_advice in {Advice.BLOCKED, Advice.PREVIEWS_BLOCKED}:

@@ -162,7 +162,7 @@ def main() -> None:
     settings = load_settings()
     addresses = find_addresses(settings)
     with ExitStack() as stack:
-        redis = open_redis(stack, addresses.redis, patience=NAIVE_REDIS_TIMEOUT)
+        redis = open_redis(stack, addresses.redis, timeout=NAIVE_REDIS_TIMEOUT)
         queue = NaiveQueue(redis.reading, arguments.queue)
         archive = open_client(stack, settings, addresses.archive)
         while True:

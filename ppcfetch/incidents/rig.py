@@ -176,7 +176,7 @@ def open_rig(lease: float, print_line: Callable[[str], None]) -> Iterator[Rig]:
         settings = load_settings(**values)
         environment = _as_environment(values)
         services = stack.enter_context(open_commands(settings))
-        client = open_redis(stack, redis.url, patience=RIG_REDIS_TIMEOUT).rest
+        client = open_redis(stack, redis.url, timeout=RIG_REDIS_TIMEOUT).general
         rig = Rig(folder, settings, environment, services, client, emulator_url, print_line)
         stack.callback(rig.stop_all)
         yield rig

@@ -15,7 +15,7 @@ from typing import Any
 from sqlalchemy import Connection, Row
 from sqlalchemy import text as sql
 
-from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.suggestions import SuggestedAdvertiser
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
@@ -191,7 +191,7 @@ def _why_waiting(connection: Connection, job: Row[Any]) -> str:
     pool, error = Pool(job.pool), job.error
     if read_any_pause(connection, pool):
         return _("An operator has paused this work. The search continues afterwards.")
-    pace = read_pace(connection, Lane.SEARCHES, pool, is_automatic=pool is Pool.BULK)
+    pace = read_pace(connection, RequestKind.SEARCHES, pool, is_automatic=pool is Pool.BULK)
     # A job that `needs_permit` queues for the rate limit. `continues_at` is set if all must wait.
     forecast = read_forecast(connection, job.id) if job.needs_permit else None
     if forecast and forecast.ahead and not pace.continues_at:

@@ -27,14 +27,14 @@ class DatabaseAlarm:
         redis: Redis,
         keys: Keys,
         *,
-        patience: timedelta,
+        grace_period: timedelta,
         post: AlarmSender | None = None,
         now: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Report outages that last longer than `patience`, in the log and through `post`."""
+        """Report outages that last longer than `grace_period`, in the log and through `post`."""
         self._redis = redis
         self._key = keys.database_alarm
-        self._grace_seconds = patience.total_seconds()
+        self._grace_seconds = grace_period.total_seconds()
         self._post = post
         self._now = now
         self._failing_since: float | None = None

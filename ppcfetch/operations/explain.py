@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 from sqlalchemy import Engine, Row, text
 
 from ppcfetch.ad_content.request import PREVIEWS
-from ppcfetch.archive.pace import Lane, Pace, read_pace, read_pace_limits
+from ppcfetch.archive.pace import Pace, RequestKind, read_pace, read_pace_limits
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.checks.lifecycle.postgres.auto_pause import AUTO_PAUSED_BY, read_any_pause
 from ppcfetch.checks.lifecycle.postgres.shared_checks import STOPPED_BY_USER
@@ -292,8 +292,8 @@ def _with_redis_state(
     ]
 
 
-def _request_kind(job: JobView) -> Lane:
-    return Lane.PICTURES if job.kind == PREVIEWS else Lane.SEARCHES
+def _request_kind(job: JobView) -> RequestKind:
+    return RequestKind.PICTURES if job.kind == PREVIEWS else RequestKind.SEARCHES
 
 
 def _waits_for_requests(job: JobView, *, needs_permit: bool) -> bool:
@@ -335,17 +335,17 @@ def _with_rate_limit(
 ) -> Explanation:
     """Add an outage of the archive, or else the rate limit that the job waits for."""
     job = explanation.job
-    lane = _request_kind(job)
+    request_kind = _request_kind(job)
     with translate_db_errors(), engine.connect() as connection:
         limits = read_pace_limits(connection)
-        outage = read_pace(connection, lane, job.pool).outage
+        outage = read_pace(connection, request_kind, job.pool).outage
     if outage:
         why = "all requests to the archive fail; ppcfetch status --egresses shows the last error"
         return replace(explanation, why=(why, *explanation.why))
     if explanation.waits_for_budget or not _waits_for_requests(job, needs_permit=needs_permit):
         return explanation
-    if limits and limits.rates.get(lane):
-        return replace(explanation, why=(*explanation.why, describe_rate(limits, lane)))
+    if limits and limits.rates.get(request_kind):
+        return replace(explanation, why=(*explanation.why, describe_rate(limits, request_kind)))
     return explanation
 
 

@@ -1,18 +1,18 @@
 """Describe a rate limit and name the setting that changes it, for operators' status output."""
 
-from ppcfetch.archive.pace import Lane, PaceLimits
+from ppcfetch.archive.pace import PaceLimits, RequestKind
 
 SEARCH_RATE_SETTING = "PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"
 
 
-def describe_rate(limits: PaceLimits, lane: Lane = Lane.SEARCHES) -> str:
+def describe_rate(limits: PaceLimits, request_kind: RequestKind = RequestKind.SEARCHES) -> str:
     """Return a clause such as "pictures are limited to 1 a second (PPCFETCH_…)"."""
-    rate = limits.rates.get(lane)
-    setting = "PPCFETCH_PREVIEWS_PER_SECOND" if lane.is_preview else SEARCH_RATE_SETTING
+    rate = limits.rates.get(request_kind)
+    setting = "PPCFETCH_PREVIEWS_PER_SECOND" if request_kind.is_preview else SEARCH_RATE_SETTING
     if not rate:
-        return f"{lane} are not limited ({setting})"
-    if limits.is_billed and not lane.is_preview:
+        return f"{request_kind} are not limited ({setting})"
+    if limits.is_billed and not request_kind.is_preview:
         setting = f"the provider's hourly limit, or {setting} if that is lower"
     scope = " for each egress" if len(limits.egresses) > 1 else ""
     interval = f", one every {round(1 / rate, 1):g} s" if rate < 1 else ""
-    return f"{lane} are limited to {round(rate, 5):g} a second{scope}{interval} ({setting})"
+    return f"{request_kind} are limited to {round(rate, 5):g} a second{scope}{interval} ({setting})"

@@ -18,8 +18,8 @@ from ppcfetch.archive.egress import EgressStatus
 from ppcfetch.infrastructure.redis.connections import command, translate_redis_errors
 from ppcfetch.infrastructure.redis.keys import (
     CONSUMER_GROUP,
-    PICTURE_LANE_KEYS,
-    SCRIPT_LANE_KEYS,
+    PICTURE_KEYS,
+    SCRIPT_KEYS,
     Keys,
 )
 from ppcfetch.infrastructure.redis.scripts import QUEUE_SCRIPTS, RATE_LIMIT_SCRIPTS, Scripts
@@ -167,7 +167,7 @@ class RedisInspector:
         """Return whether any rate limit has recently made a job of the pool wait."""
         with translate_redis_errors(), self._client.pipeline(transaction=False) as pipeline:
             pipeline.time()
-            for keys in (self._keys, PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS):
+            for keys in (self._keys, PICTURE_KEYS, SCRIPT_KEYS):
                 for egress in egresses:
                     pipeline.hget(keys.pace(egress), f"waited_{pool}")
             (now_seconds, _microseconds), *last_waits_ms = pipeline.execute()

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 from sqlalchemy import Engine
 
-from ppcfetch.archive.pace import Lane, read_pace, read_pace_limits
+from ppcfetch.archive.pace import RequestKind, read_pace, read_pace_limits
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.pool import Pool
@@ -19,6 +19,8 @@ def is_pool_throttled(engine: Engine, inspector: RedisInspector, pool: Pool) -> 
         limits = read_pace_limits(connection)
         if limits is None:
             return False
-        if read_pace(connection, Lane.SEARCHES, pool, is_automatic=pool is Pool.BULK).continues_at:
+        if read_pace(
+            connection, RequestKind.SEARCHES, pool, is_automatic=pool is Pool.BULK
+        ).continues_at:
             return True
     return inspector.has_waited(pool, limits.egresses, within=_RECENT_PERIOD)

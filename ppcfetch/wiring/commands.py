@@ -83,7 +83,7 @@ def open_commands(
     with ExitStack() as stack:
         open_pool = partial(open_engine, stack, addresses.database, "ppcfetch command", size=2)
         reading, writing = open_pool(read_only=True), open_pool()
-        clients = open_redis(stack, addresses.redis, patience=COMMAND_REDIS_TIMEOUT)
+        clients = open_redis(stack, addresses.redis, timeout=COMMAND_REDIS_TIMEOUT)
         services = command_services(settings, reading, writing, clients)
         reason = ""
         if not even_if_outdated:
@@ -99,7 +99,7 @@ def command_services(
 ) -> CommandServices:
     """Return the services on connections that the caller closes."""
     # `settings.window` limits how many queued jobs are kept ready for the workers.
-    redis, keys = clients.rest, Keys()
+    redis, keys = clients.general, Keys()
     return CommandServices(
         reading=reading,
         writing=writing,

@@ -81,9 +81,9 @@ def open_engine(  # noqa: PLR0913 - keywords with defaults
     return engine
 
 
-def open_redis(stack: ExitStack, url: str, *, patience: timedelta) -> Connections:
-    """Return Redis clients whose timeout is `patience`, clamped to between 0.5 and 5 seconds."""
-    timeout = max(min(MAX_REDIS_TIMEOUT, patience), MIN_REDIS_TIMEOUT)
+def open_redis(stack: ExitStack, url: str, *, timeout: timedelta) -> Connections:
+    """Return Redis clients whose `timeout` is clamped to between 0.5 and 5 seconds."""
+    timeout = max(min(MAX_REDIS_TIMEOUT, timeout), MIN_REDIS_TIMEOUT)
     clients = connect(url, block=MAX_STREAM_BLOCK, answer=timeout)
     stack.callback(clients.close)
     return clients
@@ -159,7 +159,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
     is_embedded = settings.database_url is None and database_folder.is_dir()
     causes = build_alarm_causes(
         engine,
-        redis.rest,
+        redis.general,
         lease=settings.limits.lease,
         egresses=settings.egresses,
         folder=database_folder if is_embedded else None,
@@ -171,7 +171,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
     return Alarms(
         engine,
         causes,
-        patience=settings.limits.lease,
+        grace_period=settings.limits.lease,
         # A copy that was restored as a rehearsal (a drill) must not notify anybody.
         post=(lambda news: not is_drill(engine) and post(news)) if post else None,
         skippable=partial(skippable_alarms, engine),
@@ -181,7 +181,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
 def make_database_alarm(redis: Connections, settings: Settings) -> DatabaseAlarm:
     """Return the alarm for an unavailable database, which every process needs."""
     return DatabaseAlarm(
-        redis.rest, Keys(), patience=settings.limits.lease, post=make_alarm_sender(settings)
+        redis.general, Keys(), grace_period=settings.limits.lease, post=make_alarm_sender(settings)
     )
 
 

@@ -7,10 +7,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.pace import RequestKind
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.redis.connections import Connections
-from ppcfetch.infrastructure.redis.keys import PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS
+from ppcfetch.infrastructure.redis.keys import PICTURE_KEYS, SCRIPT_KEYS
 from ppcfetch.operations.console.activity import ThroughputReader
 from ppcfetch.operations.console.overview import ConsoleOverview, read_overview
 from ppcfetch.operations.explain import Explanation, explain_job, explain_jobs
@@ -35,16 +35,16 @@ def make_console(
     """Return the console's services, which open no connections of their own."""
     commands = command_services(settings, reading, writing, redis)
     inspector, lease = commands.inspector, settings.limits.lease
-    # Each lane (kind of request to the ad archive) has its own rate limit state in Redis.
-    lanes = {
-        Lane.SEARCHES: inspector,
-        Lane.PICTURES: RedisInspector(redis.rest, PICTURE_LANE_KEYS),
-        Lane.SCRIPTS: RedisInspector(redis.rest, SCRIPT_LANE_KEYS),
+    # Each kind of request to the ad archive has its own rate limit state in Redis.
+    inspectors = {
+        RequestKind.SEARCHES: inspector,
+        RequestKind.PICTURES: RedisInspector(redis.general, PICTURE_KEYS),
+        RequestKind.SCRIPTS: RedisInspector(redis.general, SCRIPT_KEYS),
     }
     return Console(
         commands=commands,
         overview=partial(
-            read_overview, reading, lanes, commands.alarms, ThroughputReader(), lease=lease
+            read_overview, reading, inspectors, commands.alarms, ThroughputReader(), lease=lease
         ),
         explain_job=lambda job: explain_job(
             reading, inspector, settings, job, broken=commands.examine_servers()

@@ -1,6 +1,6 @@
 """Build a worker's rate limiters, so that Google's ad archive does not block it.
 
-Each *lane* (kind of request) has its own limit: searches, and the pictures and scripts that are the
+Each kind of request has its own limit: searches, and the pictures and scripts that are the
 *previews* of ads. A limit is a token bucket in Redis, one per *egress* (proxy or direct
 connection). If a paid provider is used (`is_billed`), its quota also limits the searches.
 """
@@ -10,7 +10,12 @@ from dataclasses import replace
 from datetime import timedelta
 from functools import partial
 
-from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING, Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.pace import (
+    DEFAULT_SEARCH_CEILING,
+    PaceLimits,
+    RequestKind,
+    record_pace_limits,
+)
 from ppcfetch.archive.postgres.blocks import forget_search_blocks
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import choose_provider, read_quota
@@ -21,7 +26,7 @@ from ppcfetch.checks.permits.gate import Gate
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.redis.connections import Connections
-from ppcfetch.infrastructure.redis.keys import PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS, Keys
+from ppcfetch.infrastructure.redis.keys import PICTURE_KEYS, SCRIPT_KEYS, Keys
 from ppcfetch.pool import Pool
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_source, is_invented
@@ -42,21 +47,21 @@ FULL_BUCKET_RATE = 1000
 """At this many searches a second or more, a new bucket starts full so that no job waits for it."""
 
 _REDIS_KEYS = {
-    Lane.SEARCHES: Keys(),
-    Lane.PICTURES: PICTURE_LANE_KEYS,
-    Lane.SCRIPTS: SCRIPT_LANE_KEYS,
+    RequestKind.SEARCHES: Keys(),
+    RequestKind.PICTURES: PICTURE_KEYS,
+    RequestKind.SCRIPTS: SCRIPT_KEYS,
 }
 
-Limiters = Mapping[Lane, PoliteRateLimiter]
+Limiters = Mapping[RequestKind, PoliteRateLimiter]
 
 
 def build_pace_limits(settings: Settings) -> PaceLimits:
     """Return the request rates and budgets that the settings specify."""
     picture_rate = settings.pictures_per_second
     rates = {
-        Lane.SEARCHES: settings.requests_per_second,
-        Lane.PICTURES: picture_rate,
-        Lane.SCRIPTS: picture_rate and picture_rate * SCRIPT_RATE_FACTOR,
+        RequestKind.SEARCHES: settings.requests_per_second,
+        RequestKind.PICTURES: picture_rate,
+        RequestKind.SCRIPTS: picture_rate and picture_rate * SCRIPT_RATE_FACTOR,
     }
     limits = PaceLimits(
         egresses=settings.egresses,
@@ -68,7 +73,7 @@ def build_pace_limits(settings: Settings) -> PaceLimits:
         is_billed=settings.is_billed,
         ordinary_searches=settings.ask_above_pages or DEFAULT_SEARCH_CEILING,
     )
-    search_rules = _bucket_rules(settings, limits, Lane.SEARCHES)
+    search_rules = _bucket_rules(settings, limits, RequestKind.SEARCHES)
     return replace(limits, reserve=search_rules.reserve_at(settings.requests_per_second or 0))
 
 
@@ -102,34 +107,38 @@ def publish_limits(
         if is_changed:
             forget_search_blocks(connection)
     if is_changed:
-        _buckets(settings, database, redis, clock, lane=Lane.SEARCHES, consumer=consumer).forget()
+        _buckets(
+            settings, database, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer
+        ).forget()
 
 
 def open_limiters(
     settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
 ) -> Limiters:
-    """Publish the limits, and return a limiter for each lane. `consumer` is the worker's name."""
+    """Publish the limits, and return a limiter per kind of request for the worker `consumer`."""
     publish_limits(settings, database, redis, clock, consumer=consumer)
     limits = build_pace_limits(settings)
 
-    def limiter(lane: Lane) -> PoliteRateLimiter:
-        buckets = _buckets(settings, database, redis, clock, lane=lane, consumer=consumer)
+    def limiter(kind: RequestKind) -> PoliteRateLimiter:
+        buckets = _buckets(settings, database, redis, clock, kind=kind, consumer=consumer)
         if not limits.is_billed:
-            return PoliteRateLimiter(buckets, database, lane, limits, clock=clock)
-        if lane.is_preview:
+            return PoliteRateLimiter(buckets, database, kind, limits, clock=clock)
+        if kind.is_preview:
             # Providers do not bill previews, so the daily limit does not apply to them.
             uncapped = replace(limits, per_day=None)
-            return PoliteRateLimiter(buckets, database, lane, uncapped, clock=clock)
-        return BilledRateLimiter(buckets, database, lane, limits, clock=clock)
+            return PoliteRateLimiter(buckets, database, kind, uncapped, clock=clock)
+        return BilledRateLimiter(buckets, database, kind, limits, clock=clock)
 
-    return {lane: limiter(lane) for lane in Lane}
+    return {kind: limiter(kind) for kind in RequestKind}
 
 
 def open_gate(
     settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
 ) -> Gate:
     """Return the gate, which decides which waiting job may send the next search."""
-    buckets = _buckets(settings, database, redis, clock, lane=Lane.SEARCHES, consumer=consumer)
+    buckets = _buckets(
+        settings, database, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer
+    )
     return Gate(database, buckets, build_pace_limits(settings))
 
 
@@ -139,17 +148,17 @@ def _buckets(
     redis: Connections,
     clock: Clock,
     *,
-    lane: Lane,
+    kind: RequestKind,
     consumer: str,
 ) -> RedisRateLimiter:
     limits = build_pace_limits(settings)
-    rules = _bucket_rules(settings, limits, lane)
-    is_billed = limits.is_billed and not lane.is_preview
+    rules = _bucket_rules(settings, limits, kind)
+    is_billed = limits.is_billed and not kind.is_preview
     return RedisRateLimiter(
-        redis.rest,
-        _REDIS_KEYS[lane],
+        redis.general,
+        _REDIS_KEYS[kind],
         egresses=limits.egresses,
-        rate_per_second=limits.rates[lane],
+        rate_per_second=limits.rates[kind],
         clock=clock,
         process_name=consumer,
         rules=rules,
@@ -173,23 +182,23 @@ def _provider_limits(
     # `PaceLimits` counts the reserve in requests, but `RateRules` needs a fraction of the bucket.
     reserve = allowed.reserve / (allowed.burst or 1)
     quota_rules = replace(rules, burst=allowed.burst, reserve=reserve, starts_full=True)
-    return allowed.rates[Lane.SEARCHES], quota_rules
+    return allowed.rates[RequestKind.SEARCHES], quota_rules
 
 
-def _bucket_rules(settings: Settings, limits: PaceLimits, lane: Lane) -> RateRules:
-    """Return a lane's bucket size (`burst`), reserve and cooldowns after a block."""
+def _bucket_rules(settings: Settings, limits: PaceLimits, kind: RequestKind) -> RateRules:
+    """Return the bucket size (`burst`), reserve and cooldowns after a block."""
     rules = RateRules()
     if limits.first_rest:
         # With long cooldowns, a reduced rate recovers day by day instead of with each response.
         rules = RateRules(recovery=0, max_cooldown=limits.first_rest)
     # Limit the trial request after a cooldown: if its worker dies, all others wait for it.
     rules = replace(rules, trial_timeout=min(rules.trial_timeout, settings.limits.lease / 2))
-    if lane is Lane.SCRIPTS:
-        return replace(rules, burst=max(MIN_SCRIPT_BURST, limits.rates[lane] or 0))
-    if lane is Lane.PICTURES:
+    if kind is RequestKind.SCRIPTS:
+        return replace(rules, burst=max(MIN_SCRIPT_BURST, limits.rates[kind] or 0))
+    if kind is RequestKind.PICTURES:
         if settings.previews_per_second is not None:
             return replace(rules, burst=PICTURE_BURST)
         return replace(rules, burst=PICTURE_BURST, reserve=PICTURE_RESERVE, starts_full=True)
     if settings.uses_cautious_rate:
         return replace(rules, burst=SEARCH_BURST, reserve=SEARCH_RESERVE, starts_full=True)
-    return replace(rules, starts_full=(limits.rates[lane] or 0) >= FULL_BUCKET_RATE)
+    return replace(rules, starts_full=(limits.rates[kind] or 0) >= FULL_BUCKET_RATE)

@@ -133,8 +133,8 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
         open_pool = partial(open_engine, stack, addresses.database, "ppcfetch site", size=threads)
         reading = open_pool(read_only=True, idle_seconds=_READERS_IDLE_SECONDS)
         writing = open_pool()
-        clients = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
-        redis = clients.rest
+        clients = open_redis(stack, addresses.redis, timeout=SITE_REDIS_TIMEOUT)
+        redis = clients.general
         publisher = RedisPublisher(redis, Keys())
         probe = ConnectionProbe(addresses.database)
 

@@ -41,7 +41,7 @@ def site_background(settings: Settings) -> Iterator[None]:
 
         application = with_release(SITE_CONNECTION)
         engine = open_engine(stack, addresses.database, application, size=1, ping=False)
-        redis = open_redis(stack, addresses.redis, patience=SITE_REDIS_TIMEOUT)
+        redis = open_redis(stack, addresses.redis, timeout=SITE_REDIS_TIMEOUT)
         # Only one process checks the alarms at a time: `holder` takes a lock that lasts for `turn`.
         check_alarms = partial(
             evaluate_alarms_without_workers,
@@ -65,5 +65,5 @@ def site_background(settings: Settings) -> Iterator[None]:
 
         limit_free_memory()
         repeat("memory", release_memory, RELEASE_EVERY)
-        stack.enter_context(sharing_counts(redis.rest, Keys()))
+        stack.enter_context(sharing_counts(redis.general, Keys()))
         yield

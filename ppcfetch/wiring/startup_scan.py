@@ -50,7 +50,7 @@ def run_startup_scan(settings: Settings, pool: Pool) -> StartupScan | None:
         absences = PostgresPresence(engine, limits).sessionless_leases(job_ids)
         # An expired lease needs no second look, so the worker must not wait for one.
         without_session = {absence.process_key for absence in absences if not absence.is_expired}
-        dead = find_dead(without_session, RedisSignsOfLife(redis.rest, keys))
+        dead = find_dead(without_session, RedisSignsOfLife(redis.general, keys))
         if leases := frozenset(absence for absence in absences if absence.process_key in dead):
             return StartupScan(leases, ended_at=SystemClock().monotonic())
     return None

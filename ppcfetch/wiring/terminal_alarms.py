@@ -16,7 +16,7 @@ class TerminalAlarms:
 
     def __init__(self, url: str, every: timedelta, print_line: Callable[[str], None]) -> None:
         # Without a pool, no connection is open when a program is forked.
-        self._alarms = Alarms(maintenance_engine(url, silence=_DB_TIMEOUT), {}, patience=every)
+        self._alarms = Alarms(maintenance_engine(url, silence=_DB_TIMEOUT), {}, grace_period=every)
         self._interval, self._print_line = every.total_seconds(), print_line
         self._next_poll = time.monotonic() + self._interval  # Let workers clear stale alarms first.
         self._printed: set[str] = set()

@@ -1,7 +1,7 @@
 """Set up verification: probes that detect changes in the responses of Google's ad archive.
 
 Workers run a `Verifier` in the background; `ppcfetch archive verify` and `record` call
-`open_session` directly. Each request needs a *permit* from the rate limiter of its *lane*
+`open_session` directly. Each request needs a *permit* from the rate limiter of its kind
 (searches, pictures or scripts). The permit names the *egress*, the proxy or direct route to use.
 """
 
@@ -11,7 +11,7 @@ from datetime import timedelta
 from threading import Event, Thread
 
 from ppcfetch.archive.egress import Permit
-from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.preview.client import PreviewClient
@@ -85,16 +85,16 @@ class Verifier:
             if read_pace(connection).continues_at:
                 return
             country = read_only_country(connection)
-        search_limiter = self._limiters[Lane.SEARCHES]
+        search_limiter = self._limiters[RequestKind.SEARCHES]
         with open_session(self._settings, Journal(), limiter=search_limiter) as session:
             session.archive.only_country = country
             # Send every probe's request through the worker's rate limiters.
             session.paced = self._send
             _run_due_probes(due, session, self._database)
 
-    def _send(self, lane: Lane, request: Callable[..., object]) -> object:
-        limiter = self._limiters[lane]
-        permit = self._wait_for_permit(lane)
+    def _send(self, request_kind: RequestKind, request: Callable[..., object]) -> object:
+        limiter = self._limiters[request_kind]
+        permit = self._wait_for_permit(request_kind)
         try:
             response = request(via=permit.egress)
         except Retryable as failure:
@@ -103,10 +103,10 @@ class Verifier:
         limiter.succeeded(permit)
         return response
 
-    def _wait_for_permit(self, lane: Lane) -> Permit:
+    def _wait_for_permit(self, request_kind: RequestKind) -> Permit:
         """Wait for a permit. Raises: NotYet if that would take too long, or after `stop`."""
-        acquire = self._limiters[lane].acquire
-        gate = None if lane.is_preview else self._gate
+        acquire = self._limiters[request_kind].acquire
+        gate = None if request_kind.is_preview else self._gate
         while not self._stopping.is_set():
             permit_or_delay = gate.acquire_without_job(acquire) if gate else acquire(Pool.BULK)
             if isinstance(permit_or_delay, Permit):

@@ -27,7 +27,7 @@ from ppcfetch.archive.ad import PreviewKind
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.egress import Proxy
 from ppcfetch.archive.only_country import allowed_placements
-from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.pace import RequestKind
 from ppcfetch.archive.postgres.control_history import PostgresControlHistory
 from ppcfetch.archive.postgres.failing_hosts import HostFailures
 from ppcfetch.archive.preview.client import PreviewClient
@@ -139,7 +139,7 @@ def build_handlers(tools: Tools) -> Mapping[str, Handler]:
     source = find_source(settings)
     _require_usable_source(settings, source)
     limiters = _limiters(tools)
-    archive, access = _open_archive(tools, source, limiters[Lane.SEARCHES])
+    archive, access = _open_archive(tools, source, limiters[RequestKind.SEARCHES])
     search_handlers = {
         CHECK_JOB: _check_handler(tools, source, access),
         **_content_handlers(tools, source, archive, access),
@@ -216,7 +216,7 @@ def _check_handler(tools: Tools, source: Source, access: ArchiveAccess) -> Handl
         pages=PostgresPages(tools.database, finish),
         rate_limiter=access.rate_limiter,
         clock=tools.clock,
-        patience=access.patience,
+        max_wait=access.max_wait,
         first_check_limit=settings.ask_above_pages,
         meter=access.meter,
         gate=access.gate,
@@ -293,7 +293,7 @@ def _preview_access(tools: Tools, limiters: Limiters) -> PreviewAccess:
         source.preview_address and tools.addresses.archive,  # None means Google's own hosts.
         proxies=settings.parsed_proxies,
         connect=tools.connect,
-        on_extra=limiters[Lane.PICTURES].charge,
+        on_extra=limiters[RequestKind.PICTURES].charge,
         pictures=PictureCache(tools.database).get,
         on_response=failures.answered,
         on_failure=failures.failed,
@@ -303,15 +303,15 @@ def _preview_access(tools: Tools, limiters: Limiters) -> PreviewAccess:
     return PreviewAccess(
         previews=client,
         rate_limiters={
-            PreviewKind.IMAGE: limiters[Lane.PICTURES],
-            PreviewKind.PAGE: limiters[Lane.PICTURES],
-            PreviewKind.SCRIPT: limiters[Lane.SCRIPTS],
+            PreviewKind.IMAGE: limiters[RequestKind.PICTURES],
+            PreviewKind.PAGE: limiters[RequestKind.PICTURES],
+            PreviewKind.SCRIPT: limiters[RequestKind.SCRIPTS],
         },
         pause=timedelta(seconds=SAVE_BATCH_SIZE / rate) if rate else timedelta(0),
         database=tools.database,
         clock=tools.clock,
-        patience=settings.limits.lease / 2,
-        lanes=_preview_slots(settings),
+        max_wait=settings.limits.lease / 2,
+        slots=_preview_slots(settings),
     )
 
 
@@ -349,12 +349,12 @@ def open_worker(
             return engine
 
         engine = open_pool(f"ppcfetch {pool}", size=threads + EXTRA_CONNECTIONS)
-        redis = open_redis(stack, addresses.redis, patience=limits.renew)
+        redis = open_redis(stack, addresses.redis, timeout=limits.renew)
         _require_healthy_servers(engine, redis)
         refuse_mistyped_country(engine, why_country_is_unread())
         # Clear an earlier database's marker from Redis now. Otherwise, until the first sweep, the
         # next worker would think that this one belongs to another installation.
-        RedisStreamMaintenance(redis.rest, keys).forget_other_epoch(read_epoch(engine))
+        RedisStreamMaintenance(redis.general, keys).forget_other_epoch(read_epoch(engine))
 
         name = _register_worker(
             stack, engine, redis, pool=pool, settings=settings, threads=threads, process=process
@@ -387,11 +387,11 @@ def open_worker(
             deliveries=RedisDeliveries(
                 redis, keys, pool=pool, consumer=consumer, lease=limits.lease
             ),
-            acks=RedisAcknowledger(redis.rest, keys, pool),
+            acks=RedisAcknowledger(redis.general, keys, pool),
             renewing_acks=RedisAcknowledger(redis.renewing, keys, pool),
             sweep_store=PostgresSweepStore(engine, limits, prune, settings.window),
-            publisher=RedisPublisher(redis.rest, keys),
-            maintenance=RedisStreamMaintenance(redis.rest, keys),
+            publisher=RedisPublisher(redis.general, keys),
+            maintenance=RedisStreamMaintenance(redis.general, keys),
             pauses=pauses,
             handlers=handlers,
             clock=tools.clock,
@@ -421,7 +421,7 @@ def _with_periodic_tasks(ports: WorkerPorts, tools: Tools) -> WorkerPorts:
         judge_wordings=partial(_derive_events, database, settings, sampler),
         check_alarms=_make_monitor(tools),
         # Needed even without a rate limit, because jobs may still be waiting under an earlier one.
-        wake_next=partial(_gate(tools).wake_next, RedisPublisher(redis.rest, Keys())),
+        wake_next=partial(_gate(tools).wake_next, RedisPublisher(redis.general, Keys())),
         idle_tasks=partial(idle_tasks, database),
         report_database=watch_database(database, redis, settings),
         is_first_start=read_sweeper_lock(database) is None,
@@ -479,7 +479,7 @@ def _require_healthy_servers(database: Engine, redis: Connections) -> None:
     findings = examine_servers(
         # An outdated release is not an error here: the worker starts, but runs no jobs.
         lambda: replace(database_facts(database), outdated=""),
-        partial(redis_facts, redis.rest, Keys()),
+        partial(redis_facts, redis.general, Keys()),
         partial(read_epoch, database),
     )
     faults = [finding for finding in findings if finding.verdict is Severity.BAD]
@@ -514,7 +514,7 @@ def _register_worker(
             unregister_worker(database, name.holder)
 
     stack.callback(release)
-    stack.enter_context(sharing_counts(redis.rest, Keys()))
+    stack.enter_context(sharing_counts(redis.general, Keys()))
     registration_ttl = settings.sweep_every * SWEEP_LOCK_ROUNDS
     mark_dead_workers(database, name.holder.consumer)
     register_worker(database, name.holder, registration_ttl, threads=threads, lease=lease)
@@ -553,7 +553,7 @@ def _make_scheduler(
         settings.schedule_every,
         watched=Watches(engine, engine),
         imports=BulkChecks(engine, settings.window),
-        publisher=RedisPublisher(redis.rest, Keys()),
+        publisher=RedisPublisher(redis.general, Keys()),
         pauses=pauses,
         depth=settings.depth,
         pages_per_day=settings.pages_per_day,

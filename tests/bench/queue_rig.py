@@ -51,7 +51,7 @@ class Queues:
         """Connect."""
         self.client = Redis.from_url(self.redis)
         self.clients = connect(self.redis, block=MAX_STREAM_BLOCK)
-        self.publisher = RedisPublisher(self.clients.rest, Keys())
+        self.publisher = RedisPublisher(self.clients.general, Keys())
         self.connection = psycopg.connect(libpq(self.database), autocommit=True)
         self.stream = Keys().stream(Pool.BULK)
         self.client.xgroup_create(STREAM, GROUP, "0", mkstream=True)

@@ -21,7 +21,7 @@ import pytest
 from PIL import Image
 
 from fixtures.emulator.faults import Reply
-from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.pace import RequestKind
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.days import archive_today
@@ -46,7 +46,7 @@ class Undrawn(InProcess):
     """Saves time with a dot for every picture, and scripts without library and styles."""
 
     def answer(self, request):
-        if lane_of(request) is not Lane.PICTURES:
+        if lane_of(request) is not RequestKind.PICTURES:
             reply = super().answer(request)
             call = reply.body[max(reply.body.rfind(b"previewservice.insertPreview"), 0) :]
             return replace(reply, body=re.sub(rb"\.r0\{margin[^\\]*+", b"", call))
@@ -98,7 +98,11 @@ def fewest_pages(emulator, domain, marks, overlap):
 
 def report(name, worker, pages, seen):
     requests = worker.emulator.requests
-    sent, fewest, again = Counter(map(lane_of, requests)), Counter({Lane.SEARCHES: sum(pages)}), []
+    sent, fewest, again = (
+        Counter(map(lane_of, requests)),
+        Counter({RequestKind.SEARCHES: sum(pages)}),
+        [],
+    )
     for request in requests:
         if not request.form:
             address = address_of(request.url)
@@ -107,9 +111,9 @@ def report(name, worker, pages, seen):
             seen.add(address)
     rates = build_pace_limits(Settings(archive_url=worker.settings.archive_url)).rates
     print(f"\n{name}: {sent.total():,} requests, {sent.total() / fewest.total():.3f} of the fewest")
-    for lane in Lane:
-        hours = sent[lane] / rates[lane] / 3600
-        print(f"  {lane}: {sent[lane]:,} against {fewest[lane]:,}, {hours:.2f} h by default")
+    for kind in RequestKind:
+        hours = sent[kind] / rates[kind] / 3600
+        print(f"  {kind}: {sent[kind]:,} against {fewest[kind]:,}, {hours:.2f} h by default")
     controls = sum(b"google.com" in (request.form or b"") for request in requests)
     print(f"  {controls} control queries, {sum(n > 1 for n in pages)} second looks at the top")
     twice = sum(worker.emulator.answer(request).status == 200 for request in again)
@@ -127,5 +131,5 @@ def address_of(url):
 
 def lane_of(request):
     if request.form:
-        return Lane.SEARCHES
-    return Lane.SCRIPTS if "/content.js" in request.url else Lane.PICTURES
+        return RequestKind.SEARCHES
+    return RequestKind.SCRIPTS if "/content.js" in request.url else RequestKind.PICTURES

@@ -257,5 +257,5 @@ class Process:
             pages=self.wires[Server.DATABASE].port(self.world.database),
             rate_limiter=visit,
             clock=self.clock,
-            patience=self.world.limits.lease,
+            max_wait=self.world.limits.lease,
         )

@@ -250,7 +250,7 @@ class Stage:
             pages=self.database,
             rate_limiter=self.rate_limiter,
             clock=self.clock,
-            patience=self.limits.lease,
+            max_wait=self.limits.lease,
             first_check_limit=self.first_check_limit,
             read_history=lambda task: CheckHistory(found=self.database.get(task.fetch_id).found),
         )

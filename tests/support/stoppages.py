@@ -3,7 +3,7 @@
 from datetime import timedelta
 
 from ppcfetch.archive.egress import DIRECT
-from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.pace import PaceLimits, RequestKind, record_pace_limits
 from ppcfetch.archive.postgres.blocks import record_block
 from ppcfetch.archive.postgres.quota import (
     QuotaPause,
@@ -20,7 +20,9 @@ REST = timedelta(hours=1)
 
 def stop_checks(engine, cause):
     with engine.begin() as connection:
-        plan = PaceLimits((DIRECT,), {Lane.SEARCHES: 0.2}, None, REST, is_billed=cause != "block")
+        plan = PaceLimits(
+            (DIRECT,), {RequestKind.SEARCHES: 0.2}, None, REST, is_billed=cause != "block"
+        )
         record_pace_limits(connection, plan)
         if cause == "block":
             record_block(

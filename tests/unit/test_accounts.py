@@ -101,7 +101,7 @@ class Busy(Passwords):
 
 def test_at_most_two_passwords_are_hashed_at_once() -> None:
     with pytest.raises(NotAllowedNow, match="Too many people"):
-        Busy(at_once=2, patience=timedelta(0)).hash(GOOD)
+        Busy(at_once=2, timeout=timedelta(0)).hash(GOOD)
 
 
 @pytest.mark.parametrize(

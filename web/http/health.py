@@ -79,7 +79,7 @@ class Health:
 
 
 class HealthChecker:
-    """A callable that returns the site's `Health`, waiting at most `patience` for the servers.
+    """A callable that returns the site's `Health`, waiting at most `timeout` for the servers.
 
     Each server has at most one probe in progress, in a separate thread. So probes of a hung server
     do not pile up, and concurrent callers share a probe.
@@ -90,14 +90,14 @@ class HealthChecker:
         database_facts: Callable[[], DatabaseFacts],
         probe_stream: Callable[[], object],
         *,
-        patience: timedelta = HEALTH_TIMEOUT,
+        timeout: timedelta = HEALTH_TIMEOUT,
         now: Callable[[], float] = time.monotonic,
     ) -> None:
         self._probes = {"database": database_facts, "stream": probe_stream}
         self._executor = ThreadPoolExecutor(len(self._probes), thread_name_prefix="health")
         self._latest_probes: dict[str, tuple[Future[Any], float]] = {}
         self._lock = Lock()
-        self._timeout = patience.total_seconds()
+        self._timeout = timeout.total_seconds()
         self._timeout_error = f"no answer within {self._timeout:g} s"
         self._now = now
         self._warned_at: float | None = None

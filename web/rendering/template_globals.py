@@ -16,7 +16,7 @@ from ppcfetch.archive.only_country import (
     no_ads_note,
     placement_restriction,
 )
-from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.figures import AsOf
@@ -149,9 +149,9 @@ def source_lacks(feature: str) -> str:
     return site().source.lacking(Feature[feature.upper()])
 
 
-def _describe_outage(lane: str = Lane.SEARCHES) -> str:
-    """Explain why all archive requests of one kind (`lane`) are failing; empty if they work."""
-    return services().catalogue.read(read_pace, Lane(lane)).outage
+def _describe_outage(request_kind: str = RequestKind.SEARCHES) -> str:
+    """Explain why all archive requests of one kind are failing; empty if they work."""
+    return services().catalogue.read(read_pace, RequestKind(request_kind)).outage
 
 
 def _no_ads_label() -> str:

@@ -1,6 +1,6 @@
 """Stores outages of the ad archive, so that web pages can explain why work is waiting.
 
-In an outage, every egress (proxy or direct connection) of a lane (kind of request) is cooling down
+In an outage, every egress (proxy or direct connection) for one kind of request is cooling down
 after failures. Circuit breakers in Redis decide when to retry, but pages read only PostgreSQL, so
 workers copy the state here. An outage ends at the next success, or expires if nothing is retried.
 """
@@ -28,19 +28,21 @@ ON CONFLICT (lane) DO UPDATE SET cause = excluded.cause, expires_at = excluded.e
 _DELETE_OUTAGE = text("DELETE FROM outages WHERE lane = :lane")
 
 
-def record_outage(connection: Connection, lane: str, error: Retryable, wait: timedelta) -> None:
-    """Record that `error` has left a lane without a usable egress for the duration `wait`."""
+def record_outage(
+    connection: Connection, request_kind: str, error: Retryable, wait: timedelta
+) -> None:
+    """Record that `error` has left a kind of request without a usable egress for `wait`."""
     cause = "unanswered"
     if isinstance(error, ArchiveBlocked | ArchiveThrottled):
         cause = "proxy" if isinstance(error, ProxyFailed) else "refused"
     connection.execute(
-        _UPSERT_OUTAGE, {"lane": lane, "cause": cause, "length": wait + _EXPIRY_MARGIN}
+        _UPSERT_OUTAGE, {"lane": request_kind, "cause": cause, "length": wait + _EXPIRY_MARGIN}
     )
 
 
-def end_outage(connection: Connection, lane: str) -> None:
-    """Clear a lane's outage after a successful request."""
-    connection.execute(_DELETE_OUTAGE, {"lane": lane})
+def end_outage(connection: Connection, request_kind: str) -> None:
+    """Clear the outage of a kind of request after one has succeeded."""
+    connection.execute(_DELETE_OUTAGE, {"lane": request_kind})
 
 
 def describe_outage(cause: str | None) -> str:

@@ -17,7 +17,7 @@ import structlog
 from sqlalchemy import Connection
 
 from ppcfetch.archive.egress import Permit
-from ppcfetch.archive.pace import Lane, PaceLimits
+from ppcfetch.archive.pace import PaceLimits, RequestKind
 from ppcfetch.archive.postgres.blocks import (
     BlockStatus,
     claim_trial,
@@ -54,14 +54,14 @@ class PoliteRateLimiter:
         self,
         redis_limiter: RedisRateLimiter,
         database: Engine,
-        lane: Lane,
+        request_kind: RequestKind,
         limits: PaceLimits,
         *,
         clock: Clock,
     ) -> None:
         self._redis_limiter = redis_limiter
         self._database = database
-        self._lane = lane
+        self._request_kind = request_kind
         self._limits = limits
         self._clock = clock
         self._first_cooldown = limits.first_rest  # None turns long cooldowns off.
@@ -99,13 +99,13 @@ class PoliteRateLimiter:
         if self.is_on_trial(permit.egress):
             self._egresses_on_trial.discard(permit.egress)
             with suppress(DatabaseUnavailable), self._transaction() as connection:
-                lift_block(connection, permit.egress, of_previews=self._lane.is_preview)
+                lift_block(connection, permit.egress, of_previews=self._request_kind.is_preview)
         self._redis_limiter.succeeded(permit)
         now = self._clock.monotonic()
         if now - self._outage_ended_at >= _END_OUTAGE_INTERVAL_SECONDS:
             self._outage_ended_at = now
             with suppress(DatabaseUnavailable), self._transaction() as connection:
-                end_outage(connection, self._lane)
+                end_outage(connection, self._request_kind)
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failure. Return the wait for a free egress, or None if this one stays usable."""
@@ -117,7 +117,11 @@ class PoliteRateLimiter:
         block = self._store_block(egress, reason, self._first_cooldown, retry_after)
         seconds = round(block.cooldown.total_seconds())
         structlog.get_logger().warning(
-            "egress.blocked", egress=egress, lane=self._lane, rest_seconds=seconds, reason=reason
+            "egress.blocked",
+            egress=egress,
+            lane=self._request_kind,
+            rest_seconds=seconds,
+            reason=reason,
         )
         self._redis_limiter.apply_block(egress, replace(block, reason=reason))
         blocked = ArchiveBlocked(reason, retry_after=block.cooldown)
@@ -151,7 +155,7 @@ class PoliteRateLimiter:
         self, egress: str, reason: str, first_cooldown: timedelta, retry_after: timedelta
     ) -> BlockStatus:
         """Record a block in the database, and return the resulting cooldown and slowdown."""
-        of_previews = self._lane.is_preview
+        of_previews = self._request_kind.is_preview
         # The fallback if the database is down: the first cooldown, then half the rate.
         block = BlockStatus(max(first_cooldown, retry_after), rate_fraction=0.5)
         with suppress(DatabaseUnavailable), self._transaction() as connection:
@@ -172,7 +176,7 @@ class PoliteRateLimiter:
         if cooldown := self._redis_limiter.failed(permit, error):
             self._outage_ended_at = -inf
             with suppress(DatabaseUnavailable), self._transaction() as connection:
-                record_outage(connection, self._lane, error, cooldown)
+                record_outage(connection, self._request_kind, error, cooldown)
         return cooldown
 
     def _check_blocks_and_budget(self, egress: str, pool: Pool) -> tuple[BlockStatus, timedelta]:
@@ -180,7 +184,7 @@ class PoliteRateLimiter:
 
         The request is counted, and any trial reserved, only if the request may be sent now.
         """
-        limits, of_previews = self._limits, self._lane.is_preview
+        limits, of_previews = self._limits, self._request_kind.is_preview
         trial_timeout = self._redis_limiter.trial_timeout
         with translate_db_errors(), self._database.connect() as connection:
             now = database_time(connection)
@@ -195,7 +199,7 @@ class PoliteRateLimiter:
                 connection, egress, of_previews=of_previews, timeout=trial_timeout
             ):
                 return replace(block, cooldown=trial_timeout, needs_trial=False), ZERO_DELAY
-            daily_limit = limits.allowance(self._lane, pool)
+            daily_limit = limits.allowance(self._request_kind, pool)
             if limits.per_day and not count_request(connection, now, daily_limit):
                 return block, next_midnight(now) - now
             # Each early return above rolls back, which also releases a claimed trial.

@@ -51,7 +51,7 @@ def dry_run(
         pages=run,
         rate_limiter=_BlockingRateLimiter(take_turn),
         clock=SystemClock(),
-        patience=timedelta(0),
+        max_wait=timedelta(0),
         provider=Provider(source.name, lambda _task: CheckHistory()) if source.is_billed else None,
     ):
         pass

@@ -68,7 +68,7 @@ class ArchiveAccess:
     archive: Archive
     rate_limiter: RateLimiter
     clock: Clock
-    patience: timedelta
+    max_wait: timedelta
     """The longest time that a job waits in its thread. For longer waits, the job is postponed."""
     gate: GatePort | None = None
     """None if there is no rate limit."""
@@ -110,7 +110,7 @@ def ask_archive(
             # None leaves the retry to the job queue; zero allows another try right away.
             if cooldown is None:
                 raise
-            if cooldown or _elapsed(started_at, access) > access.patience:
+            if cooldown or _elapsed(started_at, access) > access.max_wait:
                 # The breaker is open: an outage must not use up the job's attempts.
                 raise ArchiveThrottled(str(failure), retry_after=cooldown) from failure
             yield None
@@ -175,7 +175,7 @@ def _outcome_label(error: PpcFetchError) -> str:
 
 
 def _wait_for_permit(run: JobRun, *, access: ArchiveAccess) -> Generator[None, None, Permit]:
-    """Sleep until a permit is granted; raise ArchiveThrottled if that would exceed `patience`."""
+    """Sleep until a permit is granted; raise ArchiveThrottled if that would exceed `max_wait`."""
     if access.meter:
         access.meter.require(run.lease.job)
     clock = access.clock
@@ -183,7 +183,7 @@ def _wait_for_permit(run: JobRun, *, access: ArchiveAccess) -> Generator[None, N
     # Until a permit is granted, `permit` holds the time to wait.
     while not isinstance(permit := access.acquire(run.lease.job), Permit):
         run.check()
-        if _elapsed(started_at, access) + permit > access.patience:
+        if _elapsed(started_at, access) + permit > access.max_wait:
             message = f"{RATE_LIMITED_PREFIX} {permit.total_seconds():.0f} s"
             raise ArchiveThrottled(message, retry_after=permit, reason=WaitReason.RATE_LIMIT)
         clock.sleep(min(max(permit.total_seconds(), MIN_SLEEP_SECONDS), MAX_SLEEP_SECONDS))

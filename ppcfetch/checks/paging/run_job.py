@@ -95,7 +95,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
     pages: Pages,
     rate_limiter: RateLimiter,
     clock: Clock,
-    patience: timedelta,
+    max_wait: timedelta,
     first_check_limit: int | None = None,
     gate: GatePort | None = None,
     provider: Provider | None = None,
@@ -107,7 +107,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
     Yields the progress after each stored page, and None at other moments when the run can safely be
     stopped. A listing that never ends counts as broken off.
 
-    - `patience` is the longest wait in this thread; for longer waits the job is postponed.
+    - `max_wait` is the longest wait in this thread; for longer waits the job is postponed.
     - `first_check_limit` is the number of pages after which a domain's first check stops for
       consent.
     - `meter` limits billed requests. It replaces all page limits except `is_newest_page`.
@@ -116,7 +116,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
 
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
-    access = ArchiveAccess(archive, rate_limiter, clock, patience, gate, meter)
+    access = ArchiveAccess(archive, rate_limiter, clock, max_wait, gate, meter)
     task, before = _parse_job(run.lease.job)
     max_pages = _page_limit(task, first_check_limit, is_billed=meter is not None)
     _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.

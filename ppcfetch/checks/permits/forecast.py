@@ -20,7 +20,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.archive.pace import Lane, PaceLimits, read_pace, read_pace_limits
+from ppcfetch.archive.pace import PaceLimits, RequestKind, read_pace, read_pace_limits
 from ppcfetch.checks.permits.permit_queue import PermitQueue, permit_requests, read_permit_queue
 from ppcfetch.checks.permits.rule import (
     BACKGROUND_EVERY,
@@ -135,7 +135,7 @@ class _Work:
 def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     """Return an active job's forecast; None if the rate limit is not what the job waits for."""
     limits = read_pace_limits(connection)
-    rate = limits.rates.get(Lane.SEARCHES) if limits else None
+    rate = limits.rates.get(RequestKind.SEARCHES) if limits else None
     if limits is None or not rate:
         return None
     admitted_ids = connection.scalars(_SELECT_ADMITTED_JOBS)
@@ -190,7 +190,7 @@ def _seconds_since_bucket_was_empty(queue: PermitQueue) -> float:
 def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]:
     """Return the next requests in their order; none while no job waits for the rate limit."""
     limits = read_pace_limits(connection)
-    rate = limits.rates.get(Lane.SEARCHES) if limits else None
+    rate = limits.rates.get(RequestKind.SEARCHES) if limits else None
     if limits is None or not rate:
         return []
     queue = read_permit_queue(connection, limits, connection.scalars(_SELECT_ADMITTED_JOBS).all())

@@ -13,7 +13,7 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.archive.pace import Lane, PaceLimits
+from ppcfetch.archive.pace import PaceLimits, RequestKind
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.checks.permits.rule import PermitRequest, PermitTurns, Urgency, user_of
@@ -214,5 +214,5 @@ def _has_budget(request: PermitRequest, pool: Pool, limits: PaceLimits, sent_tod
     interactive pool is woken anyway, and is postponed if the rate limiter refuses it.
     """
     is_background = request.urgency is Urgency.BACKGROUND
-    allowance = limits.allowance(Lane.SEARCHES, pool if is_background else Pool.INTERACTIVE)
+    allowance = limits.allowance(RequestKind.SEARCHES, pool if is_background else Pool.INTERACTIVE)
     return allowance is None or sent_today < allowance

@@ -25,14 +25,14 @@ _OVERLOAD_ERRORS = (
 
 
 def retry_while_busy(
-    step: Callable[[], object], *, patience: timedelta, say: Callable[[str], None]
+    step: Callable[[], object], *, timeout: timedelta, say: Callable[[str], None]
 ) -> None:
     """Run an idempotent `step`, retrying after timeouts and deadlocks. `say` reports each retry.
 
     Other errors, such as a wrong password or a full disk, are raised immediately.
-    Raises: DatabaseUnavailable with the last cause, once `patience` has elapsed.
+    Raises: DatabaseUnavailable with the last cause, once `timeout` has elapsed.
     """
-    deadline = time.monotonic() + patience.total_seconds()
+    deadline = time.monotonic() + timeout.total_seconds()
     while True:
         try:
             step()
@@ -41,9 +41,9 @@ def retry_while_busy(
                 raise
             if time.monotonic() >= deadline:
                 raise DatabaseUnavailable(
-                    f"the database was still slow or locked after {duration(patience)}: {error}"
+                    f"the database was still slow or locked after {duration(timeout)}: {error}"
                 ) from error
-            say(f"{DB_WAIT_MESSAGE}, for up to {duration(patience)} in all. The cause: {error}")
+            say(f"{DB_WAIT_MESSAGE}, for up to {duration(timeout)} in all. The cause: {error}")
             time.sleep(_BACKOFF_SECONDS)
         else:
             return

@@ -42,18 +42,18 @@ _URL_OPTIONS = frozenset(
 
 @dataclass(frozen=True, slots=True)
 class Connections:
-    """Separate clients for blocking stream reads, lease renewals, and all other commands (`rest`).
+    """Separate clients for blocking stream reads, lease renewals, and all other commands.
 
     Renewing a job's lease must never wait for a connection that a job or the reader is using.
     """
 
     reading: Redis
     renewing: Redis
-    rest: Redis
+    general: Redis
 
     def close(self) -> None:
         """Close every connection."""
-        for client in (self.reading, self.renewing, self.rest):
+        for client in (self.reading, self.renewing, self.general):
             client.close()
 
 
@@ -67,7 +67,7 @@ def connect(url: str, *, block: timedelta, answer: timedelta = REDIS_TIMEOUT) ->
     return Connections(
         reading=_make_client(url, timeout=blocking_timeout, connect_timeout=answer),
         renewing=_make_client(url, timeout=answer, connect_timeout=answer),
-        rest=_make_client(url, timeout=answer, connect_timeout=answer),
+        general=_make_client(url, timeout=answer, connect_timeout=answer),
     )
 
 

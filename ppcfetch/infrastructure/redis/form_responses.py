@@ -30,13 +30,13 @@ class FormResponseCache:
         keys: Keys,
         *,
         ttl: timedelta = timedelta(seconds=30),
-        patience: timedelta = timedelta(seconds=10),
+        timeout: timedelta = timedelta(seconds=10),
     ) -> None:
-        """Cache responses for `ttl`, and wait up to `patience` for one that is pending."""
+        """Cache responses for `ttl`, and wait up to `timeout` for one that is pending."""
         self._redis = redis
         self._prefix = f"{keys.prefix}:form:"
         self._ttl = ttl
-        self._timeout = patience
+        self._timeout = timeout
 
     def claim(self, key: bytes) -> bytes | None:
         """Return the response to an earlier submission, or None if the caller must respond.

@@ -90,5 +90,5 @@ class Keys:
         return [self.live, *(self.stream(pool) for pool in Pool)]
 
 
-PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS = Keys("{ppcfetch}:pictures"), Keys("{ppcfetch}:scripts")
+PICTURE_KEYS, SCRIPT_KEYS = Keys("{ppcfetch}:pictures"), Keys("{ppcfetch}:scripts")
 """Ad previews come from other hosts than the archive, so their rate limits have separate keys."""

@@ -10,7 +10,7 @@ from datetime import timedelta
 from sqlalchemy import Engine, text
 
 from ppcfetch.archive.advice import Advice, advice_for
-from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
 from ppcfetch.infrastructure.database.engine import translate_db_errors
@@ -28,10 +28,13 @@ def unreachable_archive(
 ) -> AlarmProblem | None:
     """Report that the archive blocks us, or that every egress (route to it) is failing."""
     with translate_db_errors(), engine.connect() as connection:
-        for lane, noun in ((Lane.SEARCHES, "the archive"), (Lane.PICTURES, "previews")):
-            pace = read_pace(connection, lane, Pool.INTERACTIVE)
+        for request_kind, noun in (
+            (RequestKind.SEARCHES, "the archive"),
+            (RequestKind.PICTURES, "previews"),
+        ):
+            pace = read_pace(connection, request_kind, Pool.INTERACTIVE)
             if pace.block and pace.continues_at:
-                advice = Advice.PREVIEWS_BLOCKED if lane.is_preview else Advice.BLOCKED
+                advice = Advice.PREVIEWS_BLOCKED if request_kind.is_preview else Advice.BLOCKED
                 return AlarmProblem(
                     f"{noun} cannot be read, because we are blocked: {pace.block}; nothing is lost,"
                     f" and the next try is at {pace.continues_at:%Y-%m-%d %H:%M} UTC; {advice}"

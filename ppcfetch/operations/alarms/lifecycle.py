@@ -123,19 +123,19 @@ class Alarms:
         engine: Engine,
         causes: Mapping[str, Cause],
         *,
-        patience: timedelta,
+        grace_period: timedelta,
         post: AlarmSender | None = None,
         skippable: Callable[[], Collection[str]] = lambda: (),
     ) -> None:
         """Monitor `causes`, which maps each alarm's name to the function that detects its problem.
 
-        `patience` is the grace period, and `post` sends a notification. `skippable` returns the
+        `post` sends a notification. `skippable` returns the
         causes that `watch` can skip, and must return none while any problem is stored.
         """
         self._skippable_causes = skippable
         self._engine = engine
         self._causes = causes
-        self._grace_period = patience
+        self._grace_period = grace_period
         self._post = post
         self._holder = LeaseHolder("alarms", uuid4().hex)
 

@@ -1,6 +1,6 @@
 """The rate-limit status of each egress (route to the ad archive), for the operators' console.
 
-Each lane (kind of request, such as searches or pictures) has its own limit. Its status is the
+Each kind of request, such as searches or pictures, has its own limit. Its status is the
 stricter of two records: the archive's blocks in PostgreSQL, and short backoffs in Redis.
 """
 
@@ -11,15 +11,15 @@ from datetime import datetime, timedelta
 from sqlalchemy import Connection
 
 from ppcfetch.archive.egress import EgressStatus
-from ppcfetch.archive.pace import Lane, PaceLimits
+from ppcfetch.archive.pace import PaceLimits, RequestKind
 from ppcfetch.archive.postgres.blocks import BlockStatus, read_block_statuses
 
 
 @dataclass(frozen=True, slots=True)
 class EgressRateStatus:
-    """The rate-limit status of one lane on one egress."""
+    """The rate-limit status of one kind of request on one egress."""
 
-    lane: Lane
+    request_kind: RequestKind
     facts: EgressStatus
     full_rate: float | None
     """The configured requests per second; None if unlimited."""
@@ -29,23 +29,25 @@ def read_egresses(
     connection: Connection,
     now: datetime,
     limits: PaceLimits,
-    backoffs: Mapping[Lane, Sequence[EgressStatus]],
+    backoffs: Mapping[RequestKind, Sequence[EgressStatus]],
 ) -> Iterator[EgressRateStatus]:
-    """Yield the status of each lane of each egress in `limits`. `backoffs` comes from Redis."""
+    """Yield the status of each kind of request on each egress. `backoffs` comes from Redis."""
     search_blocks: Mapping[str, BlockStatus] = {}
     preview_blocks: Mapping[str, BlockStatus] = {}
     if limits.first_rest:  # Blocks apply only if a cooldown after a block is configured.
         search_blocks = read_block_statuses(connection, now, of_previews=False)
         preview_blocks = read_block_statuses(connection, now, of_previews=True)
     backoff_by_route = {
-        (egress.name, lane): egress for lane, egresses in backoffs.items() for egress in egresses
+        (egress.name, request_kind): egress
+        for request_kind, egresses in backoffs.items()
+        for egress in egresses
     }
     for name in limits.egresses:
         healthy = EgressStatus(name, timedelta(0), trying=False, rate=1, why="")
-        for lane in Lane:
-            blocks = preview_blocks if lane.is_preview else search_blocks
+        for request_kind in RequestKind:
+            blocks = preview_blocks if request_kind.is_preview else search_blocks
             block = blocks.get(name, BlockStatus())
-            backoff = backoff_by_route.get((name, lane), healthy)
+            backoff = backoff_by_route.get((name, request_kind), healthy)
             facts = EgressStatus(
                 name,
                 rest=max(block.cooldown, backoff.rest),
@@ -53,4 +55,4 @@ def read_egresses(
                 rate=min(block.rate_fraction, backoff.rate),
                 why=backoff.why or block.reason,
             )
-            yield EgressRateStatus(lane, facts, limits.rates.get(lane))
+            yield EgressRateStatus(request_kind, facts, limits.rates.get(request_kind))

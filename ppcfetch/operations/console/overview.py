@@ -11,7 +11,7 @@ from datetime import UTC, datetime, timedelta
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.egress import EgressStatus
-from ppcfetch.archive.pace import Lane, Pace, PaceLimits, read_pace, read_pace_limits
+from ppcfetch.archive.pace import Pace, PaceLimits, RequestKind, read_pace, read_pace_limits
 from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.checks.permits.forecast import Upcoming, read_upcoming
@@ -77,7 +77,7 @@ class ConsoleOverview:
 
 def read_overview(
     engine: Engine,
-    inspectors: Mapping[Lane, RedisInspector],
+    inspectors: Mapping[RequestKind, RedisInspector],
     alarms: Alarms,
     throughput_reader: ThroughputReader,
     *,
@@ -85,11 +85,11 @@ def read_overview(
 ) -> ConsoleOverview:
     """Return the overview. If Redis is down, wait for its timeout only once.
 
-    `inspectors` has a Redis reader for each lane (kind of request with its own rate limit).
+    `inspectors` has a Redis reader for each kind of request, which has its own rate limit.
     `lease` is how long a job may wait, or lack a heartbeat, before its pool counts as unhealthy.
     Raises: DatabaseUnavailable.
     """
-    states = pool_states(engine, inspectors[Lane.SEARCHES], limit=MAX_JOB_ROWS)
+    states = pool_states(engine, inspectors[RequestKind.SEARCHES], limit=MAX_JOB_ROWS)
     has_redis = all(state.workers is not None for state in states)
     # If no worker runs, the site keeps the stored alarms up to date.
     active_alarms = [*alarms.read_only_alarm(), *alarms.stored()]
@@ -103,7 +103,7 @@ def read_overview(
             PoolOverview(
                 state,
                 condition=_pool_condition(state, lease, has_redis=has_redis),
-                pace=read_pace(connection, Lane.SEARCHES, state.pool),
+                pace=read_pace(connection, RequestKind.SEARCHES, state.pool),
                 activity=throughput[state.pool],
                 waiting=_count_queued_jobs(connection, state),
             )
@@ -125,10 +125,13 @@ def read_overview(
 
 
 def _read_backoffs(
-    inspectors: Mapping[Lane, RedisInspector], limits: PaceLimits
-) -> Mapping[Lane, Sequence[EgressStatus]]:
+    inspectors: Mapping[RequestKind, RedisInspector], limits: PaceLimits
+) -> Mapping[RequestKind, Sequence[EgressStatus]]:
     try:
-        return {lane: inspector.egresses(limits.egresses) for lane, inspector in inspectors.items()}
+        return {
+            request_kind: inspector.egresses(limits.egresses)
+            for request_kind, inspector in inspectors.items()
+        }
     except StreamUnavailable:
         return {}
 

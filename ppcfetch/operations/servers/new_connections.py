@@ -46,6 +46,6 @@ def check_redis_login(url: str) -> None:
     """Raise StreamUnavailable if Redis refuses the password, but not if Redis is merely down."""
     with closing(connect(url, block=REDIS_TIMEOUT)) as clients, suppress(RedisError):
         try:
-            clients.rest.ping()
+            clients.general.ping()
         except AuthenticationError as refusal:
             raise StreamUnavailable("Redis refuses the user or password") from refusal

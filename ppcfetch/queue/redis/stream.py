@@ -137,7 +137,7 @@ class RedisDeliveries:
         lease: timedelta,
     ) -> None:
         self._reader = connections.reading
-        self._scripts = Scripts(connections.rest, QUEUE_SCRIPTS)
+        self._scripts = Scripts(connections.general, QUEUE_SCRIPTS)
         self._pool = pool
         self._consumer = consumer
         self._stream = keys.stream(pool)

@@ -107,7 +107,7 @@ class Content:
             JOB_HOOKS,
             runnable_kinds={PREVIEWS, COUNTRIES, DETAILS, PROFILE},
         )
-        self.patience = timedelta(0)
+        self.max_wait = timedelta(0)
         after_walk = (
             partial(queue_content, previews=window, with_countries=False)
             if in_line
@@ -172,7 +172,7 @@ class Content:
             PAUSE,
             self.postgres.engine,
             self.clock,
-            self.patience,
+            self.max_wait,
         )
         return read_previews(run, access=access, steps=self.steps, window=self.window)
 

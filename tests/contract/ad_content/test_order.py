@@ -9,7 +9,7 @@ from ppcfetch.ad_content.preview_queue import PREVIEW_SLOTS
 from ppcfetch.ad_content.previews import SAVE_BATCH_SIZE
 from ppcfetch.ad_content.request import fill_preview_slots
 from ppcfetch.ad_content.window import SCREEN_ADS
-from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.pace import PaceLimits, RequestKind, record_pace_limits
 from ppcfetch.archive.postgres.blocks import record_block
 from ppcfetch.catalogue.backlog import describe_ad_backlog
 from ppcfetch.errors import ArchiveUnavailable
@@ -141,7 +141,7 @@ def test_a_deleted_picture_is_requested_again_for_the_opened_ad_only(content):
 
 
 def test_a_short_wait_is_no_rest_and_the_other_host_is_used_meanwhile(content):
-    content.patience = timedelta(seconds=30)
+    content.max_wait = timedelta(seconds=30)
     content.walked(text_ad(1), text_ad(2, image(2)))
     content.scripts.waits = [timedelta(seconds=2)] * 3
 
@@ -151,7 +151,7 @@ def test_a_short_wait_is_no_rest_and_the_other_host_is_used_meanwhile(content):
 
 
 def test_reading_gives_its_thread_to_a_look_up_and_continues_after_it(content):
-    content.patience = timedelta(seconds=30)
+    content.max_wait = timedelta(seconds=30)
     content.walked(text_ad(1))
     content.open(text_ad(1))
     content.scripts.waits = [timedelta(seconds=2)]
@@ -191,7 +191,7 @@ def test_a_domain_whose_job_died_is_read_hours_later(content):
 def test_the_backlog_counts_one_several_or_all_domains_and_shrinks_step_by_step(content):
     with content.postgres.engine.begin() as connection:
         record_pace_limits(
-            connection, PaceLimits(("direct",), {Lane.PICTURES: 1, Lane.SCRIPTS: 0.1})
+            connection, PaceLimits(("direct",), {RequestKind.PICTURES: 1, RequestKind.SCRIPTS: 0.1})
         )
     content.walked(*ads(1, 20))
     content.walked(*ads(100, 5), domain="a.example")

@@ -5,13 +5,13 @@ from datetime import timedelta
 from uuid import uuid4
 
 from ppcfetch.ad_content.request import fill_preview_slots
-from ppcfetch.archive.pace import Lane, read_pace
+from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.rate_limit.billed import update_quota
 from ppcfetch.errors import LeaseLost, PpcFetchError
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.local_servers.running import Addresses
 from ppcfetch.infrastructure.redis.connections import connect
-from ppcfetch.infrastructure.redis.keys import PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS, Keys
+from ppcfetch.infrastructure.redis.keys import PICTURE_KEYS, SCRIPT_KEYS, Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.outcome import outcome_for_error
 from ppcfetch.queue.ports import LeaseRequest
@@ -93,20 +93,20 @@ class PacedWorker(StageClock):
     def sleep(self, seconds):
         self.now += seconds
         keys = [
-            lane.pace(egress)
-            for lane in (Keys(), PICTURE_LANE_KEYS, SCRIPT_LANE_KEYS)
+            request_kind.pace(egress)
+            for request_kind in (Keys(), PICTURE_KEYS, SCRIPT_KEYS)
             for egress in self.settings.egresses
         ]
-        self.redis.rest.eval(MOVE, len(keys), *keys, f"{-seconds * 1000:.3f}")
+        self.redis.general.eval(MOVE, len(keys), *keys, f"{-seconds * 1000:.3f}")
 
     def passes(self, length):
         """Let time pass in the database as well."""
         self.sleep(length.total_seconds())
         self.postgres.passes(length)
 
-    def pace(self, lane=Lane.SEARCHES, pool=Pool.BULK):
+    def pace(self, request_kind=RequestKind.SEARCHES, pool=Pool.BULK):
         with self.engine.connect() as connection:
-            return read_pace(connection, lane, pool)
+            return read_pace(connection, request_kind, pool)
 
     def work(self):
         """Run jobs until none is due; return when the next one is, None if there is none."""

@@ -64,14 +64,14 @@ class RealRig(FakeRig):
         self.keys = Keys("{test}")
         self._egresses: set[str] = set()
         self._connections = [connect(url, block=NO_WAIT)]
-        self.client = self._connections[0].rest
+        self.client = self._connections[0].general
         self._now = f"{{{self.client.time()[0]}, 0}}"
 
     def worker(self, rate_per_second: float | None, *egresses: str) -> RedisRateLimiter:
         names = egresses or (DIRECT,)
         self._egresses.update(names)
         self._connections.append(connect(self.url, block=NO_WAIT, answer=SECOND))
-        client = self._connections[-1].rest
+        client = self._connections[-1].general
         client.register_script = lambda text: Script(client, text.replace(SERVER_TIME, self._now))
         return RedisRateLimiter(
             client,

@@ -9,7 +9,7 @@ from fixtures.emulator.added import NewAd
 from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.calls import KINDS, PICTURES, QUESTIONS, SCRIPTS, SEARCHES
 from ppcfetch.archive.egress import DIRECT, Permit
-from ppcfetch.archive.pace import Lane, Pace
+from ppcfetch.archive.pace import Pace, RequestKind
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ArchiveUnavailable, ProxyFailed
 from ppcfetch.pool import Pool
@@ -36,20 +36,23 @@ def worker(postgres, redis_url):
         yield made.start()
 
 
-def turn(worker, lane=Lane.SEARCHES, pool=Pool.INTERACTIVE):
+def turn(worker, request_kind=RequestKind.SEARCHES, pool=Pool.INTERACTIVE):
     """Return a permit, or the wait if it is a long one."""
-    while isinstance(answer := worker.limiters[lane].acquire(pool), timedelta) and answer < MINUTE:
+    while (
+        isinstance(answer := worker.limiters[request_kind].acquire(pool), timedelta)
+        and answer < MINUTE
+    ):
         worker.sleep(answer.total_seconds())
     return answer
 
 
-def block(worker, lane=Lane.SEARCHES, error=REFUSED):
+def block(worker, request_kind=RequestKind.SEARCHES, error=REFUSED):
     """Have the next request refused; return the rest."""
-    return worker.limiters[lane].failed(turn(worker, lane), error)
+    return worker.limiters[request_kind].failed(turn(worker, request_kind), error)
 
 
 def forget(worker, **settings):
-    worker.redis.rest.flushall()
+    worker.redis.general.flushall()
     worker.start(**settings)
 
 
@@ -90,29 +93,29 @@ def test_a_block_of_a_day_costs_at_most_ten_requests_and_loses_nothing(worker, p
 
 
 @pytest.mark.parametrize(
-    ("lane", "pool", "burst", "seconds"),
+    ("request_kind", "pool", "burst", "seconds"),
     [
-        (Lane.SEARCHES, Pool.INTERACTIVE, 5, 5),
-        (Lane.SEARCHES, Pool.BULK, 1.25, 5),
-        (Lane.PICTURES, Pool.BULK, 1.7, 1),
-        (Lane.SCRIPTS, Pool.INTERACTIVE, 1.1, 2.5),
-        (Lane.SCRIPTS, Pool.BULK, 1.025, 2.5),
+        (RequestKind.SEARCHES, Pool.INTERACTIVE, 5, 5),
+        (RequestKind.SEARCHES, Pool.BULK, 1.25, 5),
+        (RequestKind.PICTURES, Pool.BULK, 1.7, 1),
+        (RequestKind.SCRIPTS, Pool.INTERACTIVE, 1.1, 2.5),
+        (RequestKind.SCRIPTS, Pool.BULK, 1.025, 2.5),
     ],
 )
-def test_the_default_pace_after_a_quiet_hour(worker, lane, pool, *, burst, seconds):
-    turn(worker, lane, pool)
+def test_the_default_pace_after_a_quiet_hour(worker, request_kind, pool, *, burst, seconds):
+    turn(worker, request_kind, pool)
     worker.sleep(3600)
     slept, began = worker.now, worker.now + monotonic()
 
     for count in range(1, 13):
-        assert turn(worker, lane, pool) == PERMIT
+        assert turn(worker, request_kind, pool) == PERMIT
         # Redis sees real time as well, which can only shorten the sleeps.
         assert worker.now + monotonic() - began >= (count - burst) * seconds - 0.1
         assert worker.now - slept <= max(count - burst + 1, 0) * seconds + 0.1
 
 
 def test_a_look_up_finds_its_burst_on_the_first_day_and_beside_bulk_work(worker):
-    searches = worker.limiters[Lane.SEARCHES]
+    searches = worker.limiters[RequestKind.SEARCHES]
     assert [searches.acquire(Pool.INTERACTIVE) for _ in range(5)] == [PERMIT] * 5
     for _ in range(5):
         turn(worker, pool=Pool.BULK)
@@ -146,14 +149,14 @@ def test_rests_double_and_the_rate_comes_back_by_the_day(worker):
     rests, rates = [], []
     for _ in range(8):
         rests.append(round(block(worker) / MINUTE))
-        worker.limiters[Lane.SEARCHES].failed(PERMIT, REFUSED)  # another one was under way
+        worker.limiters[RequestKind.SEARCHES].failed(PERMIT, REFUSED)  # another one was under way
         worker.passes(rests[-1] * MINUTE)
         forget(worker)
-    worker.limiters[Lane.SEARCHES].succeeded(turn(worker))
+    worker.limiters[RequestKind.SEARCHES].succeeded(turn(worker))
     for _ in range(3):
         forget(worker)
         turn(worker)
-        factor = worker.redis.rest.hget("{ppcfetch}:pace:direct", "factor")
+        factor = worker.redis.general.hget("{ppcfetch}:pace:direct", "factor")
         rates.append((worker.pace().per_second, float(factor)))
         worker.passes(DAY)
 
@@ -164,10 +167,10 @@ def test_rests_double_and_the_rate_comes_back_by_the_day(worker):
 
 def test_one_request_tries_after_a_rest_and_an_answer_does_not_reset_the_doubling(worker):
     worker.passes(block(worker) + MINUTE)
-    first, permit = worker.limiters[Lane.SEARCHES], turn(worker)
+    first, permit = worker.limiters[RequestKind.SEARCHES], turn(worker)
     forget(worker)
 
-    assert worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE) != PERMIT
+    assert worker.limiters[RequestKind.SEARCHES].acquire(Pool.INTERACTIVE) != PERMIT
     first.succeeded(permit)
     assert round(block(worker) / MINUTE) == 30
 
@@ -181,11 +184,11 @@ def test_a_trial_whose_worker_dies_is_repeated_within_half_a_lease(worker, error
     worker.passes(rest + MINUTE)
     assert turn(worker) == PERMIT
 
-    wait = worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE)
+    wait = worker.limiters[RequestKind.SEARCHES].acquire(Pool.INTERACTIVE)
     worker.passes(wait + timedelta(seconds=0.1))
 
     assert wait <= timedelta(seconds=seconds)
-    assert worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE) == PERMIT
+    assert worker.limiters[RequestKind.SEARCHES].acquire(Pool.INTERACTIVE) == PERMIT
 
 
 def test_the_archive_may_ask_for_a_longer_rest(worker):
@@ -198,20 +201,22 @@ def test_other_failures_are_no_block(worker, error):
     block(worker, error=error)
 
     assert (turn(worker), worker.pace().continues_at) == (PERMIT, None)
-    worker.limiters[Lane.SEARCHES].succeeded(PERMIT)
+    worker.limiters[RequestKind.SEARCHES].succeeded(PERMIT)
     assert worker.pace().sentence == ""
 
 
 def test_blocked_previews_rest_together_and_leave_searches_alone(worker):
-    block(worker, Lane.SCRIPTS)
+    block(worker, RequestKind.SCRIPTS)
 
-    assert turn(worker, Lane.PICTURES) > 10 * MINUTE
+    assert turn(worker, RequestKind.PICTURES) > 10 * MINUTE
     assert turn(worker) == PERMIT
 
 
 def test_each_egress_has_its_own_rest(worker):
     proxies = "http://127.0.0.1:1 http://127.0.0.1:2"
-    worker.start(proxies=proxies).limiters[Lane.SEARCHES].failed(Permit("127.0.0.1:2"), REFUSED)
+    worker.start(proxies=proxies).limiters[RequestKind.SEARCHES].failed(
+        Permit("127.0.0.1:2"), REFUSED
+    )
     forget(worker, proxies=proxies)
 
     assert {turn(worker).egress for _ in range(8)} == {"127.0.0.1:1"}
@@ -220,25 +225,25 @@ def test_each_egress_has_its_own_rest(worker):
 
 @pytest.mark.quick
 def test_the_daily_budget_keeps_shares_for_what_is_more_urgent(worker, postgres):
-    def allowed(lane, pool):
+    def allowed(request_kind, pool):
         forget(worker, requests_per_day=10)
         answers = []
         for _ in range(10):
             worker.sleep(60)
-            answers.append(worker.limiters[lane].acquire(pool))
+            answers.append(worker.limiters[request_kind].acquire(pool))
         return answers.count(PERMIT)
 
     order = [
-        (lane, pool)
+        (request_kind, pool)
         for pool in (Pool.BULK, Pool.INTERACTIVE)
-        for lane in (Lane.PICTURES, Lane.SEARCHES)
+        for request_kind in (RequestKind.PICTURES, RequestKind.SEARCHES)
     ]
     day = None
     while day != (day := datetime.now(UTC).date()):  # once more if midnight came in between
         postgres.run("DELETE FROM request_count")
         shares, spent = [allowed(*work) for work in order], worker.pace()
         postgres.run("UPDATE request_count SET day = day - 1")
-        tomorrow = allowed(Lane.SEARCHES, Pool.INTERACTIVE)
+        tomorrow = allowed(RequestKind.SEARCHES, Pool.INTERACTIVE)
 
     assert (shares, tomorrow) == ([6, 2, 1, 1], 10)
     assert spent.sentence.endswith(f"{day + DAY:%Y}, 00:00 UTC.")
@@ -264,7 +269,10 @@ def test_an_estimate_includes_the_days_that_the_budget_takes():
 def test_settings_keep_their_meaning(settings, rate, minutes):
     plan = build_pace_limits(Settings(**settings))
 
-    assert (plan.rates[Lane.SEARCHES], plan.first_rest) == (rate, minutes and minutes * MINUTE)
+    assert (plan.rates[RequestKind.SEARCHES], plan.first_rest) == (
+        rate,
+        minutes and minutes * MINUTE,
+    )
 
 
 def test_waiting_for_the_rate_is_no_standstill(worker, commands, postgres):

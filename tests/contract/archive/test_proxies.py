@@ -70,7 +70,7 @@ def emulator() -> Iterator[EmulatorServer]:
 
 def limiter_of(redis: Connections, egresses: tuple[str, ...]) -> RedisRateLimiter:
     return RedisRateLimiter(
-        redis.rest,
+        redis.general,
         Keys(),
         egresses=egresses,
         rate_per_second=10_000,
@@ -139,7 +139,7 @@ def test_a_walk_continues_over_the_good_proxies_and_leaves_the_bad_ones_alone(
     assert "429" in rows[throttled.name]["why"]
     assert "could not connect" in rows[closed]["why"]
     assert refusing.name in printed
-    stored = [(key, redis.rest.dump(key)) for key in redis.rest.scan_iter("*pace*")]
+    stored = [(key, redis.general.dump(key)) for key in redis.general.scan_iter("*pace*")]
     everything = f"{printed}{log.getvalue()}{stored}{rows}"
     assert PASSWORD not in everything
     assert f"{USER}:" not in everything

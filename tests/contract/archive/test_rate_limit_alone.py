@@ -55,7 +55,7 @@ def mortal(valkey_server: EmbeddedValkey) -> Iterator[RealRig]:
 def lonely(rate_per_second: float | None, clock: StageClock, *egresses: str) -> RedisRateLimiter:
     """Return a rate limiter that never reaches Redis."""
     return RedisRateLimiter(
-        connect("redis://127.0.0.1:1/0", block=NO_WAIT, answer=SECOND).rest,
+        connect("redis://127.0.0.1:1/0", block=NO_WAIT, answer=SECOND).general,
         Keys("{test}"),
         egresses=egresses or (DIRECT,),
         rate_per_second=rate_per_second,
@@ -188,7 +188,7 @@ PLAN = 0.01, RateRules(burst=100, starts_full=True)
 @pytest.fixture
 def redis(redis_url):
     connections = connect(redis_url, block=NO_WAIT)
-    yield connections.rest
+    yield connections.general
     connections.close()
 
 

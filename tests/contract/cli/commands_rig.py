@@ -33,7 +33,7 @@ class Commands:
 
     def __post_init__(self) -> None:
         self.redis = connect(self.redis_url, block=timedelta(seconds=2))
-        RedisStreamMaintenance(self.redis.rest, Keys()).ensure_groups()
+        RedisStreamMaintenance(self.redis.general, Keys()).ensure_groups()
 
     def run(self, *arguments: str, content: bytes | None = None) -> Result:
         """Run a command to its end, with this on its standard input."""
@@ -57,8 +57,8 @@ class Commands:
         return {one["check"]: one for one in self.json("doctor")}
 
     def report_memory(self, share: float) -> None:
-        """Limit Redis, and let `redis.rest` read this share as used: the real use varies."""
-        client, limit = self.redis.rest, 10**10
+        """Limit Redis, and let `redis.general` read this share as used: the real use varies."""
+        client, limit = self.redis.general, 10**10
         client.config_set("maxmemory", limit)
         parse = client.response_callbacks["INFO"]
         used = {"used_memory": round(limit * share)}
@@ -66,12 +66,12 @@ class Commands:
 
     def publish(self, *jobs: int, pool: Pool = Pool.INTERACTIVE) -> None:
         """Add a message for each job."""
-        RedisPublisher(self.redis.rest, Keys()).publish([(job, pool) for job in jobs])
+        RedisPublisher(self.redis.general, Keys()).publish([(job, pool) for job in jobs])
 
     def start_worker(self, process: str = "p1", pool: Pool = Pool.INTERACTIVE) -> LeaseHolder:
         """Take a consumer name, as a worker does."""
         return lock_consumer_name(
-            self.redis.rest, Keys(), pool=pool, process=process, lease=LEASE
+            self.redis.general, Keys(), pool=pool, process=process, lease=LEASE
         ).holder
 
     def receive(self, consumer: str, pool: Pool = Pool.INTERACTIVE) -> None:

@@ -9,7 +9,7 @@ from ppcfetch.ad_content.ocr.engine import Transcript
 from ppcfetch.ad_content.transcribe import transcribe_next
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.egress import DIRECT
-from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.pace import PaceLimits, RequestKind, record_pace_limits
 from ppcfetch.archive.postgres.quota import choose_provider
 from ppcfetch.archive.postgres.request_count import count_request, database_time
 from ppcfetch.errors import NotFound
@@ -106,7 +106,9 @@ def test_a_job_that_waits_for_the_provider_does_not_blame_the_rate_limit(
 def test_a_job_blames_the_rate_limit_only_until_the_daily_budget_is_used(
     commands: Commands,
 ) -> None:
-    job_id = waiting_for_a_permit(commands, PaceLimits((DIRECT,), {Lane.SEARCHES: 0.2}, per_day=1))
+    job_id = waiting_for_a_permit(
+        commands, PaceLimits((DIRECT,), {RequestKind.SEARCHES: 0.2}, per_day=1)
+    )
     limited = explained(commands, job_id)
     with commands.database.engine.begin() as connection:
         count_request(connection, database_time(connection))

@@ -189,7 +189,7 @@ def test_a_lock_is_waited_for_and_said_and_the_demo_is_set_up_once(folder):
             said.append(line)
             holder.rollback()
 
-        retry_while_busy(folder.start, patience=timedelta(minutes=5), say=release)
+        retry_while_busy(folder.start, timeout=timedelta(minutes=5), say=release)
 
     folder.assert_ready()
     assert said[0] == (
@@ -213,7 +213,7 @@ def test_waiting_ends_with_the_cause(commands, limit, statement, cause):
     with engine.begin() as holder:
         holder.execute(text("LOCK users"))
         with pytest.raises(DatabaseUnavailable, match=f"still slow or locked after .*{cause}"):
-            retry_while_busy(step, patience=timedelta(0), say=said.append)
+            retry_while_busy(step, timeout=timedelta(0), say=said.append)
 
     assert said == []
 
@@ -223,4 +223,4 @@ def test_a_database_that_refuses_connections_is_not_waited_for():
     step = partial(migrate.revision, "postgresql://ppcfetch@127.0.0.1:1/ppcfetch")
 
     with pytest.raises(DatabaseUnavailable, match="Connection refused"):
-        retry_while_busy(step, patience=timedelta(minutes=5), say=pytest.fail)
+        retry_while_busy(step, timeout=timedelta(minutes=5), say=pytest.fail)

@@ -127,7 +127,7 @@ def test_a_full_redis_is_named_with_what_to_do(commands: Commands, redis: Redis)
 def test_an_almost_full_redis_is_named_with_what_to_do(commands: Commands) -> None:
     commands.report_memory(0.95)
 
-    findings = diagnose_redis(redis_facts(commands.redis.rest, Keys()), epoch=None)
+    findings = diagnose_redis(redis_facts(commands.redis.general, Keys()), epoch=None)
 
     [finding] = [one for one in findings if one.check == "memory"]
     assert "95% of maxmemory is used" in finding.found

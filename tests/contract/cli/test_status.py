@@ -244,7 +244,7 @@ def test_doctor_notices_a_proxy_that_the_settings_do_not_mention(commands: Comma
     counts.take()
     counts.count_metric(counts.UNKNOWN_PROXY_METRIC)
     counts.count_metric("http_requests", "2xx")
-    share_counts(commands.redis.rest, Keys())
+    share_counts(commands.redis.general, Keys())
 
     unknown = commands.findings()["visitors"]
     commands.settings["PPCFETCH_PROXY_HOPS"] = "1"

@@ -93,10 +93,10 @@ def test_after_a_first_backup_a_failed_or_overdue_one_is_an_alarm(commands, tmp_
 def test_the_terminal_prints_a_refused_key_once_and_its_end(commands):
     engine, lines = commands.database.engine, []
     lease = timedelta(days=1)
-    cause = build_alarm_causes(engine, commands.redis.rest, lease=lease, egresses=[])[
+    cause = build_alarm_causes(engine, commands.redis.general, lease=lease, egresses=[])[
         "provider_refuses"
     ]
-    alarms = Alarms(engine, {"provider_refuses": cause}, patience=lease)
+    alarms = Alarms(engine, {"provider_refuses": cause}, grace_period=lease)
     terminal = TerminalAlarms(commands.database_url, timedelta(0), lines.append)
 
     stop_checks(engine, "key")

@@ -10,7 +10,7 @@ import pytest
 
 from fixtures.emulator.server import EmulatorServer
 from ppcfetch.archive.egress import DIRECT, Permit
-from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.pace import RequestKind
 from ppcfetch.errors import NotYet
 from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.pool import Pool
@@ -102,7 +102,7 @@ class Limiter:
 
 
 def verify_if_due(settings, engine, *, is_allowed=True):
-    limiters = dict.fromkeys(Lane, Limiter(is_allowed=is_allowed))
+    limiters = dict.fromkeys(RequestKind, Limiter(is_allowed=is_allowed))
     with suppress(NotYet):
         Verifier(settings, engine, limiters, SystemClock()).run()
 

@@ -136,7 +136,7 @@ def test_evidence_beyond_the_limit_raises_an_alarm(site, content, postgres, comm
 
     def problem(limit):
         found = build_alarm_causes(
-            postgres.engine, commands.redis.rest, lease=LEASE, egresses=[], pictures_mb=limit
+            postgres.engine, commands.redis.general, lease=LEASE, egresses=[], pictures_mb=limit
         )
         return found["evidence_large"]()
 
@@ -153,9 +153,9 @@ def test_a_worker_that_found_little_evidence_keeps_the_alarm_of_another(
     def alarms_of_a_worker():
         engine, name = postgres.engine, "evidence_large"
         found = build_alarm_causes(
-            engine, commands.redis.rest, lease=LEASE, egresses=[], pictures_mb=1
+            engine, commands.redis.general, lease=LEASE, egresses=[], pictures_mb=1
         )
-        return Alarms(engine, {name: found[name]}, patience=LEASE * 0)
+        return Alarms(engine, {name: found[name]}, grace_period=LEASE * 0)
 
     content.walked(text_ad(1))
     site.say(text_ad(1), bytes(2**20 + 1), domain=DOMAIN)

@@ -242,7 +242,7 @@ def test_a_test_message_waits_for_the_next_sweep_while_redis_is_away(
     reader: Reader, box: Mailbox, tmp_path
 ) -> None:
     with closing(connect(f"unix://{tmp_path}/none", block=timedelta(seconds=1))) as redis:
-        publisher = RedisPublisher(redis.rest, Keys())
+        publisher = RedisPublisher(redis.general, Keys())
         Subscriptions(reader.postgres.engine, publisher, window=8).test(1, reader.subscribed().id)
 
     assert reader.works() == []

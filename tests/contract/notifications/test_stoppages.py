@@ -69,7 +69,7 @@ def test_a_dead_mail_server_is_an_alarm_and_the_late_notification_says_so(
     reader, box, commands, *, refusal, is_ours
 ):
     engine = reader.postgres.engine
-    alarm = build_alarm_causes(engine, commands.redis.rest, lease=DAY, egresses=[])["mail_fails"]
+    alarm = build_alarm_causes(engine, commands.redis.general, lease=DAY, egresses=[])["mail_fails"]
     reader.checked(SHOP, 20, OLD)
     reader.subscribed(SubscriptionOptions(even_if_nothing=True))
     box.refusal = refusal

@@ -44,7 +44,7 @@ STREAM = Keys().stream(Pool.INTERACTIVE)
 
 def all_causes(commands: Commands) -> dict[str, Cause]:
     engine = commands.database.engine
-    return build_alarm_causes(engine, commands.redis.rest, lease=LEASE, egresses=[DIRECT])
+    return build_alarm_causes(engine, commands.redis.general, lease=LEASE, egresses=[DIRECT])
 
 
 def problems(commands: Commands) -> dict[str, str]:
@@ -58,7 +58,7 @@ def problems(commands: Commands) -> dict[str, str]:
 def deliver(commands: Commands, job_id: int, *, idle: timedelta) -> None:
     """Let a consumer receive the message of a job and hold it without renewing it."""
     commands.publish(job_id)
-    client = commands.redis.rest
+    client = commands.redis.general
     received: Any = client.xreadgroup(CONSUMER_GROUP, "gone", {STREAM: ">"})
     message = received[0][1][0][0]
     milliseconds = round(idle / timedelta(milliseconds=1))
@@ -93,7 +93,7 @@ def test_a_delivery_that_nobody_renews_or_recovers(commands: Commands) -> None:
 def test_a_job_that_workers_take_from_each_other(commands: Commands) -> None:
     commands.start_worker()
     deliver(commands, 7, idle=MOMENT)
-    client = commands.redis.rest
+    client = commands.redis.general
 
     def claim(times: int) -> dict[str, str]:
         for _ in range(times):
@@ -115,7 +115,7 @@ def test_a_running_job_may_have_any_number_of_deliveries_and_no_message(
     busy, alone = rig.queued("busy.example"), rig.queued("alone.example")
     deliver(commands, busy, idle=MOMENT)
     for _ in range(MAX_DELIVERIES):
-        commands.redis.rest.xautoclaim(STREAM, CONSUMER_GROUP, "another", 0)
+        commands.redis.general.xautoclaim(STREAM, CONSUMER_GROUP, "another", 0)
     rig.lease(busy)
     rig.lease(alone)
     looking = all_causes(commands)
@@ -130,7 +130,7 @@ def test_jobs_that_something_publishes_again_and_again(commands: Commands) -> No
     job = commands.database.queued()
     commands.publish(job)
     for _ in range(3):
-        commands.redis.rest.xadd(STREAM, {PAYLOAD_FIELD: encode(job)})
+        commands.redis.general.xadd(STREAM, {PAYLOAD_FIELD: encode(job)})
     look = all_causes(commands)["ledger_differs"]
 
     first, second = look(), look()
@@ -241,7 +241,7 @@ def test_more_than_a_few_jobs_that_died_within_an_hour(commands: Commands) -> No
 
 
 def test_a_redis_that_refuses_writes(commands: Commands) -> None:
-    client = commands.redis.rest
+    client = commands.redis.general
     client.config_set("maxmemory", 1)
     try:
         found = problems(commands)
@@ -266,7 +266,7 @@ def test_a_redis_that_is_nearly_full(commands: Commands) -> None:
 @pytest.mark.skipif(not Path("/proc/self").exists(), reason="this system has no /proc")
 def test_a_disk_that_is_nearly_full(commands: Commands) -> None:
     without_room = Path("/proc")
-    engine, redis = commands.database.engine, commands.redis.rest
+    engine, redis = commands.database.engine, commands.redis.general
 
     look = build_alarm_causes(engine, redis, lease=LEASE, egresses=[DIRECT], folder=without_room)[
         "disk_full"
@@ -300,7 +300,7 @@ def test_a_database_that_does_not_work_is_reported_by_one_worker(commands: Comma
             told.append((number, str(news["state"])))
             return True
 
-        return DatabaseAlarm(client, Keys(), patience=LEASE, post=tell, now=lambda: now[0])
+        return DatabaseAlarm(client, Keys(), grace_period=LEASE, post=tell, now=lambda: now[0])
 
     def outage(workers: Sequence[DatabaseAlarm], *, length: timedelta) -> list[tuple[int, str]]:
         told.clear()
@@ -310,7 +310,7 @@ def test_a_database_that_does_not_work_is_reported_by_one_worker(commands: Comma
             now[0] += length.total_seconds()
         return list(told)
 
-    both = [worker(number, commands.redis.rest) for number in (1, 2)]
+    both = [worker(number, commands.redis.general) for number in (1, 2)]
     assert outage(both, length=LEASE / 2) == []
     assert outage(both, length=LEASE) == [(1, "began"), (1, "ended")]
     with Redis(port=1, retry=Retry(NoBackoff(), 0)) as away:
@@ -348,7 +348,9 @@ class Watched:
         return [str(one["event"]) for one in logged]
 
     def alarms(self, post_news: AlarmSender | None = None) -> Alarms:
-        return Alarms(self.postgres.engine, {"cause": self.look}, patience=LEASE, post=post_news)
+        return Alarms(
+            self.postgres.engine, {"cause": self.look}, grace_period=LEASE, post=post_news
+        )
 
     def look(self) -> AlarmProblem | None:
         if self.problem == "unknown":
@@ -481,7 +483,7 @@ def test_the_site_notes_a_database_that_does_not_answer() -> None:
 
     site = LeaseHolder("site", "s1")
     evaluate_alarms_without_workers(
-        engine, Alarms(engine, {}, patience=LEASE), heard.append, holder=site, turn=LEASE
+        engine, Alarms(engine, {}, grace_period=LEASE), heard.append, holder=site, turn=LEASE
     )
 
     assert "gave no answer" in str(heard)

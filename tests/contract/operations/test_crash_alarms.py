@@ -192,7 +192,7 @@ def test_a_worker_that_was_only_silent_has_not_died(commands):
 def hold(commands, consumer, job, idle):
     """Let a consumer hold the message of a job, without having renewed it for so long."""
     commands.publish(job)
-    client = commands.redis.rest
+    client = commands.redis.general
     client.xreadgroup(CONSUMER_GROUP, consumer, {STREAM: ">"})
     message = RedisInspector(client, Keys()).where(job).message_id
     client.xclaim(
@@ -216,8 +216,8 @@ def suspects(commands):
 
 def metrics(commands):
     engine = commands.database.engine
-    alarms, facts = Alarms(engine, {}, patience=LEASE), partial(database_facts, engine)
-    return Metrics(engine, commands.redis.rest, Keys(), LEASE, (DIRECT,), alarms, facts).text()
+    alarms, facts = Alarms(engine, {}, grace_period=LEASE), partial(database_facts, engine)
+    return Metrics(engine, commands.redis.general, Keys(), LEASE, (DIRECT,), alarms, facts).text()
 
 
 @pytest.mark.proof
@@ -246,6 +246,6 @@ def test_suspects_are_stranded_once_their_worker_gives_no_more_turns(commands, s
     if is_alive:
         commands.database.passes(2 * LEASE)
     else:
-        commands.redis.rest.delete(Keys().consumer(suspects.consumer))
+        commands.redis.general.delete(Keys().consumer(suspects.consumer))
 
     assert "for 90 seconds: 8;" in problems(commands)["pending_interactive"]

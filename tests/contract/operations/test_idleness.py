@@ -109,7 +109,7 @@ def test_the_first_round_after_idle_ones_publishes_a_job_and_refills_redis(ports
     commands.database.queued()
     assert one_round(ports).published == 1
 
-    commands.redis.rest.flushdb()
+    commands.redis.general.flushdb()
 
     assert one_round(ports).rebuilt
 

@@ -64,7 +64,7 @@ class Scene:
 
     def start_workers(self) -> None:
         """Let a worker of each pool sweep an empty Redis."""
-        redis = self.commands.redis.rest
+        redis = self.commands.redis.general
         redis.flushall()
         maintenance = RedisStreamMaintenance(redis, Keys())
         maintenance.ensure_groups()
@@ -120,12 +120,12 @@ class Scene:
 
         engine = make_engine(self.commands.database_url, application="test", pool_size=2)
         redis = connect(self.commands.redis_url, block=MOMENT)
-        looking = build_alarm_causes(engine, redis.rest, lease=LEASE, egresses=[DIRECT])
+        looking = build_alarm_causes(engine, redis.general, lease=LEASE, egresses=[DIRECT])
         now = timedelta(0)
         try:
-            Alarms(engine, looking, patience=now, post=hear).watch()
+            Alarms(engine, looking, grace_period=now, post=hear).watch()
         except DatabaseUnavailable as problem:
-            DatabaseAlarm(redis.rest, Keys(), patience=now, post=hear).record(str(problem))
+            DatabaseAlarm(redis.general, Keys(), grace_period=now, post=hear).record(str(problem))
         engine.dispose()
         redis.close()
         return one_line(news[0]) if news else "none"
@@ -166,11 +166,11 @@ def one_line(text: str) -> str:
 def kill_workers(scene: Scene) -> None:
     scene.rig.lease(scene.job)
     scene.rig.passes(LEASE * 3)
-    scene.commands.redis.rest.delete(*[Keys().consumer(f"{pool}.1") for pool in Pool])
+    scene.commands.redis.general.delete(*[Keys().consumer(f"{pool}.1") for pool in Pool])
 
 
 def silence_archive(scene: Scene) -> None:
-    client = scene.commands.redis.rest
+    client = scene.commands.redis.general
     error = ArchiveUnavailable("the archive gave no answer: 503", retry_after=HOUR)
     scene.end(error)
     limiter = RedisRateLimiter(
@@ -204,7 +204,7 @@ def forget_redis(scene: Scene) -> None:
 
 
 def fill_redis(scene: Scene) -> None:
-    scene.commands.redis.rest.config_set("maxmemory", 1)
+    scene.commands.redis.general.config_set("maxmemory", 1)
 
 
 def fill_disk(scene: Scene) -> None:

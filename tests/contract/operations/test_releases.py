@@ -87,7 +87,7 @@ def test_status_and_doctor_name_an_old_site_beside_new_workers(commands):
 def test_mixed_releases_become_an_alarm_after_a_day(commands):
     database, old = commands.database, worker_of(OLDER)
     database.run(NEEDS_0_16)
-    alarms = Alarms(database.engine, all_causes(commands), patience=LEASE)
+    alarms = Alarms(database.engine, all_causes(commands), grace_period=LEASE)
     start(commands, OURS, old)
     assert list(problems(commands)) == ["mixed_releases"]
 

@@ -15,14 +15,14 @@ from tests.contract.queue.postgres.test_presence import Process
 def worker(commands):
     process = Process(commands.database, commands.start_worker(this_process("alder")))
     register_worker(process.engine, process.holder, LEASE, threads=1, lease=LEASE)
-    commands.redis.rest.expire(Keys().consumer(process.holder.consumer), 10 * LEASE)
+    commands.redis.general.expire(Keys().consumer(process.holder.consumer), 10 * LEASE)
     yield process
     process.engine.pool.dispose()
 
 
 @pytest.fixture
 def signs(commands):
-    return RedisSignsOfLife(commands.redis.rest, Keys())
+    return RedisSignsOfLife(commands.redis.general, Keys())
 
 
 def state(commands):
@@ -75,7 +75,7 @@ def test_a_worker_that_is_cut_off_for_longer_than_its_leases_lives_by_its_heartb
     commands.database.run("UPDATE workers SET expires_at = seen_at, lease = interval '1 ms'")
     before = state(commands)
 
-    commands.redis.rest.delete(Keys().consumer(worker.holder.consumer))
+    commands.redis.general.delete(Keys().consumer(worker.holder.consumer))
 
     assert (before, state(commands)) == (("busy", True, 1), ("gone", False, 0))
 
@@ -85,7 +85,7 @@ def test_an_idle_worker_without_sessions_is_dead_once_it_has_missed_its_poll(com
     worker.die()
     before = state(commands)
 
-    commands.redis.rest.expire(Keys().consumer(worker.holder.consumer), LEASE / 2)
+    commands.redis.general.expire(Keys().consumer(worker.holder.consumer), LEASE / 2)
 
     assert (before, state(commands)) == (("idle", False, 1), ("gone", False, 0))
 
@@ -93,8 +93,8 @@ def test_an_idle_worker_without_sessions_is_dead_once_it_has_missed_its_poll(com
 def test_a_full_redis_calls_nobody_dead(commands, signs):
     signs.mark_alive(1, LEASE)
     with_room = find_dead([1, 2], signs)
-    commands.redis.rest.config_set("maxmemory", 1)
+    commands.redis.general.config_set("maxmemory", 1)
     try:
         assert (with_room, find_dead([1, 2], signs)) == ({2}, set())
     finally:
-        commands.redis.rest.config_set("maxmemory", 0)
+        commands.redis.general.config_set("maxmemory", 0)

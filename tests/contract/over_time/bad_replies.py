@@ -59,4 +59,4 @@ class Spoiler:
         """Put the rate limit into debt, so deeply that it outlasts a run on a slow machine."""
         worker = self._site.worker
         for egress in worker.settings.egresses:
-            worker.redis.rest.hset(Keys().pace(egress), "tokens", -5)
+            worker.redis.general.hset(Keys().pace(egress), "tokens", -5)

@@ -203,7 +203,7 @@ class BilledSite:
         settings = self.worker.settings
         found = build_alarm_causes(
             self.worker.engine,
-            self.worker.redis.rest,
+            self.worker.redis.general,
             lease=settings.limits.lease,
             egresses=settings.egresses,
             every=settings.schedule_every,

@@ -5,7 +5,7 @@ from functools import partial
 
 import pytest
 
-from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.pace import RequestKind
 from ppcfetch.archive.postgres.blocks import record_block
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import LeaseLost
@@ -137,7 +137,7 @@ def test_previews_count_against_nothing_and_go_on_when_the_plan_is_used_up(start
     )
     assert (unread, read, site.quota.searches_left) == (0, 12, 0)
     assert site.postgres.run("SELECT requests FROM request_count") == [(1,)]
-    assert site.worker.pace(Lane.PICTURES).continues_at is None
+    assert site.worker.pace(RequestKind.PICTURES).continues_at is None
 
 
 def test_a_first_check_stops_and_says_what_the_rest_costs(start):
@@ -435,7 +435,7 @@ def test_a_block_of_google_does_not_hold_up_a_provider(start):
     with site.worker.engine.begin() as connection:
         rest = {"first_cooldown": 12 * HOUR, "retry_after": HOUR, "reason": "captcha"}
         record_block(connection, "direct", of_previews=False, **rest)
-    assert site.worker.limiters[Lane.SEARCHES].acquire(Pool.INTERACTIVE) > HOUR
+    assert site.worker.limiters[RequestKind.SEARCHES].acquire(Pool.INTERACTIVE) > HOUR
 
     site.start()
     site.look_up("ads-7.example")

@@ -38,8 +38,8 @@ def holder(postgres):
 def job(postgres, redis, holder):
     """Return the ID of a job that `holder` has received and leased."""
     job_id = postgres.queued("a.example")
-    ensure_group(redis.rest, Keys().stream(POOL))
-    RedisPublisher(redis.rest, Keys()).publish([(job_id, POOL)])
+    ensure_group(redis.general, Keys().stream(POOL))
+    RedisPublisher(redis.general, Keys()).publish([(job_id, POOL)])
     stream = RedisDeliveries(redis, Keys(), pool=POOL, consumer=ANNA.consumer, lease=LEASE)
     assert stream.receive(1, timedelta(0))
     holder.lease(job_id)
@@ -65,7 +65,7 @@ def test_it_finds_the_lease_of_a_dead_worker_and_leaves_it_running(postgres, hol
 @pytest.mark.usefixtures("job")
 def test_a_worker_with_a_sign_of_life_does_not_seem_dead(redis, holder, look):
     holder.die()
-    RedisSignsOfLife(redis.rest, Keys()).mark_alive(ANNA.key, timedelta(hours=1))
+    RedisSignsOfLife(redis.general, Keys()).mark_alive(ANNA.key, timedelta(hours=1))
 
     assert look() is None
 

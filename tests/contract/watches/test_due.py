@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.pace import PaceLimits, RequestKind, record_pace_limits
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.postgres.ends import cancel_check
 from ppcfetch.domains.domain_name import DomainName
@@ -35,7 +35,9 @@ def watch(postgres, who, count, age=90 * DAY):
 
 def limit(postgres, rate, per_day=None):
     with postgres.engine.begin() as connection:
-        record_pace_limits(connection, PaceLimits(("direct",), {Lane.SEARCHES: rate}, per_day))
+        record_pace_limits(
+            connection, PaceLimits(("direct",), {RequestKind.SEARCHES: rate}, per_day)
+        )
 
 
 def sweep(postgres, every=DAY, *, is_paced=True):

@@ -148,7 +148,7 @@ def test_a_changed_answer_is_not_believed(client):
 
 
 def test_the_wait_for_a_first_copy_that_never_finishes_has_an_end(client):
-    answers = FormResponseCache(client, Keys(), ttl=timedelta(days=1), patience=timedelta(0))
+    answers = FormResponseCache(client, Keys(), ttl=timedelta(days=1), timeout=timedelta(0))
 
     assert [answers.claim(KEY), answers.claim(KEY)] == [None, None]
 

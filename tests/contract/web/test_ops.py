@@ -8,7 +8,7 @@ from html import unescape
 import pytest
 from redis import Redis
 
-from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.pace import PaceLimits, RequestKind, record_pace_limits
 from ppcfetch.archive.postgres.blocks import record_block
 from ppcfetch.infrastructure.redis.keys import CONSUMER_GROUP, Keys
 from ppcfetch.operations.alarms import Alarms, build_alarm_causes
@@ -118,7 +118,7 @@ def test_the_overview_says_what_is_wrong_until_nothing_is(site, operator, redis_
         Alarms(
             site.engine,
             build_alarm_causes(site.engine, redis, lease=DAY, egresses=["direct"]),
-            patience=timedelta(0),
+            grace_period=timedelta(0),
         ).watch()
 
     assert "UTC The bulk pool has stopped: no worker is running." in stopped
@@ -153,7 +153,7 @@ def test_a_job_is_stopped_on_its_page_once(site, operator):
 
 def test_each_egress_shows_its_pace_and_rest(site, operator):
     plan = PaceLimits(
-        ("one:3128", "two:3128"), dict.fromkeys(Lane, 0.5), per_day=9000, first_rest=DAY
+        ("one:3128", "two:3128"), dict.fromkeys(RequestKind, 0.5), per_day=9000, first_rest=DAY
     )
     with site.engine.begin() as connection:
         record_pace_limits(connection, plan)

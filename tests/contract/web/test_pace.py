@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.egress import DIRECT
-from ppcfetch.archive.pace import Lane, PaceLimits, record_pace_limits
+from ppcfetch.archive.pace import PaceLimits, RequestKind, record_pace_limits
 from ppcfetch.archive.postgres.blocks import record_block
 from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.days import RECORDS_BEGIN
@@ -20,7 +20,9 @@ REST = timedelta(minutes=15)
 def blocked(site):
     """Return when the next request will be sent."""
     with site.engine.begin() as connection:
-        record_pace_limits(connection, PaceLimits((DIRECT,), {Lane.SEARCHES: 0.2}, None, REST))
+        record_pace_limits(
+            connection, PaceLimits((DIRECT,), {RequestKind.SEARCHES: 0.2}, None, REST)
+        )
         record_block(
             connection,
             DIRECT,
@@ -64,7 +66,7 @@ def test_an_ad_from_before_the_records_is_not_given_a_first_day(site):
 def in_line(site):
     """Return a function that has all jobs wait for a rate of one search in 100 seconds."""
     with site.engine.begin() as connection:
-        record_pace_limits(connection, PaceLimits((DIRECT,), {Lane.SEARCHES: 0.01}))
+        record_pace_limits(connection, PaceLimits((DIRECT,), {RequestKind.SEARCHES: 0.01}))
     site.run(
         "INSERT INTO workers (consumer, process, expires_at)"
         " VALUES ('interactive.1', 'p', now() + interval '1 day')"

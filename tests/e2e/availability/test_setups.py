@@ -123,12 +123,12 @@ def test_work_follows_a_sentinel_failover_with_passwords_and_tls(prepare, instal
 
     drill.run(fault, redis.is_promoted, then=deployment.behave)
 
-    assert clients.rest.keys("*LIMITER*"), "the site counts its rate limits there too"
+    assert clients.general.keys("*LIMITER*"), "the site counts its rate limits there too"
     with (
         pytest.raises(StreamUnavailable, match=r"refuse our sentinel_password$"),
         translate_redis_errors(),
     ):
-        strangers.rest.ping()
+        strangers.general.ping()
     clients.close()
     strangers.close()
 

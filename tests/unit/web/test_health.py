@@ -63,7 +63,7 @@ def test_a_server_that_hangs_is_asked_once_and_its_late_answer_is_used(hung: Eve
         hung.wait()
         return FACTS
 
-    checks = HealthChecker(hangs, lambda: "epoch", patience=A_MOMENT, now=lambda: 100.0)
+    checks = HealthChecker(hangs, lambda: "epoch", timeout=A_MOMENT, now=lambda: 100.0)
 
     with capture_logs() as logs:
         found = [checks() for _ in range(5)]
@@ -117,7 +117,7 @@ def test_the_log_says_why_the_site_is_not_ready_but_not_at_every_check() -> None
 def test_a_slow_probe_does_not_show_that_jobs_are_stopped() -> None:
     released = Event()
 
-    health = HealthChecker(lambda: FACTS, released.wait, patience=A_MOMENT)()
+    health = HealthChecker(lambda: FACTS, released.wait, timeout=A_MOMENT)()
     released.set()
 
     assert (health.stream, health.stops_jobs) == (False, False)

@@ -16,7 +16,7 @@ from uuid import uuid4
 from redis.commands.core import Script
 
 from ppcfetch.archive.ad import ArchivePage, TotalRange
-from ppcfetch.archive.pace import Lane
+from ppcfetch.archive.pace import RequestKind
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
@@ -122,7 +122,7 @@ class PacedSite(Scheduler):
         self.redis = connect(redis_url, block=timedelta(0))
         self.stack.callback(self.redis.close)
         self.stack.callback(self.close)
-        client, time = self.redis.rest, "{tonumber(redis.call('GET', 'now')), 0}"
+        client, time = self.redis.general, "{tonumber(redis.call('GET', 'now')), 0}"
         client.register_script = lambda text: Script(client, text.replace(SERVER_TIME, time))
         dice = random.Random(0)
         super().__init__(dice)
@@ -146,7 +146,7 @@ class PacedSite(Scheduler):
         if seconds != self._now:
             self._now, moment = seconds, BEGINNING + timedelta(seconds=seconds)
             self.postgres.run("UPDATE stopped.clock SET at = :at", at=moment)
-            self.redis.rest.set("now", moment.timestamp())
+            self.redis.general.set("now", moment.timestamp())
 
     def start(self, pools=tuple(Pool)):
         for pool in pools:
@@ -208,7 +208,7 @@ class PacedSite(Scheduler):
     def start_worker(self, pool):
         engine, settings = self.postgres.engine, self.settings
         parts = settings, engine, self.redis, self.clock
-        limiter = open_limiters(*parts, consumer=f"{pool}.1")[Lane.SEARCHES]
+        limiter = open_limiters(*parts, consumer=f"{pool}.1")[RequestKind.SEARCHES]
         gate = open_gate(*parts, consumer=f"{pool}.1")
         access = ArchiveAccess(
             self, limiter, self.clock, timedelta(minutes=1), gate if self.has_gate else None
@@ -221,7 +221,7 @@ class PacedSite(Scheduler):
                 pages=self.postgres.pages,
                 rate_limiter=limiter,
                 clock=self.clock,
-                patience=access.patience,
+                max_wait=access.max_wait,
                 gate=access.gate,
             ),
             SUGGESTIONS: partial(

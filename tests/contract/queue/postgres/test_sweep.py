@@ -130,12 +130,12 @@ def test_a_lapsed_job_is_published_although_admission_fails(
         report = sweep(
             ANNA,
             store=PostgresSweepStore(impatient, LIMITS),
-            publisher=RedisPublisher(redis.rest, Keys()),
-            maintenance=RedisStreamMaintenance(redis.rest, Keys()),
+            publisher=RedisPublisher(redis.general, Keys()),
+            maintenance=RedisStreamMaintenance(redis.general, Keys()),
             lock_ttl=TURN,
         )
     failed = postgres.run("SELECT chore FROM failed_chores")
-    messages = live_messages(redis.rest, Keys(), Pool.INTERACTIVE)
+    messages = live_messages(redis.general, Keys(), Pool.INTERACTIVE)
     impatient.dispose()
     redis.close()
 

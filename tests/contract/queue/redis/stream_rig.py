@@ -147,7 +147,7 @@ class RealRig(_Ports):
         self.url = url
         self.keys = Keys("{test}")
         self.connections = connect(url, block=timedelta(seconds=2))
-        self.client: Redis = self.connections.rest
+        self.client: Redis = self.connections.general
         self.publisher = RedisPublisher(self.client, self.keys)
         self.letters = RedisDeadLetters(self.client, self.keys)
         self.maintenance = self.operators = RedisStreamMaintenance(self.client, self.keys)

@@ -103,7 +103,7 @@ def test_a_command_that_is_not_answered_is_sent_once() -> None:
         pytest.raises(StreamUnavailable),
         translate_redis_errors(),
     ):
-        command(connections.rest, "RPUSH", "list", "once")
+        command(connections.general, "RPUSH", "list", "once")
 
     assert len(seen) == 1
 
@@ -134,9 +134,9 @@ def test_connections_follow_an_address_whose_server_became_a_replica(
         address.symlink_to(socket_of(old))
         connections = connect(f"unix://mover:any@{address}", block=SHORT)
         stack.callback(connections.close)
-        publisher = RedisPublisher(connections.rest, Keys("{test}"))
+        publisher = RedisPublisher(connections.general, Keys("{test}"))
         publisher.publish([(1, INTERACTIVE)])
-        open_several(connections.rest)
+        open_several(connections.general)
 
         old.config_set("replica-serve-stale-data", serves_stale)
         old.replicaof("127.0.0.1", "1")
@@ -195,7 +195,7 @@ def test_no_error_shows_a_password(real_redis_url: str) -> None:
     parts = urlsplit(real_redis_url)
     wrong = parts._replace(netloc=f":hunter2@{parts.netloc.rpartition('@')[2]}").geturl()
     with impatient(wrong) as connections:
-        publisher = RedisPublisher(connections.rest, Keys("{test}"))
+        publisher = RedisPublisher(connections.general, Keys("{test}"))
 
         with pytest.raises(StreamUnavailable) as refused:
             publisher.publish([(1, INTERACTIVE)])

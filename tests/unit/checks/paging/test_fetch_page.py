@@ -29,12 +29,12 @@ AGAIN = {"attempts": 1, "error": "odd"}
 class Egresses:
     """Several egresses to one archive, which gives `answers` in order."""
 
-    def __init__(self, *names: str, patience: float = 60) -> None:
+    def __init__(self, *names: str, max_wait: float = 60) -> None:
         self.clock = StageClock()
         self.archive = StageArchive(pages=1)
         self.rate_limiter = FakeRateLimiter(None, self.clock.monotonic, RateRules(), names)
         self.access = ArchiveAccess(
-            self.archive, self.rate_limiter, self.clock, timedelta(seconds=patience)
+            self.archive, self.rate_limiter, self.clock, timedelta(seconds=max_wait)
         )
 
     def request(self, **job: Any) -> ArchivePage:
@@ -59,7 +59,7 @@ def test_a_request_that_fails_is_repeated_over_the_next_free_egress() -> None:
 
 
 @pytest.mark.parametrize(
-    ("patience", "answers", "retry_after", "tried"),
+    ("max_wait", "answers", "retry_after", "tried"),
     [
         pytest.param(
             60,
@@ -71,15 +71,13 @@ def test_a_request_that_fails_is_repeated_over_the_next_free_egress() -> None:
             [ONE, TWO],
             id="until the first egress is free",
         ),
-        pytest.param(
-            -1, [ProxyFailed("refused")], timedelta(0), [ONE], id="its patience has run out"
-        ),
+        pytest.param(-1, [ProxyFailed("refused")], timedelta(0), [ONE], id="its time has run out"),
     ],
 )
 def test_a_job_rests(
-    patience: float, answers: list[Retryable], retry_after: timedelta, tried: list[str]
+    max_wait: float, answers: list[Retryable], retry_after: timedelta, tried: list[str]
 ) -> None:
-    egresses = Egresses(ONE, TWO, patience=patience)
+    egresses = Egresses(ONE, TWO, max_wait=max_wait)
     egresses.archive.answers = [*answers]
 
     with pytest.raises(ArchiveThrottled) as rested:
