@@ -11,7 +11,7 @@ PpcFetchError
 │   ├── MessageNotSent             a mail server or webhook that does not work now
 │   └── NotYet                     nothing is wrong with the job: wait without counting an attempt
 │       ├── NoPermit                   our rate limit: free the thread, and queue for a permit
-│       ├── NeedsConsent               spending limit reached: the job ends; a user may continue it
+│       ├── AgreementNeeded            spending limit reached: the job ends; a user may continue it
 │       ├── AllowanceUsed              the paying user's allowance or share of the plan is used up
 │       ├── ProviderRefused            our account at a provider allows no search now; not a block
 │       │   ├── PlanUsedUp                 no searches are left until the plan renews
@@ -115,7 +115,7 @@ class ArchiveUnavailable(Retryable):
     lasts_hours = True
 
 
-class NeedsConsent(NotYet):
+class AgreementNeeded(NotYet):
     """A check has reached its spending limit. Its job ends; a new job may continue the check."""
 
 

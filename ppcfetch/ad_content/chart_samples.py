@@ -1,6 +1,6 @@
 """On the demo site, download previews for the first few ads behind each chart marker.
 
-A marker links to the ads of an act (a launch, cutback or similar change in the number of ads).
+A marker links to the ads of a launch, a cutback or a similar change in the number of ads.
 Workers normally download only active ads and those that a signed-in user opens, so a visitor who
 clicks an old marker would find blank cards. Sites with real ads do not use this module, because
 their requests to the ad archive are scarce.
@@ -70,14 +70,16 @@ class ChartSampler:
 def _read_samples(connection: Connection, domain: DomainName) -> Iterator[AdKey]:
     events = read_events(connection, [domain], EventFilter(), kinds=VOLUME_CHANGE_KINDS)
     for event in with_details(connection, events, ads=0):
-        if event.act:
-            for stored in list_ads(connection, _marker_query(event, event.act), _SAMPLE_SIZE).ads:
+        if event.volume_change:
+            for stored in list_ads(
+                connection, _marker_query(event, event.volume_change), _SAMPLE_SIZE
+            ).ads:
                 yield stored.ad.advertiser_id, stored.ad.creative_id
 
 
-def _marker_query(event: Event, act: VolumeChange) -> AdQuery:
+def _marker_query(event: Event, volume_change: VolumeChange) -> AdQuery:
     """Return the query for the ads that an event's chart marker links to."""
-    filters = filters_for_volume_change(event, act)
+    filters = filters_for_volume_change(event, volume_change)
     if cohort := Cohort.parse(filters):
         ad_format = AdFormat(filters["format"]) if "format" in filters else None
         return cohort.narrow(AdQuery(event.domain, ad_format))

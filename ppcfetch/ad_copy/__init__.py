@@ -5,7 +5,7 @@
 - An *offer* is a phrase that promises a buyer something ("20% off"). An *ad message* only addresses
   the reader ("Sleep Better Outdoors").
 - A *copy change* is any news about a phrase or offer: it appears, ends, or has a new amount, as in
-  a cut from $80 to $60. It is stored in the column `events.move`, and in fields named `move`.
+  a cut from $80 to $60. It is stored in the column `events.move`.
 - A *version* is one ad's text over a range of days, and a *sighting* is one phrase in a version.
 - A *wording* is an offer's text without its amount: "Tents $60" shares it with "Tents $80".
 

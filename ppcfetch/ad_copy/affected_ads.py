@@ -21,7 +21,7 @@ from ppcfetch.ad_copy.history import MAX_SIGHTINGS, PhraseHistory, Sighting, las
 from ppcfetch.ad_copy.offer_keys import variant_hash
 from ppcfetch.ad_copy.runs import OfferRun, join_runs
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 _DAY = timedelta(days=1)
 
@@ -43,7 +43,7 @@ def widen_share_by_old_ads(history: PhraseHistory, change: CopyEvent, *others: C
         return _count_shown(replaced, day - _DAY) if replaced else None
 
     for event in (change, *others):
-        copy_change, day = event.move, event.day
+        copy_change, day = event.change, event.day
         if copy_change.kind not in REPLACING_KINDS or not copy_change.old_phrase_id:
             continue
         last_day = max(day, copy_change.old_last_day or day)
@@ -60,15 +60,15 @@ def find_outgrown(
     is_stored = launches and all(launch.event_id and launch.day < day for launch in launches)
     # Ignore `is_single_day`: such a launch is itself reported once more ads show the offer.
     impact = sum(
-        copy_change_impact(replace(launch.move, is_single_day=False)) for launch in launches
+        copy_change_impact(replace(launch.change, is_single_day=False)) for launch in launches
     )
     if not is_stored or impact >= MIN_IMPACT:
         return None
-    size, ads = size_for_impact(launches[0].move), history.count_showing(offer, day)
+    size, ads = size_for_impact(launches[0].change), history.count_showing(offer, day)
     has_doubled = ads >= max(MIN_SPREAD_ADS, 2 * history.count_showing(offer, day - RECENT_PERIOD))
     # The second test is `size * ads / running ads >= MIN_IMPACT`: the offer is now big enough.
     if has_doubled and size * ads >= MIN_IMPACT * _count_running(history, day):
-        return build_event(MoveKind.OFFER_SPREAD, day, shown, size=size)
+        return build_event(CopyChangeKind.OFFER_SPREAD, day, shown, size=size)
     return None
 
 
@@ -79,11 +79,11 @@ def mark_single_day(history: PhraseHistory, event: CopyEvent) -> None:
     can only be set four days later, so a daily check may already have reported the copy change. If
     not, users are notified if the text returns within a week.
     """
-    copy_change, day = event.move, event.away_since or event.day
+    copy_change, day = event.change, event.away_since or event.day
     is_candidate = event.ads == 1 and copy_change.level != 1 and not copy_change.is_minor
     is_single_day = is_candidate and _was_single_day(history, copy_change.topic, day)
     if is_single_day is not None and is_single_day != copy_change.is_single_day:
-        event.move = replace(copy_change, is_single_day=is_single_day)
+        event.change = replace(copy_change, is_single_day=is_single_day)
 
 
 def _was_single_day(history: PhraseHistory, topic: int, day: date) -> bool | None:
@@ -113,7 +113,7 @@ def _raise_share(history: PhraseHistory, event: CopyEvent, ads: int, day: date) 
     if event.event_id and ads >= MAX_SIGHTINGS:  # Only a sample of the older ads is loaded.
         ads = max(ads, event.ads)
     running = max(ads, _count_running(history, day))
-    event.move = replace(event.move, share=max(round(ads / running, 6), event.move.share))
+    event.change = replace(event.change, share=max(round(ads / running, 6), event.change.share))
 
 
 def _count_running(history: PhraseHistory, day: date) -> int:

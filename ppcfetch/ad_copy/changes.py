@@ -7,7 +7,7 @@ length or bundle of one phrase in an ad.
 from collections.abc import Iterator
 from decimal import Decimal
 
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.text.prices.amounts import PERCENT
 from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.text.prices.terms import OfferKind, Terms, changed_terms
@@ -31,7 +31,7 @@ def can_replace(old: Terms, new: Terms) -> bool:
     return bool(old.detail and new.detail) and old.detail != new.detail
 
 
-def classify_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
+def classify_change(old: Terms, new: Terms) -> tuple[CopyChangeKind, float]:
     """Return the kind and the size of a change: from $80 to $60 is `LOWER_PRICE` and 0.25.
 
     If the direction is unclear, as when two prices changed, return `OFFER_CHANGED` and 0.
@@ -39,7 +39,7 @@ def classify_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
     pairs = changed_terms(old, new)
     roles = [after.role for _before, after in pairs]
     if not pairs or not _DIRECTED_ROLES.issuperset(roles) or roles.count(roles[0]) > 1:
-        return MoveKind.OFFER_CHANGED, 0
+        return CopyChangeKind.OFFER_CHANGED, 0
     before, after = pairs[0]
     old_value, new_value = before.amount.value, after.amount.value
     is_paired = len(old.of_role(after.role)) == len(new.of_role(after.role))
@@ -47,17 +47,23 @@ def classify_change(old: Terms, new: Terms) -> tuple[MoveKind, float]:
     is_other_dollar = (before.amount.unit == "$") != (after.amount.unit == "$")
     is_implausible = after.role is AmountRole.PRICE and _is_implausible_jump(old_value, new_value)
     if not is_paired or not old_value or is_other_dollar or is_implausible:
-        return MoveKind.OFFER_CHANGED, 0
+        return CopyChangeKind.OFFER_CHANGED, 0
     if after.role is AmountRole.PRICE and len(new.amounts) == 1 and (old.is_up_to or new.is_up_to):
-        return MoveKind.OFFER_CHANGED, 0  # "Gifts Under $50" is a ceiling, not a product's price.
+        return (
+            CopyChangeKind.OFFER_CHANGED,
+            0,
+        )  # "Gifts Under $50" is a ceiling, not a product's price.
     if after.role is AmountRole.PRICE and after.amount.unit == PERCENT:
-        return MoveKind.OFFER_CHANGED, 0  # A percentage of a percentage would only confuse.
+        return CopyChangeKind.OFFER_CHANGED, 0  # A percentage of a percentage would only confuse.
     # Percentages change by points: from 20% off to 30% off has the size 0.1.
     size = float(abs(new_value - old_value) / (100 if after.amount.unit == PERCENT else old_value))
     is_higher = new_value > old_value
     if after.role is AmountRole.DISCOUNT:
-        return MoveKind.BIGGER_DISCOUNT if is_higher else MoveKind.SMALLER_DISCOUNT, size
-    return MoveKind.HIGHER_PRICE if is_higher else MoveKind.LOWER_PRICE, size
+        return (
+            CopyChangeKind.BIGGER_DISCOUNT if is_higher else CopyChangeKind.SMALLER_DISCOUNT,
+            size,
+        )
+    return CopyChangeKind.HIGHER_PRICE if is_higher else CopyChangeKind.LOWER_PRICE, size
 
 
 def size_of_launch(terms: Terms) -> float:

@@ -15,7 +15,7 @@ from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog, build_event
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, Sighting
 from ppcfetch.ad_copy.offer_keys import variant_hash
 from ppcfetch.days import RECENT_PERIOD
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 
 class StoredClaim(NamedTuple):
@@ -43,13 +43,15 @@ def correct_claims(
         return []
     by_event_id: dict[int | None, CopyEvent] = {}
     # Each claim is matched once, so major events choose first, and changes before launches.
-    for event in sorted(events, key=lambda event: (event.move.is_minor, not event.move.old_topic)):
-        quoted = history.phrases[event.move.phrase_id]
+    for event in sorted(
+        events, key=lambda event: (event.change.is_minor, not event.change.old_topic)
+    ):
+        quoted = history.phrases[event.change.phrase_id]
         # Look for claims about the quoted ad, or about any other ad with the same phrase.
         ad_texts = [(event.advertiser_id, event.creative_ids[0], quoted.text)]
         # A change of amount must match in words and amount; other events only in meaning (`topic`).
-        is_change = event.move.old_topic and event.move.wording
-        key = variant_hash(quoted) if is_change else event.move.topic
+        is_change = event.change.old_topic and event.change.wording
+        key = variant_hash(quoted) if is_change else event.change.topic
         ad_texts += ((*version.ad, phrase.text) for version, phrase in history.sightings[key])
         candidates = (claim for ad_text in ad_texts for claim in claims_by_text.get(ad_text, ()))
         unmatched = [claim for claim in candidates if claim.event.event_id not in by_event_id]
@@ -62,12 +64,12 @@ def correct_claims(
 
 def _copy_observations(history: PhraseHistory, event: CopyEvent, claim: StoredClaim) -> None:
     """Copy from a claim what could only be observed at the time, such as a pause of its ads."""
-    stored, old_id = claim.event.move, event.move.old_phrase_id
-    is_earliest = event.move.is_earliest and stored.is_inferred
-    event.move = replace(event.move, is_inferred=stored.is_inferred, is_earliest=is_earliest)
+    stored, old_id = claim.event.change, event.change.old_phrase_id
+    is_earliest = event.change.is_earliest and stored.is_inferred
+    event.change = replace(event.change, is_inferred=stored.is_inferred, is_earliest=is_earliest)
     if old_id and history.phrases[old_id].text == claim.old_text:
         has_paused = stored.follows_pause or stored.kind in CONFIRMED_KINDS.values()
-        event.move = replace(event.move, follows_pause=event.move.follows_pause or has_paused)
+        event.change = replace(event.change, follows_pause=event.change.follows_pause or has_paused)
 
 
 class ClaimReview:
@@ -91,7 +93,7 @@ class ClaimReview:
             return None
         if stored.away_since:
             confirmed = self._confirm_ending(stored, new)
-        elif stored.move.kind is MoveKind.NEW_OFFER:
+        elif stored.change.kind is CopyChangeKind.NEW_OFFER:
             confirmed = self._confirm_relaunch(stored, new)
         else:
             old = self._last_sighting(until_then, [stored.old_creative_id], claim.old_text)
@@ -99,7 +101,9 @@ class ClaimReview:
         if confirmed is None:
             return None
         _copy_observations(self._history, confirmed, claim)
-        return self._log.add(replace(stored, move=replace(confirmed.move, share=stored.move.share)))
+        return self._log.add(
+            replace(stored, change=replace(confirmed.change, share=stored.change.share))
+        )
 
     def _confirm_ending(self, stored: CopyEvent, last: Sighting) -> CopyEvent | None:
         """Confirm an ending, unless other ads kept the phrase or the end is already recorded."""
@@ -113,16 +117,16 @@ class ClaimReview:
         if was_shown or (end and abs(end.day - stored.day) < RECENT_PERIOD):
             return None
         kind = self._detector.kind_of_ending(topic, final or [last])
-        if kind and last.phrase.is_offer and stored.move.kind is not MoveKind.PHRASE_ENDED:
-            kind = stored.move.kind  # The ads may have been edited since.
+        if kind and last.phrase.is_offer and stored.change.kind is not CopyChangeKind.PHRASE_ENDED:
+            kind = stored.change.kind  # The ads may have been edited since.
         return build_event(kind, stored.day, [last]) if kind else None
 
     def _confirm_relaunch(self, stored: CopyEvent, new: Sighting) -> CopyEvent | None:
         """Confirm an offer's launch if the same offer had ended before it."""
         end = self._log.ended.get(new.phrase.topic)
-        if end is None or end.move.kind is not MoveKind.OFFER_ENDED or end.day > stored.day:
+        if end is None or end.change.kind is not CopyChangeKind.OFFER_ENDED or end.day > stored.day:
             return None
-        return build_event(MoveKind.NEW_OFFER, stored.day, [new], size=stored.move.size)
+        return build_event(CopyChangeKind.NEW_OFFER, stored.day, [new], size=stored.change.size)
 
     def _confirm_return(self, stored: CopyEvent, new: Sighting, old: Sighting) -> CopyEvent | None:
         """Confirm a change of amount that an older ad made by resuming."""

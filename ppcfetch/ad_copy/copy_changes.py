@@ -7,7 +7,7 @@ A *family* is one change made in several similar phrases, such as a cut in 42 to
 from dataclasses import dataclass
 from datetime import date, timedelta
 
-from ppcfetch.news_kinds import NEWS, MoveKind, Weight
+from ppcfetch.news_kinds import NEWS, CopyChangeKind, Weight
 
 SMALL_CHANGE = 0.05
 """Price changes up to this fraction are routine in product feeds; outliers may be OCR errors."""
@@ -20,35 +20,44 @@ REPLACEMENT_GRACE = timedelta(days=14)
 
 PRICE_CHANGE_KINDS = frozenset(
     {
-        MoveKind.PRICE_CUT,
-        MoveKind.LOWER_PRICE,
-        MoveKind.PRICE_RISE,
-        MoveKind.HIGHER_PRICE,
-        MoveKind.PRICE_RESTORED,
+        CopyChangeKind.PRICE_CUT,
+        CopyChangeKind.LOWER_PRICE,
+        CopyChangeKind.PRICE_RISE,
+        CopyChangeKind.HIGHER_PRICE,
+        CopyChangeKind.PRICE_RESTORED,
     }
 )
 CONFIRMED_KINDS = {
-    MoveKind.LOWER_PRICE: MoveKind.PRICE_CUT,
-    MoveKind.HIGHER_PRICE: MoveKind.PRICE_RISE,
+    CopyChangeKind.LOWER_PRICE: CopyChangeKind.PRICE_CUT,
+    CopyChangeKind.HIGHER_PRICE: CopyChangeKind.PRICE_RISE,
 }
 """Maps a provisional kind to its confirmed kind, used once the old price is no longer shown."""
-UNDIRECTED = frozenset({MoveKind.OFFER_CHANGED, MoveKind.ALSO_ADVERTISED})
+UNDIRECTED = frozenset({CopyChangeKind.OFFER_CHANGED, CopyChangeKind.ALSO_ADVERTISED})
 """Changes with no proven direction. They may gain one once the old amount has stopped."""
-ENDINGS = frozenset({MoveKind.OFFER_ENDED, MoveKind.OFFER_UNSEEN, MoveKind.PHRASE_ENDED})
+ENDINGS = frozenset(
+    {CopyChangeKind.OFFER_ENDED, CopyChangeKind.OFFER_UNSEEN, CopyChangeKind.PHRASE_ENDED}
+)
 
 _EVIDENCE_LEVELS = {
-    **dict.fromkeys((*PRICE_CHANGE_KINDS, MoveKind.BIGGER_DISCOUNT, MoveKind.SMALLER_DISCOUNT), 1),
+    **dict.fromkeys(
+        (*PRICE_CHANGE_KINDS, CopyChangeKind.BIGGER_DISCOUNT, CopyChangeKind.SMALLER_DISCOUNT), 1
+    ),
     **dict.fromkeys(UNDIRECTED, 2),
-    **dict.fromkeys((MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.OFFER_SPREAD), 3),
+    **dict.fromkeys(
+        (CopyChangeKind.NEW_OFFER, CopyChangeKind.NEW_AMOUNT, CopyChangeKind.OFFER_SPREAD), 3
+    ),
 }
 REPLACING_KINDS = frozenset(
-    {MoveKind.OFFER_CHANGED, *(kind for kind in _EVIDENCE_LEVELS if _EVIDENCE_LEVELS[kind] == 1)}
+    {
+        CopyChangeKind.OFFER_CHANGED,
+        *(kind for kind in _EVIDENCE_LEVELS if _EVIDENCE_LEVELS[kind] == 1),
+    }
 )
 """The copy changes after which the old amount is no longer shown in the same words."""
 
 MIN_IMPACT = 0.005
 """News with less impact is minor. This is a 10% cut in one ad of 20, or anything in one of 220."""
-CAPPED_KINDS = UNDIRECTED | {MoveKind.PRICE_RESTORED}
+CAPPED_KINDS = UNDIRECTED | {CopyChangeKind.PRICE_RESTORED}
 """Kinds capped at their default size: the amounts may be for two products, or a cut just ended."""
 PERK_SIZE = 0.05
 """A perk, such as free delivery, ranks like a price cut by this fraction."""
@@ -58,7 +67,7 @@ PERK_SIZE = 0.05
 class CopyChange:
     """One change to a phrase or offer. The IDs refer to the domain's stored phrases."""
 
-    kind: MoveKind
+    kind: CopyChangeKind
     phrase_id: int
     topic: int
     old_phrase_id: int | None = None
@@ -103,7 +112,7 @@ class CopyChange:
     @property
     def is_further_subject(self) -> bool:
         """Whether an existing offer was only extended to another product."""
-        return self.kind is MoveKind.VARIANT and self.family == self.topic
+        return self.kind is CopyChangeKind.VARIANT and self.family == self.topic
 
     @property
     def changes_price(self) -> bool:

@@ -36,9 +36,11 @@ from ppcfetch.ad_copy.phrasebook import Phrasebook
 from ppcfetch.ad_copy.slots import find_families
 from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
 from ppcfetch.days import RECENT_PERIOD
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
-_NEW_PHRASE_KINDS = frozenset({MoveKind.NEW_PHRASE, MoveKind.RARE_PHRASE, MoveKind.VARIANT})
+_NEW_PHRASE_KINDS = frozenset(
+    {CopyChangeKind.NEW_PHRASE, CopyChangeKind.RARE_PHRASE, CopyChangeKind.VARIANT}
+)
 
 
 class CopyChangeDetector:
@@ -70,13 +72,13 @@ class CopyChangeDetector:
             day_versions = list(group)
             edited = {topic for ad in day_versions if ad.is_edit for topic in history.topics_in(ad)}
             for event in self._detect_day(day, day_versions):
-                if is_earliest and event.move.kind is MoveKind.NEW_PHRASE:
-                    event.move = replace(event.move, kind=MoveKind.RARE_PHRASE)
-                if is_earliest and event.move.kind is MoveKind.NEW_OFFER:
+                if is_earliest and event.change.kind is CopyChangeKind.NEW_PHRASE:
+                    event.change = replace(event.change, kind=CopyChangeKind.RARE_PHRASE)
+                if is_earliest and event.change.kind is CopyChangeKind.NEW_OFFER:
                     ads_before = history.count_ads("", day - timedelta(days=1))
-                    event.move = replace(event.move, is_earliest=not ads_before)
-                is_edited = event.move.topic in edited
-                event.move = replace(event.move, is_inferred=is_inferred and not is_edited)
+                    event.change = replace(event.change, is_earliest=not ads_before)
+                is_edited = event.change.topic in edited
+                event.change = replace(event.change, is_inferred=is_inferred and not is_edited)
                 events.append(self._log.add(event))
         return events
 
@@ -113,12 +115,15 @@ class CopyChangeDetector:
         """
         offer_events = []
         for event in self._log.events:
-            copy_change = event.move
+            copy_change = event.change
             own_topics = (copy_change.topic, copy_change.old_topic)
             is_concerned = topics is None or any(topic in topics for topic in own_topics)
             if event.event_id and not is_concerned:
                 continue
-            if event.event_id and copy_change.kind in {MoveKind.NEW_PHRASE, MoveKind.NEW_OFFER}:
+            if event.event_id and copy_change.kind in {
+                CopyChangeKind.NEW_PHRASE,
+                CopyChangeKind.NEW_OFFER,
+            }:
                 self._backdate_launch(event)
             is_recent = event.event_id is None or event.day >= self._history.today - RECENT_PERIOD
             if is_recent and copy_change.kind not in ENDINGS:
@@ -134,7 +139,7 @@ class CopyChangeDetector:
         stored = (event for event in self._log.events if event.event_id)
         return [event for event in stored if event != self._as_stored.get(event.event_id)]
 
-    def kind_of_ending(self, topic: int, final: list[Sighting]) -> MoveKind | None:
+    def kind_of_ending(self, topic: int, final: list[Sighting]) -> CopyChangeKind | None:
         """Classify a topic's ending from its last sightings; None if it is not reported."""
         if self._was_replaced(topic, last_seen(final)) or self._log.is_suspect(topic):
             return None
@@ -144,19 +149,19 @@ class CopyChangeDetector:
         have_ads_stopped = all(seen.version.is_current for seen in final)  # None was edited.
         if not phrase.is_offer:
             is_headline = phrase.place is Place.HEADLINE and not ends_in_ellipsis(phrase.text)
-            return MoveKind.PHRASE_ENDED if is_headline and have_ads_stopped else None
+            return CopyChangeKind.PHRASE_ENDED if is_headline and have_ads_stopped else None
         start = self._log.began.get(topic)
         if not start and self._is_duplicate_ending(phrase, last_seen(final)):
             return None
         # Say only that the offer is no longer seen if it is a minor sale, if OCR may have misread
         # it, or if a single ad has dropped it in an edit.
-        is_minor = start.move.is_minor if start else phrase.place is not Place.HEADLINE
+        is_minor = start.change.is_minor if start else phrase.place is not Place.HEADLINE
         is_minor_sale = phrase.is_sale and is_minor
         may_be_misread = not is_certain(self._history.sample(topic))
         is_single_edit = not have_ads_stopped and len(_ads_of(final)) == 1
         if is_minor_sale or may_be_misread or is_single_edit:
-            return MoveKind.OFFER_UNSEEN
-        return MoveKind.OFFER_ENDED
+            return CopyChangeKind.OFFER_UNSEEN
+        return CopyChangeKind.OFFER_ENDED
 
     def _was_replaced(self, topic: int, last_day: date) -> bool:
         """Return whether a topic was replaced since its latest start, and near its `last_day`."""
@@ -212,9 +217,9 @@ class CopyChangeDetector:
         reported_ads: set[tuple[str, str]] = set()
         quoted = set()
         for offer_event in offer_events:
-            reported_ads |= _ads_of(shown[offer_event.move.topic])
-            if not offer_event.move.is_minor:
-                offer = self._history.phrases[offer_event.move.phrase_id]
+            reported_ads |= _ads_of(shown[offer_event.change.topic])
+            if not offer_event.change.is_minor:
+                offer = self._history.phrases[offer_event.change.phrase_id]
                 quoted.add((offer.advertiser_id, offer.headline))
         events = []
         for group in sorted(new_phrases, key=_prominence):
@@ -222,7 +227,7 @@ class CopyChangeDetector:
             is_reported = is_quoted or _ads_of(group) <= reported_ads
             event = self._classify_phrase(day, group, is_reported=is_reported)
             events.append(event)
-            if not event.move.is_minor:
+            if not event.change.is_minor:
                 reported_ads |= _ads_of(group)
         return events
 
@@ -261,28 +266,32 @@ class CopyChangeDetector:
         """Return a new phrase's copy change, which is minor if its ads are already reported."""
         phrase = best_phrase(shown)
         if old := self._by_numberless_key.get(numberless_key(phrase)):
-            return build_event(MoveKind.PHRASE_CHANGED, day, shown).replacing(old)
+            return build_event(CopyChangeKind.PHRASE_CHANGED, day, shown).replacing(old)
         if is_rewording(phrase, self._known_words):
-            return build_event(MoveKind.VARIANT, day, shown)
+            return build_event(CopyChangeKind.VARIANT, day, shown)
         is_major = not is_reported and is_worth_reading(self._history, shown, self._known_words)
-        return build_event(MoveKind.NEW_PHRASE if is_major else MoveKind.RARE_PHRASE, day, shown)
+        return build_event(
+            CopyChangeKind.NEW_PHRASE if is_major else CopyChangeKind.RARE_PHRASE, day, shown
+        )
 
     def _backdate_launch(self, launch: CopyEvent) -> None:
         """Backdate and demote a launch if a newly read ad had the phrase over a week earlier."""
         days = [
             sighting.version.first_day
-            for sighting in self._newly_shown[launch.move.topic]
+            for sighting in self._newly_shown[launch.change.topic]
             if sighting.phrase.advertiser_id == launch.advertiser_id
             and sighting.version.first_day < launch.day - RECENT_PERIOD
             and sighting.version.last_day >= launch.day - RECENT_PERIOD
         ]
         if days:
             launch.day = min(days)
-            launch.move = replace(launch.move, kind=MoveKind.RARE_PHRASE, is_inferred=True)
+            launch.change = replace(
+                launch.change, kind=CopyChangeKind.RARE_PHRASE, is_inferred=True
+            )
 
     def _revise_event(self, event: CopyEvent) -> None:
         """Recount a copy change's ads, and update its kind, family and `is_doubted`."""
-        history, copy_change = self._history, event.move
+        history, copy_change = self._history, event.change
         phrase = history.phrases[copy_change.phrase_id]
         # A change of amount is about one wording of an offer, and a launch about all wordings.
         is_amount_change = bool(copy_change.old_topic and copy_change.wording)
@@ -308,20 +317,26 @@ class CopyChangeDetector:
         self, event: CopyEvent, shown: list[Sighting], *, has_gained_ads: bool
     ) -> None:
         """Demote a phrase that follows an older template; promote a rare one that gained ads."""
-        history, kind = self._history, event.move.kind
-        family = event.move.family or self._families.get(event.move.topic)
+        history, kind = self._history, event.change.kind
+        family = event.change.family or self._families.get(event.change.topic)
         template_sightings = history.sample(family) if family else []
         if any(seen.version.first_day < event.day for seen in template_sightings):
-            kind = MoveKind.VARIANT
-        elif kind is MoveKind.RARE_PHRASE and has_gained_ads and is_worth_reading(history, shown):
-            kind = MoveKind.NEW_PHRASE
-        event.move = replace(event.move, kind=kind, family=family)
+            kind = CopyChangeKind.VARIANT
+        elif (
+            kind is CopyChangeKind.RARE_PHRASE
+            and has_gained_ads
+            and is_worth_reading(history, shown)
+        ):
+            kind = CopyChangeKind.NEW_PHRASE
+        event.change = replace(event.change, kind=kind, family=family)
 
     @cached_property
     def _families(self) -> Mapping[int, int]:
         """Family IDs by topic: "Sofas in Ely" and "Sofas in Leeds" share one. Stored IDs win."""
         first_topics, began = find_families(self._history), self._log.began
-        stored = {topic: event.move.family for topic, event in began.items() if event.move.family}
+        stored = {
+            topic: event.change.family for topic, event in began.items() if event.change.family
+        }
         return {topic: stored.get(first, first) for topic, first in first_topics.items()}
 
     def _update_ad_count(

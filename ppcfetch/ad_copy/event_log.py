@@ -13,7 +13,7 @@ from ppcfetch.ad_copy.history import Sighting, best_phrase
 from ppcfetch.ad_copy.offer_keys import wording_hash
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.days import ACTIVE_PERIOD
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.text.prices.terms import OfferKind, Terms
 
@@ -22,7 +22,7 @@ from ppcfetch.text.prices.terms import OfferKind, Terms
 class CopyEvent:
     """A copy change with its date and the ads that show it. It is stored as one event."""
 
-    move: CopyChange
+    change: CopyChange
     day: date
     advertiser_id: str
     ads: int = 0
@@ -37,14 +37,14 @@ class CopyEvent:
 
     def replacing(self, old: Sighting) -> "CopyEvent":
         """Return a copy that records `old` as the phrase and ad shown before the copy change."""
-        copy_change = replace(self.move, old_phrase_id=old.phrase.id, old_topic=old.phrase.topic)
-        return replace(self, move=copy_change, old_creative_id=old.version.creative_id)
+        copy_change = replace(self.change, old_phrase_id=old.phrase.id, old_topic=old.phrase.topic)
+        return replace(self, change=copy_change, old_creative_id=old.version.creative_id)
 
     def restate(self, better: "CopyEvent") -> None:
         """Replace the kind and the quoted ads, as when "now also advertises" becomes a cut."""
-        copy_change = self.move
-        self.move = replace(
-            better.move,
+        copy_change = self.change
+        self.change = replace(
+            better.change,
             family=copy_change.family,
             share=copy_change.share,
             is_inferred=copy_change.is_inferred,
@@ -77,13 +77,13 @@ class CopyEventLog:
 
     def index(self, event: CopyEvent) -> None:
         """Index a copy change by its topics. Call this again after `CopyEvent.restate`."""
-        copy_change, advertiser_id = event.move, event.advertiser_id
+        copy_change, advertiser_id = event.change, event.advertiser_id
         if event.away_since:
             self.ended[copy_change.topic] = event
         else:
             self.began[copy_change.topic] = event
             self._by_offer[advertiser_id, copy_change.topic].append(event)
-        if copy_change.old_topic and copy_change.kind is not MoveKind.VARIANT:
+        if copy_change.old_topic and copy_change.kind is not CopyChangeKind.VARIANT:
             self.replaced_on[copy_change.old_topic] = event.day
             self.replaced_by[copy_change.old_topic] = event
         # A copy change with both an old topic and a level is a change from one amount to another.
@@ -93,40 +93,42 @@ class CopyEventLog:
     def last_in_wording(self, offer: Phrase) -> CopyEvent | None:
         """Return the last event for this amount in these words: "Tents $60", not "Boots $60"."""
         events, wording = self._by_offer[offer.advertiser_id, offer.topic], wording_hash(offer)
-        return next((event for event in reversed(events) if event.move.wording == wording), None)
+        return next((event for event in reversed(events) if event.change.wording == wording), None)
 
     def last_changes(self, topics: Collection[int] | None) -> list[CopyEvent]:
         """Return each wording's latest change, if it is from or to `topics` (None: any)."""
         return [
             event
             for event in self._last_changes.values()
-            if topics is None or event.move.topic in topics or event.move.old_topic in topics
+            if topics is None or event.change.topic in topics or event.change.old_topic in topics
         ]
 
-    def is_latest(self, change: CopyEvent) -> bool:
+    def is_latest(self, event: CopyEvent) -> bool:
         """Return whether no later copy change takes the same wording to the same amount."""
-        later = self.changes_to(change.move.topic, change.advertiser_id, change.day)
+        later = self.changes_to(event.change.topic, event.advertiser_id, event.day)
         return all(
-            event.day == change.day or event.move.wording != change.move.wording for event in later
+            other.day == event.day or other.change.wording != event.change.wording
+            for other in later
         )
 
     def changes_to(self, topic: int, advertiser_id: str, since: date) -> list[CopyEvent]:
         """Return an advertiser's major copy changes that led to a topic, on or after `since`."""
         events = self._by_offer[advertiser_id, topic]
-        return [event for event in events if event.day >= since and not event.move.is_minor]
+        return [event for event in events if event.day >= since and not event.change.is_minor]
 
-    def same_change(self, change: CopyEvent, within: timedelta) -> CopyEvent | None:
+    def same_change(self, event: CopyEvent, within: timedelta) -> CopyEvent | None:
         """Return an earlier change between the same two amounts, in any words."""
-        topic, old_topic = change.move.topic, change.move.old_topic
-        earlier = self.changes_to(topic, change.advertiser_id, change.day - within)
-        return next((event for event in earlier if event.move.old_topic == old_topic), None)
+        topic, old_topic = event.change.topic, event.change.old_topic
+        earlier = self.changes_to(topic, event.advertiser_id, event.day - within)
+        return next((other for other in earlier if other.change.old_topic == old_topic), None)
 
     def undoes_cut(self, rise: CopyEvent) -> bool:
         """Return whether a rise only restores the price before a cut of the last 30 days."""
         since = rise.day - ACTIVE_PERIOD
-        recent = self.changes_to(rise.move.old_topic or 0, rise.advertiser_id, since)
+        recent = self.changes_to(rise.change.old_topic or 0, rise.advertiser_id, since)
         return any(
-            event.move.old_topic == rise.move.topic and event.move.wording == rise.move.wording
+            event.change.old_topic == rise.change.topic
+            and event.change.wording == rise.change.wording
             for event in recent
             if event.day <= rise.day
         )
@@ -134,24 +136,24 @@ class CopyEventLog:
     def has_ended(self, sighting: Sighting, day: date) -> bool:
         """Return whether an offer was reported as ended between a sighting of it and `day`."""
         end = self.ended.get(sighting.phrase.topic)
-        if end is None or end.move.kind is not MoveKind.OFFER_ENDED:
+        if end is None or end.change.kind is not CopyChangeKind.OFFER_ENDED:
             return False
         return sighting.version.last_day < end.day <= day
 
     def is_suspect(self, topic: int) -> bool:
         """Return whether an offer's amount may be only an OCR error."""
         began = self.began.get(topic)
-        return began is not None and began.move.kind is MoveKind.PERHAPS_CHANGED
+        return began is not None and began.change.kind is CopyChangeKind.PERHAPS_CHANGED
 
 
 def build_event(
-    kind: MoveKind, day: date, shown: Sequence[Sighting], *, size: float = 0
+    kind: CopyChangeKind, day: date, shown: Sequence[Sighting], *, size: float = 0
 ) -> CopyEvent:
     """Build a copy change that quotes the best phrase in `shown`. Its ads are counted later."""
     phrase = best_phrase(shown)
     copy_change = CopyChange(kind, phrase.id, phrase.topic, size=round(min(size, 100), 4))
     if phrase.terms:
-        is_cut = kind is MoveKind.PRICE_CUT
+        is_cut = kind is CopyChangeKind.PRICE_CUT
         copy_change = replace(copy_change, wording=wording_hash(phrase), is_lower=is_cut)
     if phrase.terms and _is_perk(phrase.terms):
         copy_change = replace(copy_change, is_perk=True, size=0)

@@ -27,7 +27,7 @@ from ppcfetch.ad_copy.history import (
 )
 from ppcfetch.ad_copy.offer_keys import variant_hash, wording_hash
 from ppcfetch.ad_copy.phrase import Phrase, terms_of
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 _DAY = timedelta(days=1)
 
@@ -93,7 +93,7 @@ def gather_evidence(
     other_amounts.pop(new[0].phrase.topic, None)
     old = [*dict.fromkeys([*old, *other_amounts.pop(old[0].phrase.topic, ())])]
 
-    def kind_with(third: list[Sighting]) -> MoveKind:
+    def kind_with(third: list[Sighting]) -> CopyChangeKind:
         """Put a third amount in place of the old amount, or of the new if it began on `day`."""
         return (change_of(new, third) if first_seen(third) < day else change_of(third, old))[0]
 
@@ -111,7 +111,7 @@ def new_and_old_ads(
     history: PhraseHistory, event: CopyEvent
 ) -> tuple[list[Sighting], list[Sighting]]:
     """Return the sightings of a change's new amount, and those of its old amount."""
-    new_id, old_id = event.move.phrase_id, event.move.old_phrase_id
+    new_id, old_id = event.change.phrase_id, event.change.old_phrase_id
     new = _sightings_of(history, history.phrases[new_id])
     old = _sightings_of(history, history.phrases[old_id]) if old_id else []
     return [sighting for sighting in new if sighting.version.last_day >= event.day], old
@@ -129,6 +129,6 @@ def have_equal_ads(
     return any(are_equal_ads(history, *pair) for pair in product(new, old))
 
 
-def change_of(new: Sequence[Sighting], old: Sequence[Sighting]) -> tuple[MoveKind, float]:
+def change_of(new: Sequence[Sighting], old: Sequence[Sighting]) -> tuple[CopyChangeKind, float]:
     """Return the direction and the size that a change would have if it were proved."""
     return classify_change(terms_of(old[0].phrase), terms_of(new[0].phrase))

@@ -21,7 +21,7 @@ from ppcfetch.ad_copy.equality import are_comparable, are_equal_ads, names_old_p
 from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, last_seen
 from ppcfetch.ad_copy.phrase import terms_of
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 _MIN_HANDOVER_LEAD = timedelta(days=2)
 """A new ad has replaced an old ad once it has outlasted it by this long."""
@@ -43,7 +43,7 @@ class AmountSightings(NamedTuple):
 class AmountClaim(NamedTuple):
     """A claim about an amount, with the ads to quote and the relative size of the change."""
 
-    kind: MoveKind
+    kind: CopyChangeKind
     new: Sighting
     old: Sighting | None = None
     size: float = 0
@@ -73,16 +73,16 @@ def strongest_claim(history: PhraseHistory, evidence: AmountSightings) -> Amount
     # This size is never displayed. It only serves to rank the change.
     size = size if kind in CONFIRMED_KINDS else 0
     if has_stopped or last_seen(evidence.old) < evidence.day:
-        return AmountClaim(MoveKind.OFFER_CHANGED, new, old, size)
-    return AmountClaim(MoveKind.ALSO_ADVERTISED, new, old, size)
+        return AmountClaim(CopyChangeKind.OFFER_CHANGED, new, old, size)
+    return AmountClaim(CopyChangeKind.ALSO_ADVERTISED, new, old, size)
 
 
 def _standalone_claim(new: Sighting) -> AmountClaim:
     """Return the claim about an amount that no older ad can be compared with."""
     size = size_of_launch(terms_of(new.phrase))
     if new.phrase.says_was:
-        return AmountClaim(MoveKind.PRICE_CUT, new, size=size)
-    kind = MoveKind.NEW_OFFER if new.phrase.is_offer else MoveKind.NEW_AMOUNT
+        return AmountClaim(CopyChangeKind.PRICE_CUT, new, size=size)
+    kind = CopyChangeKind.NEW_OFFER if new.phrase.is_offer else CopyChangeKind.NEW_AMOUNT
     return AmountClaim(kind, new, size=size)
 
 

@@ -26,7 +26,7 @@ from ppcfetch.ad_copy.phrase import Phrase, has_long_description, terms_of
 from ppcfetch.ad_copy.runs import OfferRun, join_runs
 from ppcfetch.ad_copy.splitting import Place
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.text.prices.amounts import find_amounts
 from ppcfetch.text.prices.roles import AmountRole
 
@@ -47,19 +47,21 @@ def find_launch(
     is_known = offer.topic in recent_keys or recent_keys.issuperset(benefit_hashes(offer))
     if is_known or _accompanies_new_discount(history, offer, day):
         is_spread = offer.is_offer and _has_doubled(history, offer, day)
-        return build_event(MoveKind.OFFER_SPREAD, day, shown) if is_spread else None
+        return build_event(CopyChangeKind.OFFER_SPREAD, day, shown) if is_spread else None
     if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
-        return build_event(MoveKind.VARIANT, day, shown)
+        return build_event(CopyChangeKind.VARIANT, day, shown)
     # Prefer to quote "Was $80, Now $60", which proves a cut without an older ad.
     with_former_price = [sighting for sighting in shown if sighting.phrase.says_was]
     quoted = with_former_price or [sighting for sighting in shown if sighting.phrase is offer]
     claim = strongest_claim(history, AmountSightings(day, quoted))
     # The only new amounts are neither prices nor discounts. In job ads, they may be wages.
     if _new_roles(offer, recent_keys) == {AmountRole.UNKNOWN}:
-        kind = MoveKind.RARE_PHRASE if are_job_ads(history, shown) else MoveKind.NEW_AMOUNT
+        kind = (
+            CopyChangeKind.RARE_PHRASE if are_job_ads(history, shown) else CopyChangeKind.NEW_AMOUNT
+        )
         return build_event(kind, day, [claim.new])
     launch = build_event(claim.kind, day, [claim.new], size=claim.size)
-    launch.is_doubted = claim.kind is MoveKind.PRICE_CUT and not is_certain(shown)
+    launch.is_doubted = claim.kind is CopyChangeKind.PRICE_CUT and not is_certain(shown)
     return launch
 
 

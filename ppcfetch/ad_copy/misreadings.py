@@ -52,16 +52,16 @@ def without_misread_repeats(
     may be for another product.
     """
 
-    def is_repeat(change: CopyEvent) -> bool:
-        advertiser = change.advertiser_id
-        old_ads = history.sample(change.move.old_topic or 0, advertiser)
+    def is_repeat(candidate: CopyEvent) -> bool:
+        advertiser = candidate.advertiser_id
+        old_ads = history.sample(candidate.change.old_topic or 0, advertiser)
         if not old_ads or is_certain(old_ads):
             return False
-        recent = log.changes_to(change.move.topic, advertiser, change.day - ARCHIVE_LAG)
+        recent = log.changes_to(candidate.change.topic, advertiser, candidate.day - ARCHIVE_LAG)
         topics = {
-            event.move.old_topic
+            event.change.old_topic
             for event in (*changes, *recent)
-            if not (event.is_doubted or event.move.is_minor)
+            if not (event.is_doubted or event.change.is_minor)
         }
         shown = (seen for topic in topics if topic for seen in history.sample(topic, advertiser))
         same_ad = (seen for seen in shown if seen.version.ad == old_ads[0].version.ad)

@@ -46,7 +46,7 @@ from ppcfetch.ad_copy.offer_keys import (
 )
 from ppcfetch.ad_copy.phrase import Phrase, terms_of
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.text.prices.roles import AmountRole
 
 _DAY = timedelta(days=1)
@@ -96,25 +96,29 @@ class OfferChangeDetector:
         return changes
 
     def _is_launch_reported(self, launch: CopyEvent, day: date) -> bool:
-        recent = self._log.changes_to(launch.move.topic, launch.advertiser_id, day - ACTIVE_PERIOD)
-        if launch.move.kind is MoveKind.OFFER_SPREAD:
+        recent = self._log.changes_to(
+            launch.change.topic, launch.advertiser_id, day - ACTIVE_PERIOD
+        )
+        if launch.change.kind is CopyChangeKind.OFFER_SPREAD:
             return bool(recent)  # An offer takes some weeks to reach all ads.
         # Correcting an OCR error may already have recorded this launch.
         return any(
-            event.move.wording == launch.move.wording and event.day >= day - RECENT_PERIOD
+            event.change.wording == launch.change.wording and event.day >= day - RECENT_PERIOD
             for event in recent
         )
 
     def reevaluate(self, event: CopyEvent, *, has_paused: bool = False) -> None:
         """Re-evaluate a change: "now also advertises" becomes a cut once the old ads stop."""
-        if not (event.is_doubted or event.move.kind in UNDIRECTED):
+        if not (event.is_doubted or event.change.kind in UNDIRECTED):
             return
         new, old = new_and_old_ads(self._history, event)
-        if event.move.kind in UNDIRECTED and new and old and self._log.is_latest(event):
+        if event.change.kind in UNDIRECTED and new and old and self._log.is_latest(event):
             evidence = gather_evidence(self._history, event.day, new, old)
             evidence = evidence._replace(has_paused=has_paused)
             claim = strongest_claim(self._history, evidence)
-            is_resumed = claim.kind is MoveKind.ALSO_ADVERTISED and last_seen(old) > last_seen(new)
+            is_resumed = claim.kind is CopyChangeKind.ALSO_ADVERTISED and last_seen(
+                old
+            ) > last_seen(new)
             if claim.old and not is_resumed:
                 event.restate(self._build_event(evidence, claim))
         is_confirmed = self._history.is_confirmed
@@ -131,42 +135,42 @@ class OfferChangeDetector:
         self.assign_families(returns)
         return list(map(self._log.add, returns))
 
-    def _find_return(self, change: CopyEvent) -> CopyEvent | None:
+    def _find_return(self, original: CopyEvent) -> CopyEvent | None:
         """Return the reversal of a change, if an ad shows its old amount again."""
         history = self._history
-        new, old = new_and_old_ads(history, change)
-        resumed = self._resumed_sightings(change, new, old)
+        new, old = new_and_old_ads(history, original)
+        resumed = self._resumed_sightings(original, new, old)
         if not resumed:
             return None
-        original_size = change.move.size
-        self.reevaluate(change, has_paused=True)
-        day = max(change.day, min(history.today, last_seen(new) + _DAY))
+        original_size = original.change.size
+        self.reevaluate(original, has_paused=True)
+        day = max(original.day, min(history.today, last_seen(new) + _DAY))
         evidence = AmountSightings(day, new=resumed, old=new, has_paused=True)
         claim = strongest_claim(history, evidence)
         if names_old_price(new[0].phrase, resumed[0].phrase):  # "Was $80, Now $60" is $80 again.
-            claim = AmountClaim(MoveKind.PRICE_RISE, resumed[0], new[-1], original_size)
+            claim = AmountClaim(CopyChangeKind.PRICE_RISE, resumed[0], new[-1], original_size)
         if not claim.old:
             return None
         reversal = self._build_event(evidence, claim)
-        reversal.move = replace(reversal.move, is_inferred=change.event_id is None)
+        reversal.change = replace(reversal.change, is_inferred=original.event_id is None)
         return reversal
 
     def _resumed_sightings(
-        self, change: CopyEvent, new: list[Sighting], old: list[Sighting]
+        self, original: CopyEvent, new: list[Sighting], old: list[Sighting]
     ) -> list[Sighting]:
         """Return those sightings of the `old` amount that outlast the `new` one, unreported."""
-        has_proven_direction = change.move.level == 1
-        if not new or not (has_proven_direction or change.move.follows_pause):
+        has_proven_direction = original.change.level == 1
+        if not new or not (has_proven_direction or original.change.follows_pause):
             return []
         # Until a change is confirmed, the two amounts may only seem to alternate, so wait longer.
         is_confirmed = has_proven_direction or (
-            change.move.kind in REPLACING_KINDS and last_seen(new) >= change.day + ARCHIVE_LAG
+            original.change.kind in REPLACING_KINDS and last_seen(new) >= original.day + ARCHIVE_LAG
         )
         back_from = last_seen(new) + (_DAY if is_confirmed else ARCHIVE_LAG)
         later_events = self._log.changes_to(
-            change.move.old_topic or 0, change.advertiser_id, change.day + _DAY
+            original.change.old_topic or 0, original.advertiser_id, original.day + _DAY
         )
-        reported_ids = {event.move.phrase_id for event in later_events if event.move.old_topic}
+        reported_ids = {event.change.phrase_id for event in later_events if event.change.old_topic}
         return [
             sighting
             for sighting in old
@@ -201,7 +205,7 @@ class OfferChangeDetector:
         changes = [
             (event, *new_and_old_ads(self._history, event))
             for event in events
-            if event.move.old_topic
+            if event.change.old_topic
         ]
         changes = [(event, new, old) for event, new, old in changes if new and old]
         small = [new for _, new, old in changes if 0 < change_of(new, old)[1] <= SMALL_CHANGE]
@@ -211,7 +215,7 @@ class OfferChangeDetector:
         for event, new, old in changes:
             is_from_feed = not feed_words.isdisjoint(new[0].phrase.subject)
             if is_from_feed and self._is_either_misread(new, old, tolerance=2 * SMALL_CHANGE):
-                event.move = replace(event.move, kind=MoveKind.PERHAPS_CHANGED)
+                event.change = replace(event.change, kind=CopyChangeKind.PERHAPS_CHANGED)
 
     def assign_families(self, events: list[CopyEvent]) -> None:
         """Give a shared `family` ID to the copy changes of one day that belong in one news row.
@@ -224,30 +228,33 @@ class OfferChangeDetector:
         with_other_offer = {
             event.creative_ids[0]
             for event in events
-            if event.move.kind is MoveKind.NEW_OFFER and not phrases[event.move.phrase_id].is_sale
+            if event.change.kind is CopyChangeKind.NEW_OFFER
+            and not phrases[event.change.phrase_id].is_sale
         }
         for event in events:
-            if not event.move.level:  # Only launches, spreads and changes of offers have one.
+            if not event.change.level:  # Only launches, spreads and changes of offers have one.
                 continue
-            kind, quoted_ad = event.move.kind, event.creative_ids[0]
-            is_sale = phrases[event.move.phrase_id].is_sale
-            if event.move.old_topic:
-                group_key: object = (event.move.topic, event.move.old_topic)
-            elif kind is MoveKind.NEW_AMOUNT or (is_sale and quoted_ad not in with_other_offer):
+            kind, quoted_ad = event.change.kind, event.creative_ids[0]
+            is_sale = phrases[event.change.phrase_id].is_sale
+            if event.change.old_topic:
+                group_key: object = (event.change.topic, event.change.old_topic)
+            elif kind is CopyChangeKind.NEW_AMOUNT or (
+                is_sale and quoted_ad not in with_other_offer
+            ):
                 group_key = (kind, None)
             else:
                 group_key = (kind, quoted_ad)
             groups[event.advertiser_id, group_key].append(event)
         for members in groups.values():
             first = members[0]
-            is_lone_launch = len(members) == 1 and not first.move.old_topic
+            is_lone_launch = len(members) == 1 and not first.change.old_topic
             if is_lone_launch:
                 continue
             # The ID is that of the family's first phrase, which may be from the previous week.
             founder = self._log.same_change(first, RECENT_PERIOD) or first
-            family = founder.move.family or founder.move.phrase_id
+            family = founder.change.family or founder.change.phrase_id
             for event in members:
-                event.move = replace(event.move, family=family)
+                event.change = replace(event.change, family=family)
 
     def _find_change(
         self, day: date, new: list[Sighting], similar: list[Sighting], together: set[AdVersion]
@@ -263,7 +270,7 @@ class OfferChangeDetector:
         before = [seen for seen in same_amount if seen not in new and seen.version not in together]
         other_amounts = list(by_amount.values())
         last_event = self._log.last_in_wording(offer)
-        if before and last_event and last_event.move.kind is MoveKind.PERHAPS_CHANGED:
+        if before and last_event and last_event.change.kind is CopyChangeKind.PERHAPS_CHANGED:
             # The amount was taken for an OCR error. If a second picture shows it, treat it as new.
             new = new + before
             if not is_certain(new):
@@ -338,26 +345,29 @@ class OfferChangeDetector:
         evidence = gather_evidence(history, day, new, max(older, key=likelihood))
         claim = strongest_claim(history, evidence)
         is_range = _count_still_shown(older, day) > _MAX_PARALLEL_PRICES
-        if is_range and claim.kind is MoveKind.ALSO_ADVERTISED:
-            claim = claim._replace(kind=MoveKind.VARIANT)
+        if is_range and claim.kind is CopyChangeKind.ALSO_ADVERTISED:
+            claim = claim._replace(kind=CopyChangeKind.VARIANT)
         return self._build_event(evidence, claim) if claim.old else None
 
     def _is_news(
-        self, change: CopyEvent, before: list[Sighting], older: list[list[Sighting]]
+        self, candidate: CopyEvent, before: list[Sighting], older: list[list[Sighting]]
     ) -> bool:
         """Return whether a change is more than two alternating amounts, or a repetition."""
-        new, old = new_and_old_ads(self._history, change)
+        new, old = new_and_old_ads(self._history, candidate)
         old = old or new
         # The "new" amount was already shown during the old amount's time, so the two may alternate.
         if before and last_seen(before) > first_seen(old):
-            is_parallel = change.move.kind is MoveKind.ALSO_ADVERTISED
+            is_parallel = candidate.change.kind is CopyChangeKind.ALSO_ADVERTISED
             if is_parallel or last_seen(old) < last_seen(before):
                 return False
         # After a change, a new combination of phrases may equal one from before the change.
-        if self._log.same_change(change, ACTIVE_PERIOD) and last_seen(old) < change.day - _DAY:
+        if (
+            self._log.same_change(candidate, ACTIVE_PERIOD)
+            and last_seen(old) < candidate.day - _DAY
+        ):
             return False
         # Among the prices of a product range, only an otherwise equal ad shows a change.
-        if _count_still_shown(older, change.day) >= MANY:
+        if _count_still_shown(older, candidate.day) >= MANY:
             return have_equal_ads(self._history, new, old)
         return True
 
@@ -370,7 +380,7 @@ class OfferChangeDetector:
         None, or return the event to add, if any.
         """
         reported = self._log.last_in_wording(misread[0].phrase)
-        if reported and not reported.move.is_minor and reported.day >= day - RECENT_PERIOD:
+        if reported and not reported.change.is_minor and reported.day >= day - RECENT_PERIOD:
             alone = AmountSightings(day, new)
             correction = change or self._build_event(alone, strongest_claim(self._history, alone))
             reported.restate(correction)
@@ -383,7 +393,7 @@ class OfferChangeDetector:
         return self._perhaps_changed(day, new, misread)
 
     def _perhaps_changed(self, day: date, new: list[Sighting], old: list[Sighting]) -> CopyEvent:
-        claim = AmountClaim(MoveKind.PERHAPS_CHANGED, new[0], old[-1])
+        claim = AmountClaim(CopyChangeKind.PERHAPS_CHANGED, new[0], old[-1])
         return self._build_event(AmountSightings(day, new, old), claim)
 
     def _is_either_misread(
@@ -400,13 +410,13 @@ class OfferChangeDetector:
         wording = wording_hash((old if claim.new.phrase.says_was else claim.new).phrase)
         reported = self._log.changes_to(old.phrase.topic, old.phrase.advertiser_id, date.min)
         for event in reversed(reported):
-            if event.move.old_topic and event.move.phrase_id == old.phrase.id:
-                return event.move.wording
+            if event.change.old_topic and event.change.phrase_id == old.phrase.id:
+                return event.change.wording
         # If this wording's earlier changes were in other ads, use the old phrase's ID as a new key.
         change_days = {
             event.day
             for event in reported
-            if event.move.wording == wording and event.move.old_topic
+            if event.change.wording == wording and event.change.old_topic
         }
         old_start_days = {
             sighting.version.first_day
@@ -427,16 +437,17 @@ class OfferChangeDetector:
         event.is_doubted = not (is_confirmed(evidence.new) and is_confirmed(evidence.old))
         old_last_day = last_seen(evidence.old)
         direction, _size = change_of([claim.new], [claim.old])
-        event.move = replace(
-            event.move,
+        event.change = replace(
+            event.change,
             wording=self._wording_key(evidence, claim, claim.old),
-            is_lower=direction is MoveKind.LOWER_PRICE or claim.kind is MoveKind.PRICE_CUT,
+            is_lower=direction is CopyChangeKind.LOWER_PRICE
+            or claim.kind is CopyChangeKind.PRICE_CUT,
             follows_pause=old_last_day < evidence.day,
             old_first_day=first_seen(evidence.old),
-            old_last_day=None if claim.kind is MoveKind.ALSO_ADVERTISED else old_last_day,
+            old_last_day=None if claim.kind is CopyChangeKind.ALSO_ADVERTISED else old_last_day,
         )
-        if claim.kind is MoveKind.PRICE_RISE and self._log.undoes_cut(event):
-            event.move = replace(event.move, kind=MoveKind.PRICE_RESTORED)
+        if claim.kind is CopyChangeKind.PRICE_RISE and self._log.undoes_cut(event):
+            event.change = replace(event.change, kind=CopyChangeKind.PRICE_RESTORED)
         return event
 
 

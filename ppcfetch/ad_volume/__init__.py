@@ -4,7 +4,7 @@
   lags: last shown on 10 May, it runs until 13 May. Users see this daily *count*.
 - A day's *level* is the number of ads without those three extra days. The rules compare levels.
 - A *volume change* is a launch, new format, cutback, stop or return: "Oak launched 25 video ads".
-  It is stored in the column `events.act`, and fields that hold one are called `act` too.
+  It is stored in the column `events.act`.
 - A *fall* is a cutback or a stop.
 
 Start at `counts`. `rules` detects volume changes, and `recount` computes their displayed figures.

@@ -76,9 +76,9 @@ def read_volume_change_ads(
     Except for a fall, also return up to `examples` ad IDs. They come from the owner's largest
     account if the volume change is mostly the owner's, and otherwise from the largest third party.
     """
-    first, last = volume_change_dates(found.kind, day, found.act)
-    is_fall, is_of_new_ads = found.kind in FALL_KINDS, found.act.is_of_new_ads(found.ads)
-    formats = found.act.started if is_of_new_ads else FORMAT_CODES
+    first, last = volume_change_dates(found.kind, day, found.change)
+    is_fall, is_of_new_ads = found.kind in FALL_KINDS, found.change.is_of_new_ads(found.ads)
+    formats = found.change.started if is_of_new_ads else FORMAT_CODES
     parameters = {
         "domain": domain,
         "formats": [FORMAT_CODES[ad_format] for ad_format in formats],
@@ -100,7 +100,7 @@ def read_volume_change_ads(
         connection, parameters, is_recent=TODAY_INDEX - found.day <= LOOKBACK_DAYS
     )
     # Keep a stored classification, although an account's name gains credibility with age.
-    was_owner = {stored.advertiser_id: stored.is_owners for stored in found.act.shares}
+    was_owner = {stored.advertiser_id: stored.is_owners for stored in found.change.shares}
     contributions = [
         Contribution(advertiser_id, ads, was_owner.get(advertiser_id, advertiser_id in owner_ids))
         for advertiser_id, ads, _creative_ids in rows

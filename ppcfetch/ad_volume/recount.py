@@ -34,16 +34,16 @@ def recount(
     last = min(day + change.days - 1, TODAY_INDEX)
     before, after = total.running[day], total.running[min(last + LAG_DAYS + 1, TODAY_INDEX)]
     if kind is Kind.ADS_STOPPED:
-        return found._replace(act=replace(change, before=before, after=0))
+        return found._replace(change=replace(change, before=before, after=0))
     if kind is Kind.ADS_CUT_BACK:
-        return found._replace(act=replace(change, before=before, after=after))
+        return found._replace(change=replace(change, before=before, after=after))
     began = {name: sum(series.began[day : last + 1]) for name, series in by_format.items()}
     started = {name: ads for name, ads in began.items() if ads}
     if kind is Kind.ADS_RESUMED:
         # A rarely shown ad counts only while it runs. If the sum is 0, keep the earlier figure.
         returned = sum(started.values()) + sum(total.resumed[day : last + 1])
         after = returned or change.after
-        return found._replace(act=replace(change, before=0, after=after, started=started))
+        return found._replace(change=replace(change, before=0, after=after, started=started))
     if kind is Kind.FORMAT_NEW:
         new_formats = sorted(change.new_formats or change.started)
         # The linked ad list shows one format or all, so with several new formats, count all.
@@ -53,14 +53,14 @@ def recount(
         change = replace(change, new_formats=() if are_all_new else tuple(new_formats))
     before = total.running[day - 1]
     return found._replace(
-        act=replace(change, before=before, after=after, started=started or change.started)
+        change=replace(change, before=before, after=after, started=started or change.started)
     )
 
 
 def _dated_by_largest_drop(total: Series, cutback: DatedVolumeChange) -> DatedVolumeChange:
     """Redate a cutback to last from its largest daily drop to its last significant drop."""
     levels = total.whole
-    last_day = min(cutback.day + cutback.act.days - 1, TODAY_INDEX)
+    last_day = min(cutback.day + cutback.change.days - 1, TODAY_INDEX)
     usual = usual_level(levels, last_day)
     days_above_half = (day for day in range(last_day + 1) if levels[day] > CUTBACK_SHARE * usual)
     halved_on = max(days_above_half, default=0)
@@ -74,9 +74,9 @@ def _dated_by_largest_drop(total: Series, cutback: DatedVolumeChange) -> DatedVo
     last_drop_on = max(day for day, ads in drops.items() if ads >= STRAY_SHARE * largest)
     end = max(halved_on, last_drop_on)
     # Keep the day on which the cutback was confirmed.
-    wait = cutback.act.established_after + cutback.day - first
-    change = replace(cutback.act, days=end - first + 1, established_after=wait)
-    return cutback._replace(day=first, act=change)
+    wait = cutback.change.established_after + cutback.day - first
+    change = replace(cutback.change, days=end - first + 1, established_after=wait)
+    return cutback._replace(day=first, change=change)
 
 
 def _lasting_drops(levels: Sequence[int], first: int, last: int, usual: int) -> dict[int, int]:

@@ -44,7 +44,9 @@ def revise_volume_changes(
 ) -> _Revision:
     """Revise the `known` volume changes, given by event ID, and detect new ones from `since` on."""
     total = sum_series(by_format.values())
-    recent = {key: stored for key, stored in known.items() if stored.day + stored.act.days > since}
+    recent = {
+        key: stored for key, stored in known.items() if stored.day + stored.change.days > since
+    }
     revised = {**known, **{key: with_late_ads(by_format, stored) for key, stored in recent.items()}}
     disproved = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
     if any(_is_undecided(total, fall) for fall in disproved.values()):
@@ -89,7 +91,7 @@ def find_contradicted(
     ending_a_stop = {key for stop in known.values() for key in _return_after(stop, known)}
     for key in reviewed:
         stored = known[key]
-        if stored.day + stored.act.days <= since and is_undone(total, stored):
+        if stored.day + stored.change.days <= since and is_undone(total, stored):
             contradicted |= {key, *_return_after(stored, known)}
         elif key not in ending_a_stop and is_false_rise(by_format, total, stored):
             contradicted.add(key)
@@ -98,7 +100,7 @@ def find_contradicted(
 
 def _contradicting_days(total: Series, fall: DatedVolumeChange) -> list[int]:
     """Return the days after a fall with more ads than the fall allows, up to a lasting gap."""
-    is_stop, last = fall.kind is Kind.ADS_STOPPED, fall.day + fall.act.days - 1
+    is_stop, last = fall.kind is Kind.ADS_STOPPED, fall.day + fall.change.days - 1
     # A stop allows no listed ad. A cutback allows half the usual ads, counting removed ones too.
     levels = total.listed if is_stop else total.whole
     max_level = 0 if is_stop else CUTBACK_SHARE * usual_level(levels, fall.day)
@@ -111,7 +113,7 @@ def _contradicting_days(total: Series, fall: DatedVolumeChange) -> list[int]:
 
 def _confirmed_on(fall: DatedVolumeChange) -> int:
     """Return the day on which a fall had lasted two weeks, or was first confirmed if earlier."""
-    return fall.day + min(fall.act.established_after, fall.act.days - 1 + CONFIRM_DAYS)
+    return fall.day + min(fall.change.established_after, fall.change.days - 1 + CONFIRM_DAYS)
 
 
 def _is_undecided(total: Series, fall: DatedVolumeChange) -> bool:
@@ -131,8 +133,8 @@ def _redate_fall(total: Series, fall: DatedVolumeChange) -> DatedVolumeChange | 
     if day >= TODAY_INDEX - LAG_DAYS or day > _confirmed_on(fall) + WEEK:
         return None
     # Keep the day of confirmation, so that the fall does not open a second report.
-    wait = fall.act.established_after + fall.day - day
-    return fall._replace(day=day, act=replace(fall.act, days=1, established_after=wait))
+    wait = fall.change.established_after + fall.day - day
+    return fall._replace(day=day, change=replace(fall.change, days=1, established_after=wait))
 
 
 def _return_after(
@@ -143,9 +145,11 @@ def _return_after(
         event_id: comeback
         for event_id, comeback in stored_changes.items()
         if (fall.kind, comeback.kind) == (Kind.ADS_STOPPED, Kind.ADS_RESUMED)
-        and comeback.day - comeback.act.absent_days - 1 == fall.day
+        and comeback.day - comeback.change.absent_days - 1 == fall.day
     }
 
 
 def _with_absence_since(stop: DatedVolumeChange, comeback: DatedVolumeChange) -> DatedVolumeChange:
-    return comeback._replace(act=replace(comeback.act, absent_days=comeback.day - stop.day - 1))
+    return comeback._replace(
+        change=replace(comeback.change, absent_days=comeback.day - stop.day - 1)
+    )

@@ -11,7 +11,7 @@ series of levels in `Series` includes different ads:
 - `drawn`: `regular`, and the running ads that skip days.
 
 A launch or a *fall* (cutback or stop) must show in both `regular` and `stored`, so that rare ads, a
-removed advertiser or a truncated listing cannot cause one. A volume change's figures (`act`) are
+removed advertiser or a truncated listing cannot cause one. A volume change's figures are
 levels until `recount` replaces them with the counts that users see.
 """
 
@@ -65,13 +65,13 @@ def with_late_ads(
     if known.kind not in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW} or not 0 <= known.day < TODAY_INDEX:
         return known
     year = _Year(by_format, sum_series(by_format.values()), [])
-    formats = known.act.started if known.kind is Kind.FORMAT_NEW else by_format
+    formats = known.change.started if known.kind is Kind.FORMAT_NEW else by_format
     batch = _measure_batch(year, known.day, formats.keys() & by_format.keys())
     if sum(batch.started.values()) <= known.ads:
         return known
-    after = max(batch.after, known.act.after)
+    after = max(batch.after, known.change.after)
     return known._replace(
-        act=replace(known.act, started=batch.started, days=batch.days, after=after)
+        change=replace(known.change, started=batch.started, days=batch.days, after=after)
     )
 
 
@@ -79,7 +79,7 @@ def is_undone(total: Series, known: DatedVolumeChange) -> bool:
     """Return whether a known volume change is a fall that late-listed ads have disproved."""
     if known.kind not in FALL_KINDS or known.day < 0:
         return False
-    last_day = known.day + known.act.days - 1
+    last_day = known.day + known.change.days - 1
     fortnight = _fortnight_after(last_day)
     if known.kind is Kind.ADS_STOPPED:
         return any(total.listed[fortnight][: limits.SHORTEST_STOP])
@@ -195,7 +195,7 @@ def _detect_new_format(year: _Year, day: int) -> DatedVolumeChange | None:
         if ad_format is not AdFormat.UNKNOWN
         and not any(_preceding(series.stored, day, limits.FORMAT_UNUSED))
         and sum(series.starts[day : day + WEEK]) >= limits.MIN_CHANGE_ADS
-        and not any(ad_format in nearby.act.started for nearby in nearby_changes)
+        and not any(ad_format in nearby.change.started for nearby in nearby_changes)
     ]
     if not any(year.by_format[ad_format].starts[day] for ad_format in new_formats):
         return None
@@ -230,7 +230,7 @@ def _is_launch_reported(year: _Year, day: int, new_ads: int) -> bool:
     if year.between(day - limits.LAUNCH_GAP + 1, day + limits.LAUNCH_GAP - 1, Kind.ADS_LAUNCHED):
         return True
     return any(
-        day < new_format.day + new_format.act.days and 2 * new_format.ads >= new_ads
+        day < new_format.day + new_format.change.days and 2 * new_format.ads >= new_ads
         for new_format in year.between(day - WEEK, day, Kind.FORMAT_NEW)
     )
 
@@ -239,7 +239,7 @@ def _has_level_risen(year: _Year, day: int, new_ads: int) -> bool:
     """Return whether the level grew after a day, even beyond what nearby changes have reported."""
     rise_kinds = {known.kind for known in year.known} - FALL_KINDS
     rises = year.between(day - MONTH, day + WEEK, *rise_kinds)
-    reported_level = max((rise.act.after for rise in rises), default=0)
+    reported_level = max((rise.change.after for rise in rises), default=0)
 
     def has_risen(levels: Sequence[int], end: int) -> bool:
         before = max(reported_level, _recent_level(levels, day))

@@ -40,12 +40,12 @@ class ListedAdsFilter:
     began_before: datetime | None = None
     """The end of the counted day."""
 
-    def has(self, ad: Ad, last_fetch_id: int) -> bool:
+    def has(self, ad: Ad, last_check_id: int) -> bool:
         """Return whether an ad was listed, given the last check that found the ad."""
         if self.began_before and ad.first_shown and ad.first_shown >= self.began_before:
             return False
         return ad.advertiser_id not in self.vanished and not any(
-            last_fetch_id < check and ad.last_shown and ad.last_shown >= depth
+            last_check_id < check and ad.last_shown and ad.last_shown >= depth
             for check, depth in zip(self.checks, self.reaches, strict=True)
         )
 
@@ -65,7 +65,7 @@ class RunningAds:
     """The number of ads, by advertiser ID and format."""
     listing: ListedAdsFilter = ListedAdsFilter()
     fetch_id: int | None = None
-    """The check that was counted. None if these are only the recent ads found so far."""
+    """The counted check, under its stored key. None if these are only the ads found so far."""
 
     @cached_property
     def by_format(self) -> Mapping[AdFormat, int]:

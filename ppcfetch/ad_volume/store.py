@@ -103,7 +103,7 @@ def store_activity(
     domain: str,
     counts: ActivityCounts,
     *,
-    fetch_id: int,
+    check_id: int,
     checked_on: date,
     tracked_from: date,
     completeness: Completeness,
@@ -129,10 +129,10 @@ def store_activity(
     )
     # How many days before the check ads were shown, the most recent day first.
     showing_ages = (age for age, level in enumerate(reversed(total.listed)) if level)
-    running = counts.running_ads and replace(counts.running_ads, fetch_id=fetch_id)
+    running = counts.running_ads and replace(counts.running_ads, fetch_id=check_id)
     parameters = {
         "domain": domain,
-        "fetch": fetch_id,
+        "fetch": check_id,
         "running": sum(counts.running.values()),
         "checked_on": checked_on,
         "tracked_from": tracked_from,

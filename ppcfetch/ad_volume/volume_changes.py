@@ -58,14 +58,14 @@ class DatedVolumeChange(NamedTuple):
     kind: Kind
     day: int
     """The first day of the new ads, or the last before a fall, as an index into `counts.Series`."""
-    act: VolumeChange
+    change: VolumeChange
 
     @property
     def ads(self) -> int:
         """How many ads began, ended or came back."""
         if self.kind in FALL_KINDS or self.kind is Kind.ADS_RESUMED:
-            return abs(self.act.after - self.act.before)
-        return sum(self.act.started.values())
+            return abs(self.change.after - self.change.before)
+        return sum(self.change.started.values())
 
 
 def volume_change_dates(kind: Kind, day: date, change: VolumeChange) -> tuple[date, date]:

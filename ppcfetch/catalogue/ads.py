@@ -467,9 +467,9 @@ def _ad_from_row(row: Row[Any]) -> StoredAd:
             days_shown=row.days_shown,
             preview=Preview(preview, row.preview_url, row.preview_width, row.preview_height),
         ),
-        first_fetch_id=row.first_fetch_id,
-        last_fetch_id=row.last_fetch_id,
-        changed_fetch_id=row.changed_fetch_id,
+        first_check_id=row.first_fetch_id,
+        last_check_id=row.last_fetch_id,
+        changed_check_id=row.changed_fetch_id,
         content=_content_from_row(row) if row.state else _UNREAD_CONTENT,
     )
 

@@ -250,7 +250,7 @@ def _facet_values(
 
 def _categories(stored: StoredAd, as_of: AsOf) -> Sequence[Shown]:
     categories = as_of.categories(stored.ad)
-    if as_of.is_running(stored.ad, stored.last_fetch_id):
+    if as_of.is_running(stored.ad, stored.last_check_id):
         return (Shown.RUNNING, *categories)
     return categories
 

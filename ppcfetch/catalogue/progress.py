@@ -226,7 +226,7 @@ def _read_wait_status(
     """Return what a check waits for: a user's agreement to spend more, a retry, or a worker."""
     if check and check.needs_consent:
         pace = read_pace(connection, pool=Pool.INTERACTIVE)
-        return WaitStatus(for_consent=True, stored_at=check.finished_at, pace=pace)
+        return WaitStatus(for_agreement=True, stored_at=check.finished_at, pace=pace)
     if check is None or check.state is not CheckState.ACTIVE:
         return WaitStatus()
     job_key = {"id": check.job_id, "lease": lease}

@@ -173,12 +173,12 @@ class Catalogue:
         with snapshot(self._engine) as connection:
             return read_advertiser(connection, _replace_nul(advertiser_id))
 
-    def check(self, fetch_id: int) -> Check:
+    def check(self, check_id: int) -> Check:
         """Return a check by its ID. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            row = connection.execute(SELECT_CHECK, {"id": fetch_id}).one_or_none()
+            row = connection.execute(SELECT_CHECK, {"id": check_id}).one_or_none()
         if row is None:
-            raise NotFound(f"there is no fetch {fetch_id}")
+            raise NotFound(f"there is no fetch {check_id}")
         return check_from_row(row)
 
     def counts(self) -> CatalogueTotals:

@@ -129,7 +129,7 @@ def _count_and_store(
         connection,
         domain,
         counts,
-        fetch_id=last_check.id,
+        check_id=last_check.id,
         checked_on=today,
         tracked_from=tracked_from,
         completeness=completeness,

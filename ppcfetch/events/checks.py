@@ -238,7 +238,7 @@ class CompleteCheck:
     """A check that has just read its domain's ads to the end, and whose result is accepted."""
 
     domain: str
-    fetch_id: int
+    check_id: int
     finished_at: datetime
     checked_before: datetime | None
     """When the previous check that read to the end finished, accepted or not."""
@@ -276,7 +276,7 @@ def write_events(raw: RawConnection, check: CompleteCheck, *, is_partial: bool =
     A check that `is_partial` has read only the newest ads: the archive's listing broke off, or the
     domain has never been read completely. It can prove arrivals and new ads, but no absence.
     """
-    check_key = {"domain": check.domain, "fetch": check.fetch_id}
+    check_key = {"domain": check.domain, "fetch": check.check_id}
     previous = run_prepared(raw, _SELECT_PREVIOUS_STATE, check_key).fetchall()[0]
     is_first = previous.tracked_from is None and not is_partial
     values = _shared_parameters(check, previous, is_first=is_first)
@@ -323,7 +323,7 @@ def _shared_parameters(check: CompleteCheck, previous: Any, *, is_first: bool) -
         old_until = first_new_day(today, previous_day, after_gap=check.may_fill_gap) - _DAY
     return {
         "domain": check.domain,
-        "fetch": check.fetch_id,
+        "fetch": check.check_id,
         "known_at": check.finished_at,
         "is_first": is_first,
         "may_find_old": is_first or check.may_fill_gap,

@@ -128,8 +128,10 @@ def _insert_changes(
         # News is confirmed today. A first count instead keeps the days on which regular checks
         # would have confirmed its volume changes.
         is_confirmed_today = is_news and check.counted_before is not None
-        wait_days = TODAY_INDEX - dated.day if is_confirmed_today else dated.act.established_after
-        confirmed = dated._replace(act=replace(dated.act, established_after=wait_days))
+        wait_days = (
+            TODAY_INDEX - dated.day if is_confirmed_today else dated.change.established_after
+        )
+        confirmed = dated._replace(change=replace(dated.change, established_after=wait_days))
         columns = _event_columns(connection, check, confirmed)
         connection.execute(_INSERT_CHANGE, {**columns, "is_news": is_news})
 
@@ -143,7 +145,7 @@ def _is_news(check: CountedCheck, dated: DatedVolumeChange, *, is_lasting_stop: 
     if check.news_from <= check.tracked_from:  # A first check.
         return is_lasting_stop or dated.day > check.index_of(check.tracked_from) - WEEK
     # The domain was checked again before its past was counted, or before its gap was filled.
-    return dated.day + dated.act.established_after >= check.index_of(check.news_from)
+    return dated.day + dated.change.established_after >= check.index_of(check.news_from)
 
 
 def _event_columns(
@@ -157,7 +159,7 @@ def _event_columns(
         "fetch": check.id,
         "day": day,
         "ads": dated.ads,
-        "act": msgspec.json.encode(replace(dated.act, shares=ads.shares)).decode(),
+        "act": msgspec.json.encode(replace(dated.change, shares=ads.shares)).decode(),
         "advertiser": ads.advertiser_id,
         "creatives": list(ads.creative_ids),
     }

@@ -74,7 +74,7 @@ class Failure:
     """A domain's latest check, which ended before all ads were read."""
 
     domain: DomainName
-    fetch_id: int
+    check_id: int
     at: datetime
     error: str | None
 

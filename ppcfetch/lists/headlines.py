@@ -71,7 +71,7 @@ def _read_candidates(
     earliest = min(checked_on.values(), default=archive_today())
     # General news, such as a new advertiser. `warned_from` is the first day, but older ads count
     # too if they were found since then and their advertiser is marked as "somebody else".
-    news_filter = EventFilter(warned_from=earliest - MAX_HEADLINE_AGE, with_move=False)
+    news_filter = EventFilter(warned_from=earliest - MAX_HEADLINE_AGE, with_copy_change=False)
     events = read_events(
         connection,
         checked_on,

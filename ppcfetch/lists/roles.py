@@ -78,7 +78,7 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     client that is listed with rivals, and is nowhere a rival itself.
     """
     # Look up roles only where they matter. An event's `move` is a change of ad copy.
-    notable = {event.domain for event in events if event.move or not is_routine(event)}
+    notable = {event.domain for event in events if event.copy_change or not is_routine(event)}
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
     with_planned_events = {event.domain for event in events if _is_planned(event)}
     changed = [domain.name for domain in with_planned_events - rivals]
@@ -94,4 +94,4 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
 
 def _is_planned(event: Event) -> bool:
     """Return whether an event is deliberate, like a launch or a new offer. A stop may not be."""
-    return event.move is not None or event.kind in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW}
+    return event.copy_change is not None or event.kind in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW}

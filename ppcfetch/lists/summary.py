@@ -81,7 +81,7 @@ LEFT JOIN advertisers ON advertisers.advertiser_id = largest.advertiser_id
 _UPSERT_SUMMARY = text("""
 INSERT INTO domain_summaries (domain, fetch_id, active, payers, advertiser_id, own, first_shown,
     last_shown, attempted_at, new, namesakes, strangers, quiet)
-VALUES (:domain, :fetch_id, :active, :payers, :advertiser_id, :own, :first_shown,
+VALUES (:domain, :check_id, :active, :payers, :advertiser_id, :own, :first_shown,
     :last_shown, :attempted_at, :new, :namesakes, :strangers, :quiet)
 ON CONFLICT (domain) DO UPDATE SET
     fetch_id = excluded.fetch_id, active = excluded.active, payers = excluded.payers,
@@ -106,7 +106,7 @@ class ListRowSummary:
     """A domain's numbers and advertisers, before any user's verdicts on advertisers are applied."""
 
     domain: str
-    fetch_id: int | None
+    check_id: int | None
     """The last complete check, or None if there is none."""
     active: int
     payers: int
@@ -143,7 +143,7 @@ def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[ListRo
 def store_summaries(connection: Connection, domains: Sequence[str]) -> None:
     """Store the summaries of those domains that have a complete check."""
     for summary in summarise(connection, domains):
-        if summary.fetch_id is not None:
+        if summary.check_id is not None:
             connection.execute(_UPSERT_SUMMARY, asdict(summary))
 
 
@@ -159,7 +159,7 @@ def _summary_from_row(row: Row[Any], own_accounts: Collection[AdvertiserKey]) ->
     active_ids = row.payers or ()
     return ListRowSummary(
         domain=row.domain,
-        fetch_id=row.fetch_id,
+        check_id=row.fetch_id,
         active=row.active,
         payers=len(active_ids),
         advertiser_id=row.advertiser_id,

@@ -1,8 +1,8 @@
 """`Event`: one item of news about a domain's ads, such as "Oak cut a price from $80 to $60".
 
-A change to a phrase or offer, like that cut, is a *copy change*, and is in the field `move`. A
-launch, stop or similar change in the number of ads is a *volume change*, and is in the field `act`.
-Related events are merged into one *row*, which is also an `Event`:
+A change to a phrase or offer, like that cut, is a *copy change*. A launch, stop or similar change
+in the number of ads is a *volume change*. Related events are merged into one *row*, which is also
+an `Event`:
 
 - `parts` are events that share the row's sentence, such as the same cut in the ads for 42 towns.
 - `steps` are one offer's successive changes: $80 to $60, and then back to $80.
@@ -21,7 +21,7 @@ from ppcfetch.ad_volume.thresholds import SHORTEST_STOP
 from ppcfetch.ad_volume.volume_changes import VolumeChange
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import NEWS, Kind, MoveKind, NewsKind
+from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind, NewsKind
 from ppcfetch.verdicts import Verdict
 
 
@@ -62,7 +62,7 @@ class Event:
     id: int = 0
     position: int | None = None
     """The serial number among all news; None for backfilled events."""
-    fetch_id: int = 0
+    check_id: int = 0
     """The ID of the check with which the event was stored."""
     advertiser_id: str | None = None
     ads: int = 0
@@ -95,9 +95,9 @@ class Event:
     concerns_client: bool = False
     """Whether this is a warning or an unreviewed advertiser at a client of the viewer."""
 
-    move: CopyChange | None = None
+    copy_change: CopyChange | None = None
     is_owners: bool = True
-    """Whether the `move` or `act` came from an account advertising for the domain's owner."""
+    """Whether the change came from an account advertising for the domain's owner."""
     # For display. `with_details` loads the six fields from `phrase` to `phrases`.
     phrase: str = ""
     old_phrase: str = ""
@@ -112,11 +112,11 @@ class Event:
 
     steps: Sequence["Event"] = ()
     has_rough_day: bool = False
-    """Whether the `move` is an edit that was made at some time between two checks days apart."""
+    """Whether it is an edit that was made at some time between two checks days apart."""
     unread: int = 0
     """In a summary of many price changes, how many more were counted but not loaded."""
 
-    act: VolumeChange | None = None
+    volume_change: VolumeChange | None = None
     is_explained: bool = False
     """Whether a volume change implies this: an ending in a stop, or a new phrase in a launch."""
     # For display. `with_details` loads these four fields for volume changes.
@@ -143,7 +143,7 @@ class Event:
     message_quote: str = ""
     """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
     is_only_listed: bool = False
-    """Whether the `act` must not be the top story: a stop confirmed in June cannot lead in May."""
+    """Whether it must not be the top story: a stop confirmed in June cannot lead in May."""
     later_ads: int = 0
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""
@@ -159,7 +159,11 @@ class Event:
     def is_correction(self) -> bool:
         """Whether it is a return so early that the stop before was only a delay of the archive."""
         is_return = self.kind is Kind.ADS_RESUMED
-        return is_return and self.act is not None and self.act.absent_days < SHORTEST_STOP
+        return (
+            is_return
+            and self.volume_change is not None
+            and self.volume_change.absent_days < SHORTEST_STOP
+        )
 
     @property
     def first_day(self) -> date:
@@ -184,12 +188,14 @@ class Event:
     @property
     def is_restoration(self) -> bool:
         """Whether it is the end of a temporary price cut."""
-        return self.move is not None and self.move.kind is MoveKind.PRICE_RESTORED
+        return (
+            self.copy_change is not None and self.copy_change.kind is CopyChangeKind.PRICE_RESTORED
+        )
 
     @property
     def is_single_day(self) -> bool:
         """Whether it is about words that only one ad showed, and only on one day."""
-        return self.move is not None and self.move.is_single_day
+        return self.copy_change is not None and self.copy_change.is_single_day
 
     @property
     def has_current_ad(self) -> bool:
@@ -199,7 +205,7 @@ class Event:
     @property
     def news_kind(self) -> NewsKind:
         """This kind's entry in `NEWS`, with its weight, label and sentence."""
-        return NEWS[self.move.kind if self.move else self.kind]
+        return NEWS[self.copy_change.kind if self.copy_change else self.kind]
 
     @property
     def latest(self) -> "Event":

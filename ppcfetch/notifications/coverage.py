@@ -43,7 +43,7 @@ class SubscriptionCoverage:
     """When each `unchecked` domain was last checked; None if never."""
     checked_with_news: int = 0
     """The number of domains that were checked and have news, however minor."""
-    rhythm: Frequency = Frequency.AT_ONCE
+    frequency: Frequency = Frequency.AT_ONCE
 
     @property
     def newly_failing(self) -> Sequence[str]:
@@ -58,7 +58,7 @@ class SubscriptionCoverage:
     @property
     def neutral_subject(self) -> str:
         """The subject line to use if no event is important enough to supply it."""
-        return _SUBJECTS[self.rhythm].format(plural(self.followed, "{} company", "{} companies"))
+        return _SUBJECTS[self.frequency].format(plural(self.followed, "{} company", "{} companies"))
 
     @property
     def _checked_count(self) -> int:

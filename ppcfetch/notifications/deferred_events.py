@@ -73,7 +73,9 @@ def select_changes_to_defer(
 ) -> list[int]:
     """Return the IDs of the copy changes whose launch, stop or second day may still come."""
     deferrable = (event for event in events if _may_be_reported_later(event))
-    copy_changes = [event for event in deferrable if event.move and not event.move.is_minor]
+    copy_changes = [
+        event for event in deferrable if event.copy_change and not event.copy_change.is_minor
+    ]
     if not copy_changes:
         return []
     domains = {event.domain for event in copy_changes}
@@ -92,7 +94,7 @@ def select_changes_to_defer(
 
 def select_arrivals_to_defer(connection: Connection, rows: Sequence[Event]) -> list[int]:
     """Return the IDs of events about rivals' new advertisers whose launch is not confirmed yet."""
-    launching = {row.domain for row in rows if row.act and row.act.started}
+    launching = {row.domain for row in rows if row.volume_change and row.volume_change.started}
     arrivals = [row for row in rows if _is_large_arrival(row) and row.domain not in launching]
     activities = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
     return [

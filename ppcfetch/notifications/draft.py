@@ -178,11 +178,11 @@ class _Draft:
         self._subscription = subscription
         self._is_test = is_test
         self._viewer = subscription.user_id
-        self._is_at_once = subscription.choice.rhythm is Frequency.AT_ONCE
+        self._is_at_once = subscription.choice.frequency is Frequency.AT_ONCE
         self.now, self.position = read_now(connection), read_last_position(connection)
         # A test covers the last week; a real notification continues where the previous one ended.
-        self._since = self.now - TEST_PERIOD if is_test else subscription.told_until
-        after = 0 if is_test else subscription.told_position
+        self._since = self.now - TEST_PERIOD if is_test else subscription.notified_until
+        after = 0 if is_test else subscription.notified_position
         self._event_filter = (
             EventFilter(known_after=self._since) if is_test else EventFilter(after=after)
         )
@@ -302,7 +302,7 @@ class _Draft:
             position=self.position,
             watch_position=self._watch_notes.position,
         )
-        is_weekly = subscription.choice.rhythm is Frequency.WEEKLY
+        is_weekly = subscription.choice.frequency is Frequency.WEEKLY
         is_weekly_mail = is_weekly and subscription.channel is Channel.MAIL
         country = read_only_country(self._connection)
         if country or is_weekly_mail:
@@ -343,7 +343,7 @@ class _Draft:
 
     def _introductions(self, news: Sequence[Event]) -> list[Event]:
         """Return an event for each advertiser to introduce, unless `news` reports it already."""
-        updates = [event for event in news if is_update(event) and not event.act]
+        updates = [event for event in news if is_update(event) and not event.volume_change]
         in_news = {(event.domain, event.advertiser_id) for event in updates}
         events = []
         for domain, advertisers in self._introduced.items():
@@ -483,7 +483,7 @@ class _Draft:
             unchecked=sorted(titles[domain] for domain in unchecked),
             unread=sorted(titles[domain] for domain in unread),
             checked_with_news=sum(domain.name not in last_checks for domain in with_news),
-            rhythm=Frequency.WEEKLY if self._is_test else self._subscription.choice.rhythm,
+            frequency=Frequency.WEEKLY if self._is_test else self._subscription.choice.frequency,
         )
 
     @cached_property

@@ -112,7 +112,7 @@ def _queue_due_jobs(connection: Connection) -> int:
     facts = read_due_facts(connection, [sub.id for sub in candidates])
     # Skip subscriptions deleted since the previous query.
     candidates = [sub for sub in candidates if sub.id in facts]
-    is_any_at_once = any(sub.rhythm == Frequency.AT_ONCE for sub in candidates)
+    is_any_at_once = any(sub.frequency == Frequency.AT_ONCE for sub in candidates)
     checks_stopped = is_any_at_once and bool(why_checks_stopped(connection))
     actions = {sub.id: decide(sub, facts[sub.id], has_stopped=checks_stopped) for sub in candidates}
     # Apply the decisions, but only to subscriptions that nobody has changed meanwhile.

@@ -1,6 +1,6 @@
 """Read the inputs from which `due_rule` decides whether a subscription's notification is due.
 
-The package's docstring explains `rhythm`, `told_position` and `told_until`.
+The package's docstring explains the columns `rhythm`, `told_position` and `told_until`.
 """
 
 from collections.abc import Mapping, Sequence

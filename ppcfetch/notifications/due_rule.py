@@ -26,9 +26,9 @@ class Candidate(NamedTuple):
     now: datetime
     last_position: int
     """The serial number of the site's newest event, taken before `SubscriptionFacts` was loaded."""
-    rhythm: str
+    frequency: str
     next_at: datetime
-    told_until: datetime
+    notified_until: datetime
     """The time up to which news has been reported."""
     sent_at: datetime | None = None
     waiting_since: datetime | None = None  # When it began to wait for running checks.
@@ -74,7 +74,7 @@ def decide(candidate: Candidate, facts: SubscriptionFacts, *, has_stopped: bool)
     """Return the action for a candidate. `has_stopped` means that no checks can run."""
     if candidate.is_disabled or facts.awaits_new_rules:
         return DueAction.NOTHING
-    if candidate.rhythm != Frequency.AT_ONCE:
+    if candidate.frequency != Frequency.AT_ONCE:
         return _decide_digest(candidate, facts)
     was_reminded = (
         candidate.sent_at is not None and candidate.sent_at > candidate.now - REMIND_EVERY
@@ -119,5 +119,5 @@ def is_quiet(candidate: Candidate, facts: SubscriptionFacts) -> bool:
 
     Otherwise, a domain added after months without news would bring the news of all those months.
     """
-    is_old = candidate.now - candidate.told_until > QUIET_AFTER
-    return candidate.rhythm == Frequency.AT_ONCE and is_old and not facts.has_unreported_news
+    is_old = candidate.now - candidate.notified_until > QUIET_AFTER
+    return candidate.frequency == Frequency.AT_ONCE and is_old and not facts.has_unreported_news

@@ -21,7 +21,7 @@ class Frequency(StrEnum):
 
 
 def next_time(
-    rhythm: Frequency, after: datetime, *, weekday: int, hour: int, time_zone: str
+    frequency: Frequency, after: datetime, *, weekday: int, hour: int, time_zone: str
 ) -> datetime:
     """Return when the first notification after the time `after` is due, in UTC.
 
@@ -32,14 +32,14 @@ def next_time(
         hour: from 0 to 23, in the time zone.
         time_zone: an IANA name; UTC is used for one that this system does not know.
     """
-    if rhythm is Frequency.AT_ONCE:
+    if frequency is Frequency.AT_ONCE:
         return after + BATCHING_DELAY
     zone = ZoneInfo(time_zone if is_time_zone(time_zone) else "UTC")
     today = after.astimezone(zone).date()
     for days in range(DAYS_PER_WEEK + 1):
         day = today + timedelta(days=days)
         due = datetime.combine(day, time(hour), zone).astimezone(UTC)
-        if due > after and (rhythm is Frequency.DAILY or day.isoweekday() == weekday):
+        if due > after and (frequency is Frequency.DAILY or day.isoweekday() == weekday):
             return due
     raise AssertionError(f"no day of the week is {weekday}")
 

@@ -45,7 +45,7 @@ from ppcfetch.news.sentences.descriptions import path_of, still_shows
 from ppcfetch.news.sentences.line import DOUBT_MARK, DOUBT_NOTE, EventText
 from ppcfetch.news.sentences.sentences import count_rows, describe_row
 from ppcfetch.news.sentences.volume_changes import change_quoted_in_launch
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 from ppcfetch.notifications.notice import (
     MAX_AD_TEXT_LENGTH,
     MAX_DOMAINS,
@@ -154,12 +154,15 @@ def _without_lesser_offers(ranked: Iterable[Event]) -> Iterator[Event]:
     """
     with_offer = set[DomainName]()
     for row in ranked:
-        kind = row.move.kind if row.move else None
-        is_in_one_ad = row.ads == 1 and kind in {MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE}
-        adds_little = is_in_one_ad or kind is MoveKind.OFFER_SPREAD
+        kind = row.copy_change.kind if row.copy_change else None
+        is_in_one_ad = row.ads == 1 and kind in {
+            CopyChangeKind.NEW_AMOUNT,
+            CopyChangeKind.NEW_PHRASE,
+        }
+        adds_little = is_in_one_ad or kind is CopyChangeKind.OFFER_SPREAD
         if not (adds_little and row.domain in with_offer):
             yield row
-        if kind is MoveKind.NEW_OFFER:
+        if kind is CopyChangeKind.NEW_OFFER:
             with_offer.add(row.domain)
 
 
@@ -306,7 +309,7 @@ def _subject_suffix(item: NotificationItem) -> str:
     is_one_kind = event.parts and all(part.news_kind is event.news_kind for part in event.parts)
     if event.old_phrase and is_one_kind and event.ads > 1 and not event.steps:
         return _(" ({})").format(count_ads(event.ads))
-    is_single_change = event.act or (event.move and not event.steps)
+    is_single_change = event.volume_change or (event.copy_change and not event.steps)
     if is_single_change or not item.line.is_sentence:
         return ""
     return item.line.rest
@@ -334,7 +337,7 @@ def _supporting_text(item: NotificationItem) -> str:
     event, line = item.event, item.line
     if not line.is_sentence:
         return ""
-    related = "" if event.move else line.folded_label
+    related = "" if event.copy_change else line.folded_label
     ad_count = format_change_ads(event) if line.note else ""
     domain = "" if event.title in line.sentence else isolate_bidi(event.title)
     return " · ".join(filter(None, (line.evidence, related, ad_count, domain)))
@@ -351,7 +354,7 @@ def _lead_links(
     entry = _entry(lead)
     if lead.line.advertiser_id and event.ads:
         label = _("See the {}").format(count_ads(event.ads + event.later_ads))
-    elif event.act:
+    elif event.volume_change:
         label = _("See the ads")
     elif event.shown and not is_routine(event) and not is_price_feed(event):
         label = _("See the ad")
@@ -452,7 +455,7 @@ def _defang(text: str) -> str:
 def _lead_ad(lead: NotificationItem) -> AdText | None:
     """Return an example ad to show below the lead, unless it quotes one or none is suitable."""
     event = lead.event
-    if event.move or change_quoted_in_launch(event) or lead.line.evidence:
+    if event.copy_change or change_quoted_in_launch(event) or lead.line.evidence:
         return None
     if event.finding and event.finding.quotation:
         return None

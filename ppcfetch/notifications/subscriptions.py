@@ -55,7 +55,7 @@ class SubscriptionOptions:
 
     list_id: int | None = None
     """The domain list to report on, or None for everything that the user follows."""
-    rhythm: Frequency = Frequency.WEEKLY
+    frequency: Frequency = Frequency.WEEKLY
     weekday: int = 1
     """1 for Monday to 7 for Sunday."""
     hour: int = 8
@@ -74,7 +74,7 @@ class Subscription:
     address: str = field(repr=False)
     secret: str | None = field(repr=False)
     stop_token: str = field(repr=False)
-    told_until: datetime
+    notified_until: datetime
     """When news was last collected. `told_position` determines which events were reported."""
     next_at: datetime | None
     """The earliest time of the next notification; None while paused."""
@@ -87,7 +87,7 @@ class Subscription:
     is_pending: bool = False
     """Whether an "at once" subscription has changes that no notification has considered yet."""
     time_zone: str = "UTC"
-    told_position: int = 0
+    notified_position: int = 0
     """The serial number of the last event reported."""
     mail_failing_since: datetime | None = None
     """When the site's mail server first failed to accept the pending notification."""
@@ -368,7 +368,7 @@ class Subscriptions:
         return {
             "user": user,
             "list_id": choice.list_id,
-            "rhythm": choice.rhythm,
+            "rhythm": choice.frequency,
             "weekday": choice.weekday,
             "hour": choice.hour,
             "even_if_nothing": choice.even_if_nothing,
@@ -378,7 +378,9 @@ class Subscriptions:
 
 def _next_time(connection: Connection, user: int, choice: SubscriptionOptions) -> datetime:
     zone, now = connection.execute(_SELECT_ZONE, {"user": user}).one()
-    return next_time(choice.rhythm, now, weekday=choice.weekday, hour=choice.hour, time_zone=zone)
+    return next_time(
+        choice.frequency, now, weekday=choice.weekday, hour=choice.hour, time_zone=zone
+    )
 
 
 def _token_parameters(token: str) -> dict[str, str | None]:
@@ -387,9 +389,9 @@ def _token_parameters(token: str) -> dict[str, str | None]:
 
 def describe_frequency(choice: SubscriptionOptions) -> str:
     """Describe when notifications are sent, such as "every Monday at 8:00"."""
-    if choice.rhythm is Frequency.AT_ONCE:
+    if choice.frequency is Frequency.AT_ONCE:
         return _("soon after a check has found something new")
-    if choice.rhythm is Frequency.DAILY:
+    if choice.frequency is Frequency.DAILY:
         return _("every day at {}:00").format(choice.hour)
     return _("every {} at {}:00").format(WEEKDAY_NAMES[choice.weekday - 1], choice.hour)
 
@@ -422,7 +424,7 @@ def _from_row(row: Row[Any], *, is_pending: bool = False) -> Subscription:
         address=row.address,
         secret=row.secret,
         stop_token=row.stop_token,
-        told_until=row.told_until,
+        notified_until=row.told_until,
         next_at=row.next_at,
         sent_at=row.sent_at,
         problem=row.problem,
@@ -430,6 +432,6 @@ def _from_row(row: Row[Any], *, is_pending: bool = False) -> Subscription:
         is_active=row.is_active,
         is_pending=is_pending,
         time_zone=row.time_zone,
-        told_position=row.told_position,
+        notified_position=row.told_position,
         mail_failing_since=row.mail_failing_since,
     )

@@ -17,7 +17,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, number, plural
 from ppcfetch.notifications.notice import MAX_NAMES
 from ppcfetch.notifications.scope import covers_brand
-from ppcfetch.watches.budget.consent import FirstCheck, describe_searches, read_first_checks
+from ppcfetch.watches.budget.agreements import FirstCheck, describe_searches, read_first_checks
 from ppcfetch.watches.budget.watch_cost import describe_growth
 from ppcfetch.watches.lateness.late_reasons import explain_late
 from ppcfetch.watches.lateness.lateness import WatchConcern, WatchNotice

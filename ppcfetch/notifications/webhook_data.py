@@ -25,7 +25,7 @@ from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.selection import with_details
 from ppcfetch.news.sentences.descriptions import describe, quote
 from ppcfetch.news.sentences.volume_changes import volume_change_data
-from ppcfetch.news_kinds import NEWS, Kind, MoveKind
+from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind
 from ppcfetch.notifications.layout import introduction_event
 from ppcfetch.notifications.notice import MAX_NAMES
 from ppcfetch.watches.domain_status import DomainStatus
@@ -149,12 +149,12 @@ def _read_event_fields(
 
 def _event_data(event: Event) -> Mapping[str, Any]:
     return {
-        **(volume_change_data(event, event.act) if event.act else {}),
+        **(volume_change_data(event, event.volume_change) if event.volume_change else {}),
         **({"paid_by": event.advertiser_id} if is_third_party_volume_change(event) else {}),
         "day": event.day.isoformat(),
         "ads": event.ads,
         "text": event.phrase or quote(next(iter(event.shown), None)) or None,
-        "move": event.move and event.move.kind.value,
+        "move": event.copy_change and event.copy_change.kind.value,
         "sentence": str(describe(event)),
     }
 
@@ -180,14 +180,14 @@ def _wording_data(event: Event) -> Mapping[str, Any]:
         "text": event.phrase or quote(SameAds(tuple(event.shown)).face),
         "replaces": _replaced_text(event),
         "ads": len(event.shown),
-        "move": event.move and event.move.kind.value,
+        "move": event.copy_change and event.copy_change.kind.value,
         "sentence": str(describe(event)),
     }
 
 
 def _replaced_text(event: Event) -> str | None:
     """Return the ad text before a change, or None if there is none or it is still advertised."""
-    if event.move and event.move.kind is MoveKind.ALSO_ADVERTISED:
+    if event.copy_change and event.copy_change.kind is CopyChangeKind.ALSO_ADVERTISED:
         return None
     return event.old_phrase or quote(event.old) or None
 

@@ -88,7 +88,7 @@ def _cancel_batch(connection: Connection, check_ids: Sequence[int]) -> int:
     lock_requests(connection, check_ids)
     # Withdraw the import's request. Checks that no other requester takes over are `abandoned`.
     abandoned = leave_checks(connection, lock_shared_checks(connection, check_ids), [IMPORT])
-    ids = [check.fetch_id for check in abandoned]
+    ids = [check.check_id for check in abandoned]
     unwanted = connection.execute(_SELECT_UNWANTED_CHECKS, {"ids": ids}).all()
     jobs = [row.job_id for row in unwanted]
     domains = [row.domain for row in unwanted]

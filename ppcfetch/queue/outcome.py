@@ -11,8 +11,8 @@ from datetime import timedelta
 from enum import StrEnum
 
 from ppcfetch.errors import (
+    AgreementNeeded,
     LeaseLost,
-    NeedsConsent,
     NoPermit,
     NotYet,
     Permanent,
@@ -141,7 +141,7 @@ def outcome_for_error(error: Exception, job: Job, *, max_attempts: int, jitter: 
             return Leave(str(error))
         case NoPermit():
             return WaitForPermit(error.checkpoint)
-        case NeedsConsent():
+        case AgreementNeeded():
             return Stopped(message)
         case NotYet():
             return Postpone(

@@ -43,7 +43,7 @@ from ppcfetch.news.sentences.copy_changes import (
 )
 from ppcfetch.news.sentences.line import EventText
 from ppcfetch.news.sentences.sentences import describe_row
-from ppcfetch.news_kinds import NEWS, Kind, MoveKind
+from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind
 from ppcfetch.reports.offers import Offer
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.tense import in_tense_of
@@ -53,7 +53,7 @@ _MAX_SHORT_ROWS = 2
 """A rival that is not shown in detail gets at most this many rows."""
 _MAX_COLLAPSED_ROWS = 10
 """A rival shown in detail gets up to this many extra rows in an expandable section."""
-_OFFER_ENDINGS = (MoveKind.OFFER_ENDED, MoveKind.PRICE_RESTORED)
+_OFFER_ENDINGS = (CopyChangeKind.OFFER_ENDED, CopyChangeKind.PRICE_RESTORED)
 _OFFER_KEY_KINDS = (Kind.WORDING_NEW, Kind.WORDING_CHANGED, "running")
 """The kinds in the row keys of one offer. New phrase rules may turn one kind into another."""
 
@@ -124,7 +124,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     *,
     names: Mapping[str, str] | None = None,
     in_detail: Collection[DomainName],
-    with_acts: bool = True,
+    with_volume_changes: bool = True,
     listed: int = MAX_RIVAL_ROWS,
     with_feeds: bool = True,
     unticked: Collection[str] = (),
@@ -135,7 +135,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     """Return the changes of each rival that has any, the rival with the biggest news first.
 
     `listed` is the number of main rows for a rival that is `in_detail`. `unticked` has the keys of
-    offers that a launch's row must not quote. `with_acts` includes volume changes, and
+    offers that a launch's row must not quote. `with_volume_changes` includes volume changes, and
     `with_payers` those of third-party advertisers too. `with_feeds` sums up many price changes in
     one row, and `is_over` forces the past tense.
     `filter_events` gets the events before they are merged into rows, and returns those to report.
@@ -148,7 +148,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
         period.first,
         period.last,
         kinds={kind for kind in Kind if NEWS[kind].is_reported},
-        with_acts=with_acts,
+        with_volume_changes=with_volume_changes,
         with_payers=with_payers,
         of_any_reach=not with_feeds,
     )
@@ -165,7 +165,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     unloaded = Counter[str]()
     for (name, _kind), count in news.further.items():
         unloaded[name] += count
-    ranked = _rank_major_rows(news.rows, with_feeds=with_feeds and with_acts)
+    ranked = _rank_major_rows(news.rows, with_feeds=with_feeds and with_volume_changes)
     events_by_rival = group_events(ranked, lambda row: row.domain)
     # Load the texts of the events that will be shown. Only detailed main rows get an example ad.
     main_events: list[Event] = []
@@ -258,7 +258,9 @@ def _rank_major_rows(merged: Iterable[Event], *, with_feeds: bool) -> Sequence[E
 def _for_client(events: Sequence[Event]) -> list[Event]:
     """Keep the reportable events, and flag new advertisers to merge into their volume changes."""
     reportable = [event for event in events if _is_reportable(event)]
-    with_volume_change = {(event.domain, event.advertiser_id) for event in reportable if event.act}
+    with_volume_change = {
+        (event.domain, event.advertiser_id) for event in reportable if event.volume_change
+    }
     adapted = []
     for event in reportable:
         is_new_advertiser = event.kind is Kind.ADVERTISER_ACTIVE
@@ -275,10 +277,10 @@ def _legacy_rows(merged: Iterable[Event]) -> Iterator[Event]:
         events: Iterable[Event] = (row,)
         if is_price_feed(row):
             events = fold_wordings(row.parts)
-        elif row.move and row.away_since and row.parts:
+        elif row.copy_change and row.away_since and row.parts:
             events = row.parts
         for event in events:
-            change = event.move
+            change = event.copy_change
             was_listed = change and event.is_owners and not (change.is_minor or change.is_small)
             if was_listed or not is_minor(event):
                 yield event
@@ -300,7 +302,7 @@ def _is_reportable(event: Event) -> bool:
 
 def _without_current_count(row: Event) -> Event:
     """Drop the "now runs N ads" count from a volume change in a period that is over."""
-    return replace(row, running_ads=None) if row.act and row.is_past else row
+    return replace(row, running_ads=None) if row.volume_change and row.is_past else row
 
 
 def _with_bare_messages(event: Event) -> Event:
@@ -315,11 +317,11 @@ def _renamed(event: Event, names: Mapping[str, str]) -> Event:
 
 
 def _row_key(event: Event) -> str:
-    if event.move is None:
+    if event.copy_change is None:
         return f"{event.domain.name}/event{event.id}"
     if is_price_feed(event):
         return f"{event.domain.name}/prices"
-    return f"{event.domain.name}/{event.kind}{event.move.family or event.move.topic}"
+    return f"{event.domain.name}/{event.kind}{event.copy_change.family or event.copy_change.topic}"
 
 
 def _former_keys(event: Event) -> list[str]:
@@ -327,8 +329,12 @@ def _former_keys(event: Event) -> list[str]:
     kinds = [event.kind] if event.away_since else _OFFER_KEY_KINDS
     topics = sorted(event.former_topics)
     keys = [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
-    if event.move and not event.away_since:  # A launch becomes a cut when the old price ends.
-        current_ids = dict.fromkeys((event.move.topic, event.move.family or event.move.topic))
+    if (
+        event.copy_change and not event.away_since
+    ):  # A launch becomes a cut when the old price ends.
+        current_ids = dict.fromkeys(
+            (event.copy_change.topic, event.copy_change.family or event.copy_change.topic)
+        )
         keys += [
             f"{event.domain.name}/{kind}{key_id}" for key_id in current_ids for kind in kinds[:2]
         ]
@@ -372,20 +378,25 @@ def _keys_of_members(row: Event) -> list[str]:
 
     Stored drafts, report choices and legacy links may have unticked the row under a former key.
     """
-    members = (row, *row.steps, *(row.opened if row.move else ()), *row.members)
+    members = (row, *row.steps, *(row.opened if row.copy_change else ()), *row.members)
     return list(
         dict.fromkeys(key for event in members for key in (_row_key(event), *_former_keys(event)))
     )
 
 
 def _topics(row: Event) -> set[int]:
-    return {event.move.topic for part in (row, *row.under) for event in part.members if event.move}
+    return {
+        event.copy_change.topic
+        for part in (row, *row.under)
+        for event in part.members
+        if event.copy_change
+    }
 
 
 def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> EventText:
     """Reword a takedown to lead with the stop that preceded it, if there was one."""
     stop = takedown.members[-1]
-    if stop.act is None or not stop.act.before:
+    if stop.volume_change is None or not stop.volume_change.before:
         return line
     date_pattern = "d MMMM" if stop.day.year == period.last.year else "d MMMM y"
     words = _("{} appears to have stopped advertising on {};").format(
@@ -395,7 +406,7 @@ def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> 
     return replace(
         line,
         event=words,
-        subject=count_ads(stop.act.before),
+        subject=count_ads(stop.volume_change.before),
         rest=_(" had been running"),
         evidence=removal.format(number(takedown.ads)),
         has_days=True,
@@ -403,7 +414,7 @@ def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> 
 
 
 def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
-    if event.move:
+    if event.copy_change:
         line = describe_copy_change(event, period.last)
     else:
         line = describe_row(replace(event, verdict=None))  # Verdicts are not for the client.
@@ -411,7 +422,7 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         line = replace(_with_stop_first(line, event, period), is_warning=False)
         line = line.with_clauses(Clause((), grounds_of(*event.members)), ())
     latest = event.latest
-    ended_on = event.away_since if event.move else None
+    ended_on = event.away_since if event.copy_change else None
     ad = None
     if event.has_current_ad and not ended_on:
         ad = next((stored for stored in latest.shown if _can_feature(latest, stored)), None)
@@ -422,7 +433,7 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         is_doubted=event.is_doubted,
         ad_key=(ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None,
         key=_row_key(event),
-        label=line.label if event.move else event.news_kind.label,
+        label=line.label if event.copy_change else event.news_kind.label,
         note=format_price_change(event),
         sentence=change_sentence(event),
         former_keys=_keys_of_members(event),
@@ -437,5 +448,5 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         },
         event_ids=sorted({member.id for part in (event, *event.opened) for member in part.members}),
         is_takedown=event.kind is Kind.TAKEN_DOWN,
-        is_ended_offer=event.move is not None and event.move.kind in _OFFER_ENDINGS,
+        is_ended_offer=event.copy_change is not None and event.copy_change.kind in _OFFER_ENDINGS,
     )

@@ -135,7 +135,7 @@ def read_competitor_report(
         options.user_id,
         names=names,
         in_detail=rivals[:MAX_DETAILED_RIVALS],
-        with_acts=options.with_acts,
+        with_volume_changes=options.with_volume_changes,
         unticked=options.unticked,
         listed=MAX_RIVAL_ROWS if options.is_concise else 2 * MAX_RIVAL_ROWS,
         with_feeds=options.is_concise,
@@ -263,14 +263,16 @@ def _read_facts(
         by_domain,
         key=lambda domain: (domain != options.client, -(by_domain[domain].numbers.ads or 0)),
     )
-    if not options.with_acts:  # The author of this legacy link saw no chart markers or ads.
-        return {domain: replace(by_domain[domain], acts=()) for domain in ranked}
+    if (
+        not options.with_volume_changes
+    ):  # The author of this legacy link saw no chart markers or ads.
+        return {domain: replace(by_domain[domain], volume_changes=()) for domain in ranked}
     if options.listed_by:  # No legacy link showed the volume changes of third parties.
         by_domain = {
-            domain: replace(entry, acts=without_third_parties(entry.acts))
+            domain: replace(entry, volume_changes=without_third_parties(entry.volume_changes))
             for domain, entry in by_domain.items()
         }
-    volume_changes = [event for entry in by_domain.values() for event in entry.acts]
+    volume_changes = [event for entry in by_domain.values() for event in entry.volume_changes]
     unticked = replace(unticked, volume_changes=volume_changes)
 
     def has_marker(event: Event) -> bool:
@@ -278,7 +280,10 @@ def _read_facts(
         return not (is_unseen or unticked.hides_event(event))
 
     facts = {
-        domain: replace(by_domain[domain], acts=list(filter(has_marker, by_domain[domain].acts)))
+        domain: replace(
+            by_domain[domain],
+            volume_changes=list(filter(has_marker, by_domain[domain].volume_changes)),
+        )
         for domain in ranked
     }
     rivals = [domain for domain in domains if domain != options.client]

@@ -17,7 +17,7 @@ from lxml.html import HtmlElement
 from ppcfetch.ad_copy.copy_changes import ENDINGS
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.formatting import _, isolate_bidi
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 from ppcfetch.reports.clause_cuts import cut_clauses, find_quotation_in, has_clauses
 from ppcfetch.reports.dependencies import FALL, IDLE
 from ppcfetch.reports.page_cuts import cut_claims, find_quoted
@@ -29,13 +29,13 @@ _NOUN_BY_KIND: Mapping[str, str] = {
     Kind.FORMAT_NEW: _("launch"),
     Kind.ADS_RESUMED: _("return"),
     Kind.TAKEN_DOWN: _("removal of ads"),
-    MoveKind.PRICE_CUT: _("price cut"),
-    MoveKind.PRICE_RISE: _("price rise"),
-    MoveKind.PRICE_RESTORED: _("return to an earlier price"),
-    MoveKind.BIGGER_DISCOUNT: _("bigger discount"),
-    MoveKind.SMALLER_DISCOUNT: _("smaller discount"),
-    MoveKind.NEW_OFFER: _("new offer"),
-    MoveKind.NEW_PHRASE: _("new message"),
+    CopyChangeKind.PRICE_CUT: _("price cut"),
+    CopyChangeKind.PRICE_RISE: _("price rise"),
+    CopyChangeKind.PRICE_RESTORED: _("return to an earlier price"),
+    CopyChangeKind.BIGGER_DISCOUNT: _("bigger discount"),
+    CopyChangeKind.SMALLER_DISCOUNT: _("smaller discount"),
+    CopyChangeKind.NEW_OFFER: _("new offer"),
+    CopyChangeKind.NEW_PHRASE: _("new message"),
 }
 
 

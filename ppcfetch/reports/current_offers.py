@@ -153,8 +153,8 @@ def read_shops_of_report(connection: Connection, base: Report) -> Sequence[Shop]
     selection = OfferSelection(
         connection, domains, options.period, options.user_id, clients=[options.client]
     )
-    # Legacy links without `with_acts` keep the lowest prices: their authors could untick no others.
-    select = selection.current if options.with_acts else selection.best
+    # Links without volume changes keep the lowest prices: their authors could untick no others.
+    select = selection.current if options.with_volume_changes else selection.best
     # Both are keyed by (domain, topic). Pinned offers are added first, so that they lead.
     pins, rows = {}, {}
     for domain in domains:

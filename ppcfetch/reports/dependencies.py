@@ -21,7 +21,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.ad_copy.copy_changes import CONFIRMED_KINDS, CopyChange
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.reports.brand_use import read_brand_uses
 from ppcfetch.reports.changes import RivalChange
 from ppcfetch.reports.mention_rows import is_mention, read_mention_rows
@@ -30,7 +30,9 @@ from ppcfetch.reports.report import ReportOptions, read_report_domains
 FALL, IDLE = "fall", "idle"
 """The prefixes of the dependencies for "ads have dropped" and "no ads since"."""
 
-_NEW_TEXT_KINDS = frozenset({MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE})
+_NEW_TEXT_KINDS = frozenset(
+    {CopyChangeKind.NEW_OFFER, CopyChangeKind.NEW_AMOUNT, CopyChangeKind.NEW_PHRASE}
+)
 
 _SELECT_EVENTS = text("""
 SELECT id, is_withdrawn, is_doubted, move ->> 'kind' AS move FROM events
@@ -98,9 +100,11 @@ def supports_claim(event: Row[Any], reported_kind: str | None) -> bool:
     if reported_kind is None:
         return True
     # These dummy changes serve only to look up the properties of the two kinds.
-    reported = CopyChange(MoveKind(reported_kind), 0, 0)
-    current = CopyChange(MoveKind(event.move), 0, 0)
-    if reported.is_minor or (reported.kind in _NEW_TEXT_KINDS and current.kind is MoveKind.VARIANT):
+    reported = CopyChange(CopyChangeKind(reported_kind), 0, 0)
+    current = CopyChange(CopyChangeKind(event.move), 0, 0)
+    if reported.is_minor or (
+        reported.kind in _NEW_TEXT_KINDS and current.kind is CopyChangeKind.VARIANT
+    ):
         return True
     # Level 1 states a direction, so its kind must stay or be confirmed ("lower price" to "cut").
     keeps_direction = reported.level != 1 or current.kind in {

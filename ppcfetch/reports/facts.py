@@ -49,7 +49,7 @@ class Facts:
 
     activity: Activity
     period: ReportPeriod
-    acts: Sequence[Event] = ()
+    volume_changes: Sequence[Event] = ()
     """Its launches, cutbacks, stops and returns in the year up to the period's end."""
     is_taken_down: bool = False
     ads: Sequence[StoredAd] = ()

@@ -83,9 +83,9 @@ class HiddenDomains:
         for event in events:
             if event.advertiser_id not in advertisers:
                 filtered.append(event)
-            elif event.act:
+            elif event.volume_change:
                 filtered += without_third_parties([replace(event, payer="")])
-            elif event.move and event.is_owners:
+            elif event.copy_change and event.is_owners:
                 filtered.append(replace(event, payer=""))
         return filtered
 

@@ -165,7 +165,7 @@ class ReportLinks:
             "sender": options.sender,
             "comment": options.comment,
             "changes": options.with_changes,
-            "acts": options.with_acts,  # Whether launches and stops are listed.
+            "acts": options.with_volume_changes,  # Whether launches and stops are listed.
             "edits": edits if options.is_concise else None,  # NULL marks the older, longer layout.
             "title": options.title,
             "notes": json.dumps({ad.id: ad.note for ad in options.saved}),
@@ -297,7 +297,7 @@ def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOpt
         sender=row.sender,
         comment=row.comment,
         with_changes=row.with_changes,
-        with_acts=row.with_acts,
+        with_volume_changes=row.with_acts,
         title=row.title,
         saved=saved,
         findings=frozenset(row.findings),

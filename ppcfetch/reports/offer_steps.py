@@ -154,7 +154,9 @@ def read_steps(
     phrase_keys = {(offer.domain, row.phrase_id) for offer, row in all_sightings.items()}
     for offer, story in stories.items():
         phrase_keys |= {
-            (offer.domain, event.move.old_phrase_id or 0) for event in story if event.move
+            (offer.domain, event.copy_change.old_phrase_id or 0)
+            for event in story
+            if event.copy_change
         }
     phrases = read_phrases_by_key(connection, phrase_keys)
     tracked_since = (
@@ -222,7 +224,9 @@ def _read_stories(
         connection, {event_id for row in rows for event_id in (row.id, *row.related)}
     )
     directional = (
-        event for event in events if event.move and event.move.level == 1 and event.old_creative_id
+        event
+        for event in events
+        if event.copy_change and event.copy_change.level == 1 and event.old_creative_id
     )
     chains = {event.id: chain for chain in chain_copy_changes(directional) for event in chain}
     return {_offer_of(row): chains[row.id] for row in rows if row.id in chains}
@@ -245,7 +249,7 @@ def _offer_of(row: Row[Any]) -> OfferInAd:
 
 def _offer_after(change: Event) -> OfferInAd:
     """Return the offer that resulted from a change."""
-    topic = change.move.topic if change.move else 0
+    topic = change.copy_change.topic if change.copy_change else 0
     return OfferInAd(change.domain.name, change.advertiser_id or "", change.creative_ids[0], topic)
 
 
@@ -254,7 +258,7 @@ def _steps_backwards(
 ) -> Iterator[OfferStep]:
     """Yield steps from the latest back, until an amount is missing or in another currency."""
     for event in reversed(story):
-        change = event.move
+        change = event.copy_change
         if change is None:
             continue
         yield replace(

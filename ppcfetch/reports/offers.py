@@ -31,7 +31,7 @@ from ppcfetch.text.prices.terms import OfferTerm, Terms, changed_terms, read_ter
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 
-_MOVE_DECODER = msgspec.json.Decoder(CopyChange)
+_COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 _Phrases = Mapping[tuple[str, int], Phrase]
 
 
@@ -85,7 +85,7 @@ class Offer:
     place: Place = Place.HEADLINE
     terms: Terms | None = None
     old_terms: Terms | None = None
-    move: CopyChange | None = None
+    copy_change: CopyChange | None = None
     """The offer's latest copy change in the period."""
     variants: Sequence[str] = ()
     """The text of other ads with this offer, for example for other towns."""
@@ -161,7 +161,9 @@ def _load_offers(
 ) -> Iterator[Offer]:
     # Load in batches: each offer's latest ads and copy change, their phrases, and advertisers.
     connection, details = selection.connection, selection.details(rows)
-    changes = [_MOVE_DECODER.decode(detail.move) if detail.move else None for detail in details]
+    changes = [
+        _COPY_CHANGE_DECODER.decode(detail.move) if detail.move else None for detail in details
+    ]
     keys: set[tuple[str, int]] = set()
     for row, detail, change in zip(rows, details, changes, strict=True):
         phrase_ids = list(detail.phrase_ids)
@@ -265,13 +267,13 @@ def _with_copy_change(
     """Return an offer with the words and the day of the change that launched or altered it."""
     phrase = phrases.get((offer.domain.name, change.phrase_id))
     if phrase is None or offer.state is OfferState.ENDED:
-        return replace(offer, move=change)
+        return replace(offer, copy_change=change)
     old_id = change.old_phrase_id if offer.state is OfferState.CHANGED else None
     old = phrases.get((offer.domain.name, old_id or 0))
     headline = phrase.excerpt
     if offer.state is OfferState.NEW and headline not in {offer.headline, *offer.variants}:
         # The first ad has stopped, and may have been for another product.
-        return replace(offer, first_day=event.day, is_doubted=event.is_doubted, move=change)
+        return replace(offer, first_day=event.day, is_doubted=event.is_doubted, copy_change=change)
     is_in_other_ad = headline != offer.headline and event.creative_id
     return replace(
         offer,
@@ -285,7 +287,7 @@ def _with_copy_change(
         place=phrase.place,
         terms=phrase.terms,
         old_terms=old.terms if old else None,
-        move=change,
+        copy_change=change,
         variants=[text for text in (offer.headline, *offer.variants) if text != headline],
     )
 

@@ -12,7 +12,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.reports.offer_selection import OfferSelection
 
 PIN_PATTERN = re.compile(r"([\w.-]{1,253})/running([1-9]\d{0,8}|0)", re.ASCII)
@@ -33,7 +33,7 @@ WITH RECURSIVE followed (pinned, topic) AS (
         SELECT move FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = followed.topic
             AND day <= :last AND NOT is_withdrawn
-            AND move ->> 'kind' <> '{MoveKind.ALSO_ADVERTISED}'
+            AND move ->> 'kind' <> '{CopyChangeKind.ALSO_ADVERTISED}'
         OFFSET 0
     ) change
 )

@@ -110,7 +110,7 @@ class ReportOptions:
     """The keys of the rows about rivals that are left out."""
     ticked: Collection[str] | None = None
     """The keys of the ticked opt-in rows. None, in legacy links, admits all unconfirmed rows."""
-    with_acts: bool = True
+    with_volume_changes: bool = True
     """Whether to list launches, stops and the like, and the most advertised offers.
 
     False in older legacy links, which show the lowest prices instead."""

@@ -222,9 +222,9 @@ class Unticked:
         """Return the ads of launches that are left out, and later ads that repeat one of those."""
         matches = []
         for event in self.volume_changes:
-            if not event.act or event.kind in FALL_KINDS or not self.hides_event(event):
+            if not event.volume_change or event.kind in FALL_KINDS or not self.hides_event(event):
                 continue
-            first, last = volume_change_dates(event.kind, event.day, event.act)
+            first, last = volume_change_dates(event.kind, event.day, event.volume_change)
             start, end = start_of(first), start_of(last + DAY)
             parameters = {"domain": event.domain.name, "start": start, "end": end}
             launched = connection.execute(

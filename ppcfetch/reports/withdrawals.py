@@ -24,7 +24,7 @@ from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.brand_alerts.mentions import read_ads_with_quote
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day, archive_day_sql, start_of
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 from ppcfetch.reports.brand_use import read_brand_uses
 from ppcfetch.reports.dependencies import (
     FALL,
@@ -203,7 +203,7 @@ def _build_claim(
     claim = ReportedClaim(event.domain, reported_kind or event.kind, sanitise_text(event.phrase))
     if is_withdrawn:
         return replace(claim, withdrawn_on=event.revised_on)
-    if event.backdated_at and not CopyChange(MoveKind(claim.kind), 0, 0).is_minor:
+    if event.backdated_at and not CopyChange(CopyChangeKind(claim.kind), 0, 0).is_minor:
         return replace(claim, withdrawn_on=archive_day(event.backdated_at), is_backdated=True)
     return claim
 

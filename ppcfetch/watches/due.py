@@ -90,7 +90,7 @@ FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active'
 UNION ALL
 SELECT domain, true, NULL, id FROM stopped_checks
 """
-"""One row per check that is active, or has stopped and needs consent to continue.
+"""One row per check that is active, or has stopped and needs agreement to continue.
 
 `limited_by` is the spending limit that an active check waits for, if any.
 """
@@ -150,7 +150,7 @@ class NextCheck:
     is_under_way: bool = False
     """Whether a check of any of the domains is queued or running."""
     stopped: int = 0
-    """How many domains have a check that stopped at its ceiling and needs consent to continue."""
+    """How many domains have a check that stopped at its ceiling and needs agreement to continue."""
     is_all_stopped: bool = False
     is_billed: bool = False
     """Whether requests are paid searches from a provider's plan, which limits the intervals."""
@@ -254,7 +254,7 @@ def describe_limits(stopped: int, limits: Sequence[str]) -> str:
     """Describe how many checks have stopped, or wait for a share or an allowance; empty if none."""
     share_count = limits.count(WaitReason.SHARE)
     allowance_count = len(limits) - share_count
-    for_consent = plural(
+    for_agreement = plural(
         stopped,
         "{} check has stopped at its ceiling. “Read all” on its page reads the rest. Until then,"
         " a watch checks the newest ads.",
@@ -271,7 +271,7 @@ def describe_limits(stopped: int, limits: Sequence[str]) -> str:
         "{} check waits for an allowance. Somebody with searches left can continue it.",
         "{} checks wait for an allowance. Somebody with searches left can continue them.",
     )
-    parts = [(stopped, for_consent), (share_count, for_share), (allowance_count, for_allowance)]
+    parts = [(stopped, for_agreement), (share_count, for_share), (allowance_count, for_allowance)]
     return " ".join(sentence for count, sentence in parts if count)
 
 

@@ -71,7 +71,7 @@ class UserActions:
                 CheckReason.PERSON,
                 asked_by=user_id,
                 limits=self.limits,
-                gives_consent=False,
+                agrees_to_cost=False,
                 accepts=ceiling,
                 is_unattended=self.is_unattended,
             )

@@ -16,8 +16,8 @@ from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.errors import WaitReason
+from ppcfetch.watches.budget.agreements import read_unagreed
 from ppcfetch.watches.budget.attempts import AgreedAttempt
-from ppcfetch.watches.budget.consent import read_unagreed
 from ppcfetch.watches.budget.share import DueDomain
 from ppcfetch.watches.due import DUE_TIMES_SQL, UNFINISHED_CHECKS_SQL
 

@@ -29,8 +29,8 @@ from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.lists.cancelling import cancel_orphans
 from ppcfetch.lists.losses import require_no_paid_check
 from ppcfetch.lists.roles import SET_WATCH_ROLE, Role
+from ppcfetch.watches.budget.agreements import agree_to_first_checks, record_agreement_prompts
 from ppcfetch.watches.budget.attempts import record_attempts
-from ppcfetch.watches.budget.consent import agree_to_first_checks, record_consent_prompts
 from ppcfetch.watches.budget.debts import Debts, update_stretches
 from ppcfetch.watches.budget.fitting import CheckBudget, fit_check
 from ppcfetch.watches.budget.plan_share import update_plan_shares
@@ -295,7 +295,7 @@ def _plan_billed(
     # These writes come last, because they may block finishing checks until the commit.
     record_attempts(connection, shares.attempts, selected)
     record_watch_costs(connection)
-    record_consent_prompts(connection, every)
+    record_agreement_prompts(connection, every)
     return selected
 
 

@@ -99,7 +99,7 @@ def read_all(worker):
     worker.work()
     while rows := worker.postgres.run(ACTIVE):
         for domain in (row.subject for row in rows if row.needs_consent):
-            agreed = CheckRequest(DomainName(domain), CheckReason.COMMAND, gives_consent=True)
+            agreed = CheckRequest(DomainName(domain), CheckReason.COMMAND, agrees_to_cost=True)
             worker.postgres.checks.request(agreed)
         worker.passes(min(max(worker.work() or timedelta(0), timedelta(0)), DAY / 24))
 

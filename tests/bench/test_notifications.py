@@ -37,7 +37,7 @@ def subscribed(site, case):
 
 def write_news(engine, subscription):
     """Write the week's news as a daily e-mail, which has no table."""
-    daily = replace(subscription, choice=replace(subscription.choice, rhythm=Frequency.DAILY))
+    daily = replace(subscription, choice=replace(subscription.choice, frequency=Frequency.DAILY))
     notice = prepare_notification(engine, daily, is_test=False)[0].notice
     write_text(notice, PLACES)
     write_html(notice, PLACES)

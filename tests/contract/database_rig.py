@@ -145,9 +145,9 @@ class _Ports(ABC):
         assert isinstance(answer, Lease), answer
         return answer
 
-    def fetch_id(self, job_id: int) -> int:
+    def check_id(self, job_id: int) -> int:
         """Return the fetch that a job belongs to."""
-        return CheckTask.from_json(self.row(job_id).task).fetch_id
+        return CheckTask.from_json(self.row(job_id).task).check_id
 
     def row(self, job_id: int) -> Job:
         """Return a job's row, which must exist."""

@@ -93,7 +93,7 @@ def fetched(
     lease = lease_of(engine, domain)
     with _ending(engine, lease, at) if at else nullcontext():
         walk(engine, lease, [page(*ads, cursor=None)])
-    return CheckTask.from_json(lease.job.task).fetch_id
+    return CheckTask.from_json(lease.job.task).check_id
 
 
 @contextmanager

@@ -181,7 +181,7 @@ class Ledger:
         self.commits[job.id] += 1
         self.progress[job.id] = self.now()
         self.errors[job.id] = []
-        fetch_id = CheckTask.from_json(job.task).fetch_id
+        fetch_id = CheckTask.from_json(job.task).check_id
         self.fetch_pages[fetch_id] += 1
         known = self.found.get(fetch_id, set())
         if any(ad.creative_id not in known for ad in page.ads):
@@ -235,7 +235,7 @@ class Ledger:
 
 
 def _fetch_of(lease: Lease) -> tuple[int, str]:
-    return CheckTask.from_json(lease.job.task).fetch_id, lease.job.subject
+    return CheckTask.from_json(lease.job.task).check_id, lease.job.subject
 
 
 def _earlier(one: datetime | None, other: datetime | None) -> datetime | None:

@@ -252,7 +252,7 @@ class Stage:
             clock=self.clock,
             max_wait=self.limits.lease,
             first_check_limit=self.first_check_limit,
-            read_history=lambda task: CheckHistory(found=self.database.get(task.fetch_id).found),
+            read_history=lambda task: CheckHistory(found=self.database.get(task.check_id).found),
         )
 
     def sweep(

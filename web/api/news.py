@@ -19,7 +19,7 @@ from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news.sentences.volume_changes import volume_change_data
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.watches.watch_list import read_news_start
 from web.api.answers import Answer, RunningAds, WithExtent
@@ -90,7 +90,7 @@ class NewsEvent(Answer):
     is_warning: bool
     is_doubted: bool = Field(description="a changed number was read from just one picture")
     sentence: str
-    move: MoveKind | None = Field(
+    move: CopyChangeKind | None = Field(
         default=None, description="what happened to a phrase; later releases may add kinds"
     )
     running_before: int | None = Field(
@@ -195,9 +195,8 @@ def _serialise_event(event: Event) -> NewsEvent:
         is_warning=event_text.is_warning,
         is_doubted=event.is_doubted,
         sentence=str(event_text),
-        move=event.move.kind if event.move else None,
-        # `act` is a volume change, such as a launch. `move` is a copy change, such as a price cut.
-        **(volume_change_data(event, event.act) if event.act else {}),
+        move=event.copy_change.kind if event.copy_change else None,
+        **(volume_change_data(event, event.volume_change) if event.volume_change else {}),
         paid_by=event.advertiser_id if is_third_party_volume_change(event) else None,
-        level=event.move.level if event.move else None,
+        level=event.copy_change.level if event.copy_change else None,
     )

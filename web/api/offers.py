@@ -6,7 +6,7 @@ from pydantic import Field
 
 from ppcfetch.ad_copy.splitting import Place
 from ppcfetch.lists.roles import Role
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.reports.offers import OfferState
 from ppcfetch.reports.overview import read_list_offers
 from ppcfetch.text.prices.benefits import Benefit
@@ -49,7 +49,7 @@ class ListOffer(Answer):
     creative_id: str
     url: str = Field(description="the page of that ad")
     amount_role: AmountRole | None = Field(default=None, description="what `value` means")
-    move: MoveKind | None = Field(default=None, description="later releases may add kinds")
+    move: CopyChangeKind | None = Field(default=None, description="later releases may add kinds")
     found_in: Place = Field(default=Place.HEADLINE, description="where the phrase stands in its ad")
     current_kind: Benefit | None = Field(
         default=None, description="null unless the owner still makes it at the end of the period"

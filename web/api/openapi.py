@@ -11,6 +11,7 @@ from typing import Any
 from pydantic import BaseModel
 from pydantic.json_schema import JsonSchemaMode, models_json_schema
 
+from ppcfetch.news_kinds import CopyChangeKind
 from web.api.operations import Operation
 from web.http.problems import PROBLEM_MIME_TYPE, Problem
 from web.http.visitor import API_PREFIX
@@ -61,7 +62,8 @@ def build_openapi_document(operations: Sequence[Operation], prefix: str = "") ->
             },
         },
     }
-    return json.dumps(document)
+    # Clients know this schema by the name of its field, `move`.
+    return json.dumps(document).replace(CopyChangeKind.__name__, "MoveKind")
 
 
 def _build_schemas(

@@ -79,7 +79,7 @@ def get_ad(advertiser: str, ad: str) -> Ad:
     """Return an ad, as it was last seen."""
     page = services().catalogue.ad(advertiser, ad)
     # An ad can be stored under several domains. Report the domain whose check saw it last.
-    last_seen = max(page.sightings, key=lambda stored: stored.last_fetch_id, default=page.newest)
+    last_seen = max(page.sightings, key=lambda stored: stored.last_check_id, default=page.newest)
     return serialise_ads([replace(page.newest, domain=last_seen.domain)])[0]
 
 

@@ -105,7 +105,7 @@ def save(domain: str) -> Response:
         verdicts = _submitted_verdicts(accounts)
         services().alerts.save(user_id, brand, request.form.get("words", ""), verdicts)
         if "mail" in request.form and _offers_mail(brand):
-            at_once = SubscriptionOptions(rhythm=Frequency.AT_ONCE)
+            at_once = SubscriptionOptions(frequency=Frequency.AT_ONCE)
             services().subscriptions.add_or_resume_mail(user_id, at_once)
     except (NotAllowedNow, InvalidAdvertiser) as error:
         return _render_form(brand, str(error))

@@ -71,7 +71,7 @@ class FreshnessBar:
     """Pages read and pages expected."""
     is_live: bool = False
     """Whether the bar will change soon, so that the page polls for updates."""
-    fetch_id: int | None = None
+    check_id: int | None = None
     max_searches: int | None = None
     """The maximum cost, in billed requests, that the user accepts by pressing the button."""
     has_end_button: bool = False

@@ -104,10 +104,10 @@ def _event_card(page: DomainPage, event: Event) -> _NewsCard:
     if not text.is_sentence:
         label = text.event.removesuffix(":") or label
     url = site().prefix + text.path
-    # The text of a copy change (`move`) says how long it lasted. Its last event may have been
+    # The text of a copy change says how long it lasted. Its last event may have been
     # noticed later, so that event's day is not used.
     first_day = first_day_of(event)
-    last_day = event.day if event.move else event.latest.day
+    last_day = event.day if event.copy_change else event.latest.day
     if event.kind is Kind.TAKEN_DOWN:
         url += f"?shown={Shown.EARLIER}#ads"
     # Beside the count of running ads, any other number of ads has to say what it counts.

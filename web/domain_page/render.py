@@ -485,7 +485,7 @@ def _cached_tabs(page: DomainPage, selection: PageSelection) -> tuple[Wordings, 
 
 def _withdrawal_notice(bar: FreshnessBar) -> str | None:
     """Explain why the check has not ended, if the user has just withdrawn their request."""
-    if bar.fetch_id is None or request.args.get("withdrawn", type=int) != bar.fetch_id:
+    if bar.check_id is None or request.args.get("withdrawn", type=int) != bar.check_id:
         return None
     if bar.state == BarState.ASKING:
         return _WITHDRAWN_AND_STOPPED

@@ -19,7 +19,7 @@ def request_look_up(
     user_id: int,
     *,
     force: bool = False,
-    gives_consent: bool | None = None,
+    agrees_to_cost: bool | None = None,
     is_visit: bool = False,
 ) -> Check:
     """Start a check, or join the running one. `CheckRequest` explains the options.
@@ -32,7 +32,7 @@ def request_look_up(
         asked_by=user_id,
         force=force,
         limits=site().check_limits,
-        gives_consent=gives_consent,
+        agrees_to_cost=agrees_to_cost,
         accepts=_accepted_searches(),
         is_unattended=_is_api_request(),
         is_visit=is_visit,

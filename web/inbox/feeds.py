@@ -135,7 +135,7 @@ def _check_item(entry: FeedEntry, *, with_domain: bool) -> FeedItem:
     needs_domain = with_domain and not lines[0].is_sentence
     return FeedItem(
         page_url=url_for(
-            "pages.fetch", domain=first.domain.name, fetch_id=first.fetch_id, _external=True
+            "pages.fetch", domain=first.domain.name, fetch_id=first.check_id, _external=True
         ),
         title=f"{first.title}: {lines[0]}" if needs_domain else str(lines[0]),
         updated=first.known_at,

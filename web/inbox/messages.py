@@ -82,7 +82,7 @@ def add() -> Response:
         )
     options = _parse_options()
     if_no_news = request.form.get("quiet")
-    is_weekly_mail = by_mail and options.rhythm is Frequency.WEEKLY
+    is_weekly_mail = by_mail and options.frequency is Frequency.WEEKLY
     if if_no_news == "send" or (is_weekly_mail and if_no_news != "skip"):
         options = replace(options, even_if_nothing=True)
     try:
@@ -198,7 +198,7 @@ def _parse_options() -> SubscriptionOptions:
     hour = request.form.get("hour", defaults.hour, type=int)
     return SubscriptionOptions(
         list_id=request.form.get("list", type=int),
-        rhythm=frequency,
+        frequency=frequency,
         weekday=int(schedule) if is_weekday else defaults.weekday,
         hour=hour if hour in range(HOURS_PER_DAY) else defaults.hour,
         even_if_nothing="even_if_nothing" in request.form,
@@ -206,7 +206,7 @@ def _parse_options() -> SubscriptionOptions:
 
 
 def _time_field_value(options: SubscriptionOptions) -> str:
-    return str(options.weekday) if options.rhythm is Frequency.WEEKLY else options.rhythm
+    return str(options.weekday) if options.frequency is Frequency.WEEKLY else options.frequency
 
 
 def _zone_choices(current: str) -> Sequence[str]:

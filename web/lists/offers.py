@@ -88,7 +88,7 @@ def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
             "creative_id": offer.creative_id,
             "url": f"{site().address}/ads/{offer.advertiser_id}/{offer.creative_id}",
             "amount_role": offer.amount_role,
-            "move": offer.move.kind if offer.move else None,
+            "move": offer.copy_change.kind if offer.copy_change else None,
             "found_in": offer.place,
             "phrase": offer.phrase,
         }

@@ -193,7 +193,7 @@ def _format_citation(page: AdPage) -> str:
         parts.append(_describe_dates(creative.first_shown, creative.last_shown))
     if stored.content.source is TextOrigin.PICTURE:
         parts.append(_("Words read from its picture."))
-    if checked_at := page.checks.get(stored.last_fetch_id):
+    if checked_at := page.checks.get(stored.last_check_id):
         parts.append(_("Read from {} on {}.").format(archive_name(), format_moment(checked_at)))
     url = url_for(
         "pages.ad",

@@ -73,7 +73,7 @@ def fetch(domain: str, fetch_id: int) -> str:
     is_requester = user is not None and check.is_requested_by(user.id)
     profile = catalogue.read(read_profiles, [target.name]).get(target.name)
     return render_template(
-        "pages/fetch.html",
+        "pages/check.html",
         check=check,
         page=page,
         domain=target.name,

@@ -17,11 +17,11 @@ from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, number
 from ppcfetch.lists.roles import read_roles
-from ppcfetch.watches.budget.consent import (
-    MAX_CONSENT_DOMAINS,
+from ppcfetch.watches.budget.agreements import (
+    MAX_AGREEMENT_DOMAINS,
     FirstCheck,
     describe_searches,
-    read_awaiting_consent,
+    read_awaiting_agreement,
     read_first_checks,
 )
 from ppcfetch.watches.budget.outlook import Outlook, read_outlook
@@ -83,7 +83,7 @@ def checks_awaiting_agreement() -> FirstChecks | None:
     if not site().source.is_billed:
         return None
     read = services().catalogue.read
-    return _build_form(read(read_awaiting_consent, require_user().id, site().schedule_every))
+    return _build_form(read(read_awaiting_agreement, require_user().id, site().schedule_every))
 
 
 def watch_limit() -> str:
@@ -103,7 +103,7 @@ def record_form_agreement() -> None:
     maximums: dict[DomainName, int] = {}
     for entry in request.form.get("agreed", "").split():
         match = _ENTRY_PATTERN.fullmatch(entry)
-        if not match or len(estimates) >= MAX_CONSENT_DOMAINS:
+        if not match or len(estimates) >= MAX_AGREEMENT_DOMAINS:
             raise NotAllowedNow(_("That is not the price that was shown. Please reload the page."))
         domain = parse_target(match["name"])
         estimates[domain] = int(match["searches"])
@@ -128,5 +128,5 @@ def _build_form(
     read, user_id, interval = services().catalogue.read, require_user().id, site().schedule_every
     outlook = read(read_outlook, user_id, interval, rivals, clients=clients)
     limit = read(describe_share, user_id, interval)
-    shown, remaining = checks[:MAX_CONSENT_DOMAINS], checks[MAX_CONSENT_DOMAINS:]
+    shown, remaining = checks[:MAX_AGREEMENT_DOMAINS], checks[MAX_AGREEMENT_DOMAINS:]
     return FirstChecks(shown, limit, len(remaining), outlook)

@@ -291,7 +291,7 @@ def _build_chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
     last = min(axis.last, completeness.last_known_day)
     visible = slice((first - activity.first_day).days, max((last - activity.first_day).days + 1, 0))
     unseen_days = (activity.first_day + index * _DAY for index in activity.unseen)
-    volume_changes = (event for event in facts.acts if not event.is_correction)
+    volume_changes = (event for event in facts.volume_changes if not event.is_correction)
     marks = (mark for mark in map(_event_marker, volume_changes) if mark.day <= axis.last)
     return ActivityChart(
         axis,
@@ -353,6 +353,6 @@ def _event_marker(event: Event) -> ChartMark:
     line = describe(event)
     # A cutback or stop is dated to the ads' last day, so the chart drops one day later.
     edge = event.day + _DAY if event.kind in FALL_KINDS else event.day
-    ads = abs(event.act.after - event.act.before) if event.act else 0
+    ads = abs(event.volume_change.after - event.volume_change.before) if event.volume_change else 0
     label = _MARKER_LABELS[event.kind]
     return ChartMark(edge, event.kind, label, line.sentence, line.path, event_id=event.id, ads=ads)

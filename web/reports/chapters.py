@@ -43,7 +43,7 @@ def chapters_of(
     offered = {rival.domain: rival for rival in report.choices} if in_form else {}
     with_ads = [domain for domain, facts in report.facts.items() if facts.ads]
     rivals = [domain for domain in report.facts if domain != report.options.client]
-    if not report.options.with_acts:  # The author of this legacy link saw only rows.
+    if not report.options.with_volume_changes:  # The author of this legacy link saw only rows.
         rivals = []
     first = report.options.period.first
     with_news = [

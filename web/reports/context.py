@@ -183,7 +183,7 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
         )
         # `rest` is the sentence after the count. Omit it where a row reports the stop.
         is_explained = domain in with_ending and facts.is_idle
-        if is_explained or not report.options.with_acts:
+        if is_explained or not report.options.with_volume_changes:
             display = replace(display, rest="")
         displays[domain] = display
     return displays
@@ -261,7 +261,9 @@ def _summarise_figures(report: CompetitorReport, facts: Mapping[DomainName, Show
         if any(row.key in report.left_out for row in rival.listed)
     }
     rivals = {domain: shown for domain, shown in facts.items() if domain not in passed_over}
-    if report.options.with_acts and (standout := describe_top_rival(rivals, report.names)):
+    if report.options.with_volume_changes and (
+        standout := describe_top_rival(rivals, report.names)
+    ):
         domain, sentence = standout
         clause = figures_clause(f"{sentence} {source}", facts[domain])
         return replace(clause, grounds=[domain.name, *clause.grounds])

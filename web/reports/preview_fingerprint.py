@@ -63,7 +63,7 @@ def _selected_content(report: CompetitorReport) -> object:
     ads += [example.ad for example in report.examples]
     return (
         [(str(row.line), row.line.evidence, row.sentence) for row in rows],
-        [event.id for facts in report.facts.values() for event in facts.acts],
+        [event.id for facts in report.facts.values() for event in facts.volume_changes],
         [(stored.ad.creative_id, stored.content.words, stored.content.picture) for stored in ads],
         [(entry.offer.headline, entry.since) for shop in report.shops for entry in shop.offers],
         report.brand_uses,

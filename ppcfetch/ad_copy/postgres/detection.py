@@ -31,7 +31,7 @@ from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL, WAS_EXACT_SQL
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day
 from ppcfetch.events.checks import BACKFILL_PERIOD, PHRASE_END_AGE
 from ppcfetch.events.day_queue import QueuedDays
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 
 VERSION_BATCH_SIZE = 2_000
 """One transaction evaluates at most this many versions."""
@@ -184,7 +184,7 @@ class _Batch:
                 if group.pending in INFERRED and self._is_in_gap(event):
                     continue
                 is_major_offer = (
-                    history.phrases[event.move.phrase_id].terms and not event.move.is_minor
+                    history.phrases[event.change.phrase_id].terms and not event.change.is_minor
                 )
                 # From the week before a domain's first check, only major offers are news.
                 is_news = group.pending == "first" and is_major_offer
@@ -232,7 +232,7 @@ class _Batch:
         ended = [
             (ending, ending.away_since)
             for ending in endings
-            if ending.move.kind is MoveKind.OFFER_ENDED and ending.away_since
+            if ending.change.kind is CopyChangeKind.OFFER_ENDED and ending.away_since
         ]
         if not ended:
             return
@@ -241,7 +241,7 @@ class _Batch:
         )
         for ending, last in ended:
             if unread_from and unread_from >= last - ARCHIVE_LAG:
-                ending.move = replace(ending.move, kind=MoveKind.OFFER_UNSEEN)
+                ending.change = replace(ending.change, kind=CopyChangeKind.OFFER_UNSEEN)
 
     def _reevaluate(self, ids: Sequence[int]) -> None:
         """Evaluate versions without making news, correcting the copy changes of earlier rules."""
@@ -300,7 +300,7 @@ class _Batch:
     def _event_columns(self, group: PendingGroup) -> dict[str, Any]:
         """Return the column values for a group's events, including whether they are news."""
         columns = self.default_columns | {
-            "fetch": group.fetch_id,
+            "fetch": group.check_id,
             "is_news": group.pending not in INFERRED,
         }
         # Stored events may already have reported inherited ads, so backdate the new events.

@@ -14,7 +14,7 @@ from ppcfetch.ad_copy.copy_changes import ENDINGS, CopyChange
 from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.events.kinds import MAX_AD_IDS
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 
 _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 _MAX_EVENTS_PER_TOPIC = 2_000
@@ -32,7 +32,7 @@ CROSS JOIN LATERAL (
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
             AND away_since IS NULL AND (
-                move ->> 'kind' <> '{MoveKind.VARIANT}'
+                move ->> 'kind' <> '{CopyChangeKind.VARIANT}'
                 OR move -> 'family' IS DISTINCT FROM move -> 'topic'
             )
         ORDER BY day DESC, id DESC LIMIT 1
@@ -46,7 +46,7 @@ CROSS JOIN LATERAL (
         -- Its latest replacement. A `variant` replaces nothing.
         SELECT * FROM events
         WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
-            AND move ->> 'kind' <> '{MoveKind.VARIANT}'
+            AND move ->> 'kind' <> '{CopyChangeKind.VARIANT}'
         ORDER BY day DESC LIMIT 1
     ) UNION ALL (
         -- Products with one price share a topic, so add the other recent events from and to it.
@@ -114,7 +114,7 @@ def update_events(
 
 
 def _event_parameters(event: CopyEvent, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
-    copy_change = event.move
+    copy_change = event.change
     kind = Kind.WORDING_CHANGED if copy_change.old_phrase_id else Kind.WORDING_NEW
     return {
         "id": event.event_id,

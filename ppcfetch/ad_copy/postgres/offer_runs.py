@@ -21,7 +21,7 @@ from ppcfetch.ad_copy.copy_changes import (
 )
 from ppcfetch.ad_copy.runs import OfferRun, join_runs
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 _DAY = timedelta(days=1)
 
@@ -40,7 +40,7 @@ class OfferEvent(NamedTuple):
 
     id: int
     day: date
-    move: CopyChange
+    change: CopyChange
     away_since: date | None = None
     """For an ending, the last day on which the offer was shown."""
     is_doubted: bool = False
@@ -112,13 +112,13 @@ def _build_row(
 ) -> _RunRow:
     """Build one run's row. `stopped` counts ads by their first day without the offer."""
     is_shown = any(cohort.is_shown for cohort in ads)
-    arrivals = [event for event in events if event.move.topic == topic and _begins_offer(event)]
+    arrivals = [event for event in events if event.change.topic == topic and _begins_offer(event)]
     # A change to another amount only counts near the run's end, and not before its last arrival.
     since = max([run.last_day - REPLACEMENT_GRACE, *(event.day for event in arrivals)])
     replacements = (
         event
         for event in events
-        if event.move.old_topic == topic and event.move.kind in REPLACING_KINDS
+        if event.change.old_topic == topic and event.change.kind in REPLACING_KINDS
     )
     change_days = [event.day for event in replacements if event.day >= since]
     replaced_on = None if is_shown else min(change_days, default=None)
@@ -146,23 +146,25 @@ def _build_row(
 
 
 def _begins_offer(event: OfferEvent) -> bool:
-    is_extension = event.move.kind is MoveKind.OFFER_SPREAD or event.move.is_further_subject
+    is_extension = (
+        event.change.kind is CopyChangeKind.OFFER_SPREAD or event.change.is_further_subject
+    )
     return not (event.away_since or is_extension)
 
 
 def _impact(event: OfferEvent) -> float:
-    return copy_change_impact(event.move, event.ads, event.read_ads)
+    return copy_change_impact(event.change, event.ads, event.read_ads)
 
 
 def _rank_events(events: Sequence[OfferEvent]) -> Iterator[_RankedEvent]:
     """Score each event with the total impact of events from the same old offer within a week."""
     daily_impact = defaultdict[tuple[int | None, date], float](float)
     for event in events:
-        daily_impact[event.move.old_topic, event.day] += _impact(event)
+        daily_impact[event.change.old_topic, event.day] += _impact(event)
     shifts = [_DAY * days for days in range(-RECENT_PERIOD.days, RECENT_PERIOD.days + 1)]
     for event in events:
-        kind, old_topic = event.move.kind, event.move.old_topic
+        kind, old_topic = event.change.kind, event.change.old_topic
         impact = sum(daily_impact.get((old_topic, event.day + shift), 0) for shift in shifts)
-        is_change = kind in REPLACING_KINDS or kind is MoveKind.PERHAPS_CHANGED
-        is_minor = event.move.is_minor or impact < MIN_IMPACT
+        is_change = kind in REPLACING_KINDS or kind is CopyChangeKind.PERHAPS_CHANGED
+        is_minor = event.change.is_minor or impact < MIN_IMPACT
         yield _RankedEvent(event.id, impact, is_change, is_minor)

@@ -20,7 +20,7 @@ from ppcfetch.ad_copy.postgres.offer_runs import AdDays, OfferEvent, rows_of_off
 from ppcfetch.ad_copy.postgres.phrase_store import extend_idle_timeout, read_phrases
 from ppcfetch.ad_copy.runs import OfferRun
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day_sql
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
 from ppcfetch.text.prices.terms import Terms
 
@@ -144,7 +144,7 @@ CROSS JOIN LATERAL (
 # sightings of this offer all come from the same picture.
 _SELECT_OFFER_EVENTS = text(f"""
 SELECT advertiser, offer_topic, id, day, away_since, ads, read_ads, CAST(move AS text) AS move,
-    move ->> 'kind' = '{MoveKind.PERHAPS_CHANGED}' OR is_doubted AND (
+    move ->> 'kind' = '{CopyChangeKind.PERHAPS_CHANGED}' OR is_doubted AND (
         SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1 FROM (
             SELECT (SELECT picture FROM ad_versions WHERE id = version_id) FROM sightings
             WHERE domain = :domain AND topic = offer_topic AND advertiser_id = advertiser LIMIT 16

@@ -100,7 +100,7 @@ class PendingGroup(NamedTuple):
     """Pending versions whose copy changes are reported in the same way."""
 
     pending: str
-    fetch_id: int
+    check_id: int
     found_at: datetime | None = None
     """When their check ended."""
     news_check: int | None = None
@@ -153,7 +153,7 @@ def read_pending_ids(
     connection: Connection, domain: str, group: PendingGroup, limit: int
 ) -> list[int]:
     """Return up to `limit` version IDs of a group, the earliest first."""
-    only_check = None if group.pending in {"past", "corrected"} else group.fetch_id
+    only_check = None if group.pending in {"past", "corrected"} else group.check_id
     parameters = group._asdict() | {"domain": domain, "only_check": only_check, "most": limit}
     return list(connection.scalars(_SELECT_VERSION_IDS, parameters))
 

@@ -129,7 +129,7 @@ FROM pg_settings WHERE name = 'idle_in_transaction_session_timeout' AND setting 
 class ReportingMode(NamedTuple):
     """How to report a version's changes: the check to credit, and the value of `pending`."""
 
-    fetch_id: int
+    check_id: int
     pending: str
 
 
@@ -188,7 +188,7 @@ def record_words(connection: Connection, domain: str, ads: Sequence[NewWords]) -
                 connection.execute(_MARK_REPLACED, {"id": row.version_id, "day": ad.seen_on})
             versions.append(
                 {"advertiser_id": ad.advertiser_id, "creative_id": ad.creative_id, **columns}
-                | reporting._asdict()
+                | {"fetch_id": reporting.check_id, "pending": reporting.pending}
                 | {"edited_on": edited_on, "replaced_on": preview.until}
                 | {"picture": None if preview.picture is None else f"\\x{preview.picture.hex()}"}
             )

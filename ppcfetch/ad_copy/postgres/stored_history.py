@@ -198,8 +198,8 @@ class StoredHistory:
         event_phrases = self._load_event_phrases(
             event
             for event in events
-            if not event.move.wording
-            or not alike_ids.isdisjoint((event.move.phrase_id, event.move.old_phrase_id))
+            if not event.change.wording
+            or not alike_ids.isdisjoint((event.change.phrase_id, event.change.old_phrase_id))
         )
         # Load the ads of those events and similar phrases, then the events of the added topics.
         similar = [self.phrases[phrase_id] for phrase_id in similar_ids]
@@ -247,7 +247,7 @@ class StoredHistory:
         ids = {
             key
             for event in events
-            for key in (event.move.phrase_id, event.move.old_phrase_id)
+            for key in (event.change.phrase_id, event.change.old_phrase_id)
             if key
         }
         self._load_phrases(ids)

@@ -18,11 +18,11 @@ from ppcfetch.archive.rate_limit.polite import DATABASE_DOWN_DELAY, PoliteRateLi
 from ppcfetch.archive.rate_limit.shared import ZERO_DELAY
 from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.errors import (
+    AgreementNeeded,
     AllowanceUsed,
     DatabaseUnavailable,
     HourlyLimitReached,
     KeyRefused,
-    NeedsConsent,
     ProviderRefused,
     Retryable,
 )
@@ -49,7 +49,7 @@ class BilledRateLimiter(PoliteRateLimiter):
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failed call. A provider's refusal causes no cooldown; the job queues again."""
-        if isinstance(error, NeedsConsent | AllowanceUsed):
+        if isinstance(error, AgreementNeeded | AllowanceUsed):
             return None  # our own spending limits say nothing about the connection
         if not isinstance(error, ProviderRefused):
             return super().failed(permit, error)

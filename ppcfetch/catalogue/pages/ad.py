@@ -108,9 +108,9 @@ class AdPage:
 def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdPage:
     """Load everything that an ad's page shows. Raises: NotFound."""
     records = read_ad_records(connection, advertiser_id, creative_id)
-    newest = max(records, key=lambda record: record.last_fetch_id)
+    newest = max(records, key=lambda record: record.last_check_id)
     check_ids = {
-        check_id for record in records for check_id in (record.first_fetch_id, record.last_fetch_id)
+        check_id for record in records for check_id in (record.first_check_id, record.last_check_id)
     }
     key = {"advertiser": advertiser_id, "creative": creative_id, "domain": newest.domain.name}
     details_row = connection.execute(_SELECT_DETAILS, key).one()

@@ -77,7 +77,7 @@ class CheckTask:
     - `handover` and `resumed` divide the pages between two users; see `postgres.handover`.
     """
 
-    fetch_id: int
+    check_id: int
     domain: DomainName
     is_unconfirmed: bool = False
     """Whether it is the domain's first check, and nobody has chosen to read all of it."""
@@ -91,7 +91,7 @@ class CheckTask:
         """Return the task that `to_json` made. Raises: KeyError, TypeError, InvalidDomain."""
         return cls(
             domain=DomainName(stored["domain"]),
-            fetch_id=int(stored["fetch"]),
+            check_id=int(stored["fetch"]),
             is_unconfirmed="unconfirmed" in stored,
             max_pages=stored.get("max_pages"),
             is_newest_page="newest_page" in stored,
@@ -99,7 +99,7 @@ class CheckTask:
 
     def to_json(self) -> dict[str, Any]:
         """Return the task as JSON for the job queue, omitting default values."""
-        stored: dict[str, Any] = {"fetch": self.fetch_id, "domain": self.domain.name}
+        stored: dict[str, Any] = {"fetch": self.check_id, "domain": self.domain.name}
         if self.max_pages:
             stored["max_pages"] = self.max_pages
         if self.is_newest_page:

@@ -39,7 +39,7 @@ class DomainSize:
 
     now: datetime
     ordinary: int = DEFAULT_SEARCH_CEILING
-    """The default ceiling: the searches that a check may use without anybody's consent."""
+    """The default ceiling: the searches that a check may use without anybody's agreement."""
     mark: datetime | None = None
     """The high-water mark."""
     walked_at: datetime | None = None
@@ -78,7 +78,7 @@ class CheckCost:
     estimate: int
     ceiling: int
     ordinary: int
-    """The default ceiling, which needs no consent. `ceiling` applies once a user has agreed."""
+    """The default ceiling, which needs no agreement. `ceiling` applies once a user has agreed."""
     unattended: int
     """The ceiling if no user can be prompted: in the schedule, the API and commands."""
     is_known: bool = True

@@ -49,7 +49,7 @@ class CheckRequest:
     force: bool = False
     """Whether to check the domain even if it is fresh."""
     limits: CheckLimits = field(default_factory=CheckLimits)
-    gives_consent: bool | None = None
+    agrees_to_cost: bool | None = None
     """Whether to continue a check stopped at its spending limit; None: only if that is free."""
     accepts: int | None = None
     """The maximum cost, in billed searches, that the user was shown."""
@@ -84,11 +84,11 @@ class Checks(Protocol):
         """
         ...
 
-    def get(self, fetch_id: int) -> Check:
+    def get(self, check_id: int) -> Check:
         """Return a check. Raises: NotFound."""
         ...
 
-    def cancel(self, fetch_id: int) -> bool:
+    def cancel(self, check_id: int) -> bool:
         """End an active check now, and keep what was read; return False if it was not active."""
         ...
 

@@ -42,7 +42,7 @@ class NewPayer:
 class SharedCheck:
     """One check, with everybody who has requested it and the accounts that are charged for it."""
 
-    fetch_id: int
+    check_id: int
     job_id: int
     queued_by: str | None
     """The background requester that queued the check, or None if a user did."""

@@ -30,9 +30,9 @@ class AdRow:
     """
 
     ad: Ad
-    first_fetch_id: int
-    last_fetch_id: int
-    changed_fetch_id: int | None = None
+    first_check_id: int
+    last_check_id: int
+    changed_check_id: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,9 +102,9 @@ class PageChanges:
             self.found += 1
             self.new += 1
         else:
-            if before.last_fetch_id != after.last_fetch_id:
+            if before.last_check_id != after.last_check_id:
                 self.found += 1
-            if before.changed_fetch_id != after.changed_fetch_id:
+            if before.changed_check_id != after.changed_check_id:
                 self.changed += 1
             self._adjust_counters(before.ad, -1)
         self._adjust_counters(ad, 1)
@@ -173,18 +173,18 @@ def _has_less_detail(preview: Preview, stored: Preview) -> bool:
 
 def _updated_row(before: AdRow | None, ad: Ad, check_id: int) -> AdRow:
     if before is None:
-        return AdRow(ad, first_fetch_id=check_id, last_fetch_id=check_id)
+        return AdRow(ad, first_check_id=check_id, last_check_id=check_id)
     new = merge_ad(before.ad, ad)
     old = before.ad
     if old.preview == Preview(new.preview.kind, new.preview.url):  # Learning its size is no change.
         old = replace(old, preview=new.preview)
     # An ad that is new in this check does not count as changed as well.
-    changed = before.first_fetch_id != check_id and _compared_fields(new) != _compared_fields(old)
+    changed = before.first_check_id != check_id and _compared_fields(new) != _compared_fields(old)
     return AdRow(
         new,
-        first_fetch_id=before.first_fetch_id,
-        last_fetch_id=check_id,
-        changed_fetch_id=check_id if changed else before.changed_fetch_id,
+        first_check_id=before.first_check_id,
+        last_check_id=check_id,
+        changed_check_id=check_id if changed else before.changed_check_id,
     )
 
 

@@ -34,11 +34,11 @@ from ppcfetch.checks.paging.next_step import (
 )
 from ppcfetch.checks.paging.notes import RequestTimes
 from ppcfetch.errors import (
+    AgreementNeeded,
     ArchiveChanged,
     ArchiveThrottled,
     ArchiveUnavailable,
     InvalidDomain,
-    NeedsConsent,
     NoPermit,
     NotYet,
     Permanent,
@@ -109,7 +109,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
 
     - `max_wait` is the longest wait in this thread; for longer waits the job is postponed.
     - `first_check_limit` is the number of pages after which a domain's first check stops for
-      consent.
+      agreement.
     - `meter` limits billed requests. It replaces all page limits except `is_newest_page`.
     - `provider` is the paid service that reads the archive for us, if any.
     - `read_history` gives the database's time, the ads found so far, and earlier checks' results.
@@ -171,7 +171,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
 
 
 def _page_limit(task: CheckTask, first_check_limit: int | None, *, is_billed: bool) -> int | None:
-    """Return after how many pages a check stops for consent; None for no limit."""
+    """Return after how many pages a check stops for agreement; None for no limit."""
     if task.is_newest_page:
         return 1
     if is_billed:  # The meter enforces the ceiling instead.
@@ -210,7 +210,7 @@ def _send_request(
     except NoPermit:
         # Pass the checkpoint along, because a restart from the first page has not been stored yet.
         raise NoPermit(state.checkpoint.to_json()) from None
-    except NeedsConsent:
+    except AgreementNeeded:
         if state.checkpoint.is_held_up and state.checkpoint.lap:
             return None
         raise
@@ -251,9 +251,9 @@ def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bo
 
 
 def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None) -> None:
-    """Raise NeedsConsent if the job has read `max_pages` and its first pass is unfinished."""
+    """Raise AgreementNeeded if the job has read `max_pages` and its first pass is unfinished."""
     is_first_pass = checkpoint.lap == 0
     has_more = is_first_pass and checkpoint.cursor is not None and not checkpoint.is_repeat
     if has_more and max_pages is not None and job.pages >= max_pages:
         message = "there are many more ads: the rest is read when somebody asks for it"
-        raise NeedsConsent(message)
+        raise AgreementNeeded(message)

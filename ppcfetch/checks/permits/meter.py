@@ -24,11 +24,11 @@ from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS, read_allow
 from ppcfetch.checks.permits.permit_queue import is_automatic
 from ppcfetch.checks.permits.rule import user_of
 from ppcfetch.errors import (
+    AgreementNeeded,
     AllowanceUsed,
     CeilingReached,
     DatabaseUnavailable,
     LeaseLost,
-    NeedsConsent,
     PlanUsedUp,
     WaitReason,
 )
@@ -93,7 +93,7 @@ class Meter:
     def pay(self, searches: int) -> Callable[[], None]:
         """Count a request that is about to be sent; return a function that refunds it.
 
-        Raises: NeedsConsent or CeilingReached at the job's ceiling; AllowanceUsed, PlanUsedUp,
+        Raises: AgreementNeeded or CeilingReached at the job's ceiling; AllowanceUsed, PlanUsedUp,
         LeaseLost, DatabaseUnavailable.
         """
         job = _CHARGED_JOB.get()
@@ -119,7 +119,9 @@ class Meter:
         if row.searches + searches > ceiling:
             message = f"it has used the {ceiling:,} searches that it may"
             if job.kind == CHECK_JOB:
-                raise NeedsConsent(f"{message}: the rest is read when somebody agrees to its price")
+                raise AgreementNeeded(
+                    f"{message}: the rest is read when somebody agrees to its price"
+                )
             raise CeilingReached(f"{message}: an operator's retry allows as many again")
         connection.execute(_LOCK_QUOTA)
         # Enforce the payer's own limits, unless the provider allows nobody to search now

@@ -15,7 +15,7 @@ from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.impact import has_little_impact, impact_of
 from ppcfetch.news.grouping.stories import assign_change_ids, join_steps
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 
 
 def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
@@ -23,10 +23,10 @@ def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
     change_ids = assign_change_ids(events)
     groups = defaultdict[Hashable, list[Event]](list)
     for event in join_steps(_without_redundant_spreads(events)):
-        if event.move is None or event.parts:
+        if event.copy_change is None or event.parts:
             yield event
         else:
-            key = _same_change_key(event, event.move, change_ids)
+            key = _same_change_key(event, event.copy_change, change_ids)
             groups[event.domain.name, event.is_owners, key].append(event)
     for group in groups.values():
         yield _as_one_row(group) if len(group) > 1 else group[0]
@@ -46,21 +46,21 @@ def fold_price_feeds(rows: Iterable[Event]) -> Iterator[Event]:
     """Yield the rows, summarising a domain's price changes of little impact if there are many."""
     feeds = defaultdict[tuple[str, bool], list[Event]](list)
     for row in rows:
-        if row.move and row.move.changes_price and has_little_impact(row):
+        if row.copy_change and row.copy_change.changes_price and has_little_impact(row):
             feeds[row.domain.name, row.is_owners].append(row)
         else:
             yield row
     for group in feeds.values():
         members = (event for row in group for event in row.members)
         changes = biggest_first(
-            event for event in members if event.move and event.move.changes_price
+            event for event in members if event.copy_change and event.copy_change.changes_price
         )
-        biggest = changes[0].move
+        biggest = changes[0].copy_change
         # `unread` counts further changes that were not loaded, which only a summary can report.
         needs_summary = len(group) >= MANY or any(event.unread for event in changes)
         if biggest and needs_summary:
-            summary = replace(biggest, kind=MoveKind.SMALL_CHANGES, old_phrase_id=None)
-            yield replace(_as_one_row(changes), move=summary)
+            summary = replace(biggest, kind=CopyChangeKind.SMALL_CHANGES, old_phrase_id=None)
+            yield replace(_as_one_row(changes), copy_change=summary)
         else:
             yield from group
 
@@ -69,7 +69,12 @@ def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
     """Yield the events, summarising a domain's minor backfilled phrases (not offers) if many."""
     backfilled = defaultdict[tuple[str, bool], list[Event]](list)
     for event in events:
-        if event.move and event.move.is_minor and not event.is_offer and event.position is None:
+        if (
+            event.copy_change
+            and event.copy_change.is_minor
+            and not event.is_offer
+            and event.position is None
+        ):
             backfilled[event.domain.name, event.is_owners].append(event)
         else:
             yield event
@@ -78,12 +83,14 @@ def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
             yield from group
             continue
         parts = biggest_first(group)
-        first, example = parts[0], parts[0].move
-        summary = example and CopyChange(MoveKind.EARLIER_PHRASES, example.phrase_id, example.topic)
+        first, example = parts[0], parts[0].copy_change
+        summary = example and CopyChange(
+            CopyChangeKind.EARLIER_PHRASES, example.phrase_id, example.topic
+        )
         # An ending is dated a week after its last showing, when no ad may have been running.
         day = max(event.away_since or event.day for event in group)
         yield replace(
-            first, kind=Kind.WORDING_NEW, parts=parts, move=summary, day=day, away_since=None
+            first, kind=Kind.WORDING_NEW, parts=parts, copy_change=summary, day=day, away_since=None
         )
 
 
@@ -92,14 +99,14 @@ def without_doubted_parts(row: Event) -> Event:
     confirmed = [part for part in row.parts if not part.is_doubted]
     if row.is_doubted or len(confirmed) == len(row.parts):
         return row
-    return replace(_as_one_row(confirmed), move=row.move)
+    return replace(_as_one_row(confirmed), copy_change=row.copy_change)
 
 
 def biggest_first(events: Iterable[Event]) -> list[Event]:
     """Sort copy changes with the best to quote first: not minor, confirmed, of the most impact."""
 
     def sort_key(event: Event) -> tuple[bool, bool, float, int, int]:
-        is_minor = event.move is not None and event.move.is_minor
+        is_minor = event.copy_change is not None and event.copy_change.is_minor
         return is_minor, event.is_doubted, -impact_of(event), -event.ads, event.id
 
     return sorted(events, key=sort_key)
@@ -107,20 +114,25 @@ def biggest_first(events: Iterable[Event]) -> list[Event]:
 
 def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
     """Drop "offer is in more ads" events within a week of the offer's row, which has those ads."""
-    if not any(event.move and event.move.kind is MoveKind.OFFER_SPREAD for event in events):
+    if not any(
+        event.copy_change and event.copy_change.kind is CopyChangeKind.OFFER_SPREAD
+        for event in events
+    ):
         return events
     # When each offer (`topic`) began or changed. Endings and non-offers have no `level`.
     start_days = {
-        (event.domain, event.move.topic): event.day
+        (event.domain, event.copy_change.topic): event.day
         for event in events
-        if event.move and event.move.level and event.move.kind is not MoveKind.OFFER_SPREAD
+        if event.copy_change
+        and event.copy_change.level
+        and event.copy_change.kind is not CopyChangeKind.OFFER_SPREAD
         if not has_little_impact(event)
     }
 
     def is_redundant(event: Event) -> bool:
-        if event.move is None or event.move.kind is not MoveKind.OFFER_SPREAD:
+        if event.copy_change is None or event.copy_change.kind is not CopyChangeKind.OFFER_SPREAD:
             return False
-        start_day = start_days.get((event.domain, event.move.topic), date.min)
+        start_day = start_days.get((event.domain, event.copy_change.topic), date.min)
         return abs(event.day - start_day) <= RECENT_PERIOD
 
     return [event for event in events if not is_redundant(event)]

@@ -10,7 +10,7 @@ from ppcfetch.ad_copy.copy_changes import MIN_IMPACT, copy_change_impact
 from ppcfetch.ad_volume.thresholds import MIN_LAUNCH_ADS
 from ppcfetch.ad_volume.volume_changes import VolumeChange
 from ppcfetch.news.event import Event
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 _TYPICAL_CHANGE_ADS = 20
 """A volume change of this many ads has the size of its kind. The largest approach twice that."""
@@ -20,22 +20,22 @@ _ENDED_STOP_FACTOR = 0.2
 
 def impact_of(row: Event) -> float:
     """Return the impact of an event or a row; 0 if it is neither a copy nor a volume change."""
-    if row.act:
-        return max([_volume_change_impact(row, row.act), *map(impact_of, row.under)])
-    if row.move is None:
+    if row.volume_change:
+        return max([_volume_change_impact(row, row.volume_change), *map(impact_of, row.under)])
+    if row.copy_change is None:
         return 0
-    if row.move.kind is MoveKind.SMALL_CHANGES:
+    if row.copy_change.kind is CopyChangeKind.SMALL_CHANGES:
         return row.news_kind.size * abs(sum(map(_signed_impact, row.parts)))
     if row.parts:
         return sum(map(impact_of, row.parts))
     if row.steps:
         return max(map(impact_of, row.steps))
-    return copy_change_impact(row.move, row.ads, row.read_ads)
+    return copy_change_impact(row.copy_change, row.ads, row.read_ads)
 
 
 def has_little_impact(row: Event) -> bool:
     """Return whether a row of copy changes is too small to highlight, like a cent off a price."""
-    return row.move is not None and impact_of(row) < MIN_IMPACT
+    return row.copy_change is not None and impact_of(row) < MIN_IMPACT
 
 
 def _volume_change_impact(event: Event, change: VolumeChange) -> float:
@@ -46,5 +46,5 @@ def _volume_change_impact(event: Event, change: VolumeChange) -> float:
 
 def _signed_impact(change: Event) -> float:
     """Return the impact, negated for a price rise, so that a product feed's changes cancel out."""
-    sign = 1 if change.move and change.move.is_lower else -1
+    sign = 1 if change.copy_change and change.copy_change.is_lower else -1
     return sign * impact_of(change) + change.unloaded_net_impact

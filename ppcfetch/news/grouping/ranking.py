@@ -32,7 +32,7 @@ from ppcfetch.news.grouping.volume_rows import (
     nest_copy_changes,
     without_launching_accounts,
 )
-from ppcfetch.news_kinds import Kind, MoveKind, Weight
+from ppcfetch.news_kinds import CopyChangeKind, Kind, Weight
 from ppcfetch.verdicts import Verdict
 
 _Key = TypeVar("_Key", bound=Hashable)
@@ -57,7 +57,7 @@ def weigh(event: Event) -> Weight:
         return max(Weight.OTHER, event.news_kind.weight)
     if event.verdict is None and event.kind is Kind.ADVERTISER_ACTIVE:
         return Weight.UNREVIEWED_ADVERTISER
-    if event.is_offer and event.kind is Kind.WORDING_NEW and event.move is None:
+    if event.is_offer and event.kind is Kind.WORDING_NEW and event.copy_change is None:
         return Weight.NEW_OFFER
     # Of an offer's successive `steps`, the most urgent one counts.
     return min(step.news_kind.weight for step in event.steps or (event,))
@@ -69,9 +69,9 @@ def is_minor(event: Event) -> bool:
         return False
     if event.is_known and all(member.is_known for member in (*event.members, *event.under)):
         return True
-    if event.move is None:
+    if event.copy_change is None:
         return _is_account_reshuffle(event)
-    return event.move.is_minor or not event.is_owners or has_little_impact(event)
+    return event.copy_change.is_minor or not event.is_owners or has_little_impact(event)
 
 
 def is_pause_or_return(event: Event) -> bool:
@@ -85,13 +85,13 @@ def is_pause_or_return(event: Event) -> bool:
 
 def is_price_feed(event: Event) -> bool:
     """Return whether a row summarises many small price changes, as from a product feed."""
-    return event.move is not None and event.move.kind is MoveKind.SMALL_CHANGES
+    return event.copy_change is not None and event.copy_change.kind is CopyChangeKind.SMALL_CHANGES
 
 
 def is_summary(event: Event) -> bool:
     """Return whether a row summarises many copy changes, and quotes one only as an example."""
     return is_price_feed(event) or (
-        event.move is not None and event.move.kind is MoveKind.EARLIER_PHRASES
+        event.copy_change is not None and event.copy_change.kind is CopyChangeKind.EARLIER_PHRASES
     )
 
 
@@ -119,7 +119,7 @@ def with_clients(events: Iterable[Event], rivals: Collection[DomainName]) -> lis
 
 
 def _needs_attention(event: Event) -> bool:
-    if event.move:
+    if event.copy_change:
         return False
     is_unreviewed = weigh(event) is Weight.UNREVIEWED_ADVERTISER
     return is_warning(event) or (is_unreviewed and not event.domain.advertiser_id)
@@ -141,7 +141,7 @@ def rank(events: Iterable[Event]) -> list[Event]:
 def _rank_key(event: Event) -> tuple[object, ...]:
     weight = weigh(event)
     weight_class, is_last_in_class = _tier(event, weight)
-    is_unconfirmed = event.is_doubted and event.move is not None
+    is_unconfirmed = event.is_doubted and event.copy_change is not None
     is_newcomer = event.kind is Kind.ADVERTISER_ACTIVE and event.away_since is None
     is_ranked_by_day = is_newcomer and weight is Weight.SOMEBODY_ELSE
     newest_first = -event.day.toordinal()
@@ -178,7 +178,7 @@ def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[Event]
     new_ad_rows, rows = _fold_new_ads(_fold_takedown_ends(events))
     rows = list(fold_earlier_phrases(rows))
     if not folds_changes:
-        rows = [row for row in rows if row.move or not _is_explained(row)]
+        rows = [row for row in rows if row.copy_change or not _is_explained(row)]
         return rank(rows + new_ad_rows)
     rows = list(fold_wordings(fold_stops(rows)))
     rows = list(fold_price_feeds(nest_copy_changes(rows)))
@@ -233,7 +233,9 @@ def group_events(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[
 
 
 def _is_major(event: Event) -> bool:
-    return bool(event.act or event.move) and not (is_minor(event) or event.is_only_listed)
+    return bool(event.volume_change or event.copy_change) and not (
+        is_minor(event) or event.is_only_listed
+    )
 
 
 def _is_explained(row: Event) -> bool:
@@ -286,7 +288,7 @@ def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
 
 def _fold_takedown_ends(events: Iterable[Event]) -> Iterator[Event]:
     """Yield the events, folding advertisers that return after a takedown into its end event."""
-    by_check = group_events(events, lambda event: (event.domain.name, event.fetch_id))
+    by_check = group_events(events, lambda event: (event.domain.name, event.check_id))
     for check_events in by_check.values():
         end = next((event for event in check_events if event.ends_takedown), None)
         if end is None:
@@ -342,7 +344,7 @@ def _is_counted_in(arrival: Event, new_ads: Event) -> bool:
     """
     if arrival.position is None:
         return new_ads.day == arrival.day
-    return new_ads.fetch_id <= arrival.fetch_id and new_ads.day >= arrival.day
+    return new_ads.check_id <= arrival.check_id and new_ads.day >= arrival.day
 
 
 def _shares_row(arrival: Event, new_ads: Event) -> bool:
@@ -351,7 +353,7 @@ def _shares_row(arrival: Event, new_ads: Event) -> bool:
     Later ads join only if the advertiser is a warning, or is unreviewed at a client.
     """
     is_outsider = is_warning(arrival) or (arrival.concerns_client and arrival.position is not None)
-    is_later = new_ads.day >= arrival.day or new_ads.fetch_id > arrival.fetch_id
+    is_later = new_ads.day >= arrival.day or new_ads.check_id > arrival.check_id
     return _is_counted_in(arrival, new_ads) or (is_outsider and is_later)
 
 

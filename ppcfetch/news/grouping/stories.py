@@ -12,9 +12,9 @@ from itertools import pairwise
 from ppcfetch.ad_copy.copy_changes import REPLACING_KINDS, CopyChange
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.news.event import Event
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
-CUTS = frozenset({MoveKind.PRICE_CUT, MoveKind.LOWER_PRICE})
+CUTS = frozenset({CopyChangeKind.PRICE_CUT, CopyChangeKind.LOWER_PRICE})
 
 
 def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
@@ -23,12 +23,17 @@ def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
     Events between the same two amounts share a change ID if each is within a week of the last.
     """
     change_ids, latest_by_amounts = dict[int, int](), dict[Hashable, Event]()
-    copy_changes = [event for event in events if event.move]
+    copy_changes = [event for event in events if event.copy_change]
     for event in sorted(copy_changes, key=lambda event: (event.day, event.id)):
         # Only a copy change that says something about an amount has a `level`.
-        if not (event.move and event.move.old_topic and event.move.level):
+        if not (event.copy_change and event.copy_change.old_topic and event.copy_change.level):
             continue
-        key = event.domain.name, event.is_owners, event.move.old_topic, event.move.topic
+        key = (
+            event.domain.name,
+            event.is_owners,
+            event.copy_change.old_topic,
+            event.copy_change.topic,
+        )
         previous = latest_by_amounts.get(key)
         if previous and event.day - previous.day <= RECENT_PERIOD:
             change_ids[event.id] = change_ids[previous.id]
@@ -45,7 +50,7 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
     """
     steps = []
     for event in events:
-        if event.move and _may_be_step(event, event.move):
+        if event.copy_change and _may_be_step(event, event.copy_change):
             steps.append(event)
         else:
             yield event
@@ -58,8 +63,8 @@ def _split_into_stories(steps: list[Event]) -> list[list[Event]]:
     change_ids = assign_change_ids(steps)
     wordings_by_change = defaultdict[int, set[int]](set)
     for step in steps:
-        if step.move and step.id in change_ids:
-            wordings_by_change[change_ids[step.id]].add(step.move.wording)
+        if step.copy_change and step.id in change_ids:
+            wordings_by_change[change_ids[step.id]].add(step.copy_change.wording)
     wordings = {step_id: wordings_by_change[change] for step_id, change in change_ids.items()}
 
     stories = []
@@ -82,7 +87,7 @@ def chain_copy_changes(events: Iterable[Event]) -> list[list[Event]]:
     chains: list[list[Event]] = []
     open_chains: dict[tuple[str, str | None, int, int | None], list[Event]] = {}
     for event in sorted(events, key=lambda event: (event.day, event.id)):
-        change = event.move
+        change = event.copy_change
         if change is None:
             continue
         wording_key = event.domain.name, event.advertiser_id, change.wording
@@ -100,14 +105,16 @@ def chain_copy_changes(events: Iterable[Event]) -> list[list[Event]]:
 
 def _may_be_step(event: Event, change: CopyChange) -> bool:
     """Return False for minor copy changes, possible misreadings, and offers that only spread."""
-    is_unclear = event.is_doubted and change.kind is MoveKind.OFFER_CHANGED
-    return not (change.is_minor or is_unclear or change.kind is MoveKind.OFFER_SPREAD)
+    is_unclear = event.is_doubted and change.kind is CopyChangeKind.OFFER_CHANGED
+    return not (change.is_minor or is_unclear or change.kind is CopyChangeKind.OFFER_SPREAD)
 
 
 def _build_story(steps: list[Event]) -> Event:
     """Return a story's row, led by its first step, or by the change that follows a new offer."""
     first, second, *_later = steps
-    is_new_offer = first.move and not (first.move.old_topic or first.move.kind in REPLACING_KINDS)
+    is_new_offer = first.copy_change and not (
+        first.copy_change.old_topic or first.copy_change.kind in REPLACING_KINDS
+    )
     return replace(
         second if is_new_offer and not second.away_since else first,
         steps=steps,

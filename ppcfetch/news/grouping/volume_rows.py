@@ -17,7 +17,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.copy_rows import biggest_first
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 from ppcfetch.verdicts import Verdict
 
 _TAKEDOWN_LOOKBACK = timedelta(days=14)
@@ -31,7 +31,7 @@ class NestingWindow:
     The SQL of `queries.biggest_changes` reads these fields by name, from JSON.
     """
 
-    act_id: int
+    parent_id: int
     first: date
     last: date
     of_endings: bool
@@ -41,10 +41,10 @@ class NestingWindow:
 
     def includes(self, event: Event) -> bool:
         """Return whether an event is a copy change that came with the volume change."""
-        change = event.move
+        change = event.copy_change
         if change is None:
             return False
-        if change.old_topic and change.kind is not MoveKind.ALSO_ADVERTISED:
+        if change.old_topic and change.kind is not CopyChangeKind.ALSO_ADVERTISED:
             return False  # A price that replaces another is always separate news.
         if self.only_ads is not None and set(self.only_ads).isdisjoint(event.creative_ids):
             return False
@@ -55,18 +55,20 @@ class NestingWindow:
 
 def is_third_party_volume_change(event: Event) -> bool:
     """Return whether an event is a volume change whose ads are mostly not the domain owner's."""
-    return event.act is not None and not event.is_owners
+    return event.volume_change is not None and not event.is_owners
 
 
 def nesting_window(event: Event) -> NestingWindow | None:
     """Return the window of a takedown, a stop or a volume change of the owner; otherwise None."""
     if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
-        lookback = ARCHIVE_LAG if event.act else _TAKEDOWN_LOOKBACK
+        lookback = ARCHIVE_LAG if event.volume_change else _TAKEDOWN_LOOKBACK
         return NestingWindow(event.id, event.day - lookback, event.day, of_endings=True)
-    if event.act is None or not event.is_owners:
+    if event.volume_change is None or not event.is_owners:
         return None
-    first, last = volume_change_dates(event.kind, event.day, event.act)
-    lacks_text_ads = event.act.started and AdFormat.TEXT not in event.act.started
+    first, last = volume_change_dates(event.kind, event.day, event.volume_change)
+    lacks_text_ads = (
+        event.volume_change.started and AdFormat.TEXT not in event.volume_change.started
+    )
     only_ads = event.creative_ids if lacks_text_ads else None
     return NestingWindow(
         event.id, first, last, of_endings=event.kind in FALL_KINDS, only_ads=only_ads
@@ -78,7 +80,7 @@ def without_launching_accounts(events: list[Event]) -> list[Event]:
     launchers = {
         (event.domain, event.advertiser_id)
         for event in events
-        if event.act and event.is_owners and not event.act.before
+        if event.volume_change and event.is_owners and not event.volume_change.before
     }
 
     def has_launched(event: Event) -> bool:
@@ -142,9 +144,9 @@ def nest_copy_changes(rows: Sequence[Event]) -> list[Event]:
     """List new offers and phrases beneath their launch, and ended ones beneath their stop."""
     windows = defaultdict[str, list[NestingWindow]](list)
     for row in rows:
-        if row.move is None:
+        if row.copy_change is None:
             for window in filter(None, map(nesting_window, row.parts or (row,))):
-                windows[row.domain.name].append(replace(window, act_id=row.id))
+                windows[row.domain.name].append(replace(window, parent_id=row.id))
 
     top_level, children = [], defaultdict[int, list[Event]](list)
     for row in rows:
@@ -165,30 +167,30 @@ def _with_children(parent: Event, children: Sequence[Event]) -> Event:
 
 def _find_parent_id(row: Event, windows: Sequence[NestingWindow]) -> int | None:
     """Return the ID of the row to list a row of copy changes beneath, or None."""
-    if not windows or row.move is None or row.move.is_minor or not row.is_owners:
+    if not windows or row.copy_change is None or row.copy_change.is_minor or not row.is_owners:
         return None
-    major = [event for event in row.members if event.move and not event.move.is_minor]
+    major = [event for event in row.members if event.copy_change and not event.copy_change.is_minor]
     # An offer that both began and ended is placed by its beginning.
     deciding = [event for event in major if not event.away_since] or major
-    parent_ids = [window.act_id for window in windows if all(map(window.includes, deciding))]
+    parent_ids = [window.parent_id for window in windows if all(map(window.includes, deciding))]
     return max(parent_ids, default=None)
 
 
 def fold_corrections(events: list[Event]) -> list[Event]:
     """If one check finds that a reported stop was really a cutback, keep only the cutback's row."""
-    corrected = {(event.domain, event.fetch_id) for event in events if event.is_correction}
+    corrected = {(event.domain, event.check_id) for event in events if event.is_correction}
     if not corrected:
         return events
     rows, replaced = [], set()
     for event in events:
-        check = event.domain, event.fetch_id
+        check = event.domain, event.check_id
         if event.kind is Kind.ADS_CUT_BACK and check in corrected:
             rows.append(replace(event, replaces_stop=True))
             replaced.add(check)
         else:
             rows.append(event)
     return [
-        row for row in rows if not (row.is_correction and (row.domain, row.fetch_id) in replaced)
+        row for row in rows if not (row.is_correction and (row.domain, row.check_id) in replaced)
     ]
 
 

@@ -33,7 +33,7 @@ from ppcfetch.news.grouping.volume_rows import NestingWindow, nesting_window
 from ppcfetch.news.queries.owner_advertisers import read_change_advertisers
 from ppcfetch.news.queries.selection import read_events_by_id
 from ppcfetch.news.queries.volume_details import read_stop_days
-from ppcfetch.news_kinds import NEWS, MoveKind, Weight
+from ppcfetch.news_kinds import NEWS, CopyChangeKind, Weight
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 
 # An ending is stored under the day it became known, but belongs to `away_since`, its last showing.
@@ -58,7 +58,7 @@ WHERE advertiser_id IS NOT NULL
 
 # Ranks each domain's *stories*: the changes of one offer, such as a price cut and its end. A result
 # row is either one top story with its event `ids`, or has no `ids` and counts the other stories of
-# one section, volume change (`act_id`) and kind. `IS NOT false` lets NULL pass. `OFFSET 0` stops
+# one section, volume change (`parent_id`) and kind. `IS NOT false` lets NULL pass. `OFFSET 0` stops
 # the planner from inlining, and thus repeating, the expressions of a CTE.
 _SELECT_BIGGEST_CHANGES = text(f"""
 SELECT name AS domain, chosen.*
@@ -96,14 +96,14 @@ CROSS JOIN LATERAL (
                 WHEN kind = ANY(CAST(:capped AS text[])) THEN least(fixed_size, size)
                 ELSE least(1, coalesce(size, fixed_size)) END AS impact,
             -- The volume change or takedown in whose days the copy change falls.
-            CASE WHEN old_topic IS NULL OR kind = '{MoveKind.ALSO_ADVERTISED}' THEN (
-                SELECT max(act_id) FROM jsonb_to_recordset(windows) AS days (
-                    act_id bigint, of_endings boolean, first date, last date, only_ads text[]
+            CASE WHEN old_topic IS NULL OR kind = '{CopyChangeKind.ALSO_ADVERTISED}' THEN (
+                SELECT max(parent_id) FROM jsonb_to_recordset(windows) AS days (
+                    parent_id bigint, of_endings boolean, first date, last date, only_ads text[]
                 )
                 WHERE of_endings = (away_since IS NOT NULL)
                     AND coalesce(away_since, day) BETWEEN first AND last
                     AND creative_ids && only_ads IS NOT false
-            ) END AS act_id
+            ) END AS parent_id
         FROM copy_changes,
             LATERAL (SELECT CAST(CAST(:sizes AS jsonb) -> kind AS float) AS fixed_size) defaults
         WHERE kind = ANY(CAST(:major AS text[])) OR family IS NOT NULL AND old_topic IS NULL
@@ -140,25 +140,25 @@ CROSS JOIN LATERAL (
             bool_and(changes_price AND is_small) AS is_small,
             sum(CASE WHEN NOT changes_price THEN 0 WHEN is_lower THEN impact ELSE -impact END)
                 AS fall,  -- The impact of the price cuts minus that of the rises.
-            CASE WHEN bool_and(away_since IS NOT NULL) THEN max(act_id)
-                WHEN bool_and(act_id IS NOT NULL) FILTER (WHERE away_since IS NULL AND is_major)
-                THEN max(act_id) FILTER (WHERE away_since IS NULL) END AS act_id
+            CASE WHEN bool_and(away_since IS NOT NULL) THEN max(parent_id)
+                WHEN bool_and(parent_id IS NOT NULL) FILTER (WHERE away_since IS NULL AND is_major)
+                THEN max(parent_id) FILTER (WHERE away_since IS NULL) END AS parent_id
         FROM steps GROUP BY story HAVING bool_or(is_major)
     ), placed AS (  -- Marks the top stories of each section.
         SELECT *, row_number() OVER (
-            PARTITION BY act_id, section ORDER BY is_doubted, impact DESC, ads DESC, day DESC, id
+            PARTITION BY parent_id, section ORDER BY is_doubted, impact DESC, ads DESC, day DESC, id
         ) <= CASE section WHEN 'own' THEN :of_each WHEN 'feed' THEN :of_feed
             WHEN 'under' THEN {MAX_EXPANDED} ELSE 0 END AS is_top
         FROM stories, LATERAL (
             -- A story goes under a volume change, in its own row, among the many price changes of a
             -- product feed, or is dropped as minor.
-            SELECT CASE WHEN act_id IS NOT NULL THEN 'under'
+            SELECT CASE WHEN parent_id IS NOT NULL THEN 'under'
                 WHEN impact >= {MIN_IMPACT} OR :of_any_reach AND NOT is_small THEN 'own'
                 WHEN changes > 0 THEN 'feed' ELSE 'minor' END COLLATE "C" AS section
         ) sorted
-        WHERE act_id IS DISTINCT FROM 0  -- The ID 0 hides the endings that a stop explains.
+        WHERE parent_id IS DISTINCT FROM 0  -- The ID 0 hides the endings that a stop explains.
     )
-    SELECT section, act_id, kind, CASE WHEN is_top THEN ids END AS ids, count(*) AS stories,
+    SELECT section, parent_id, kind, CASE WHEN is_top THEN ids END AS ids, count(*) AS stories,
         CAST(sum(changes) AS bigint) AS changes, sum(fall) AS fall
     FROM placed WHERE section <> 'minor' GROUP BY 1, 2, 3, 4
 ) chosen
@@ -215,7 +215,7 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     unloaded_by_kind, unloaded_by_parent = Counter[tuple[str, str]](), Counter[int]()
     for row in rows:
         if not row.ids and row.section == "under":
-            unloaded_by_parent[row.act_id] += row.stories
+            unloaded_by_parent[row.parent_id] += row.stories
         elif not row.ids and row.section == "own":
             unloaded_by_kind[row.domain, row.kind] += row.stories
     parents = [
@@ -235,7 +235,9 @@ def _with_feed_totals(loaded: Sequence[Event], feed_rows: Sequence[Row[Any]]) ->
     """
     events = {event.id: event for event in loaded}
     in_feeds = (events[event_id] for row in feed_rows for event_id in row.ids or ())
-    changes = biggest_first(event for event in in_feeds if event.move and event.move.changes_price)
+    changes = biggest_first(
+        event for event in in_feeds if event.copy_change and event.copy_change.changes_price
+    )
     example_ids = {event.domain.name: event.id for event in reversed(changes)}
     for row in feed_rows:
         if not row.ids:
@@ -282,8 +284,8 @@ def _read_windows(
 def _kind_parameters() -> Mapping[str, object]:
     return {
         # Default sizes, for copy changes without an amount. `capped` kinds never exceed theirs.
-        "sizes": msgspec.json.encode({kind: NEWS[kind].size for kind in MoveKind}).decode(),
-        "major": [kind.value for kind in MoveKind if NEWS[kind].weight < Weight.OTHER],
+        "sizes": msgspec.json.encode({kind: NEWS[kind].size for kind in CopyChangeKind}).decode(),
+        "major": [kind.value for kind in CopyChangeKind if NEWS[kind].weight < Weight.OTHER],
         "capped": list(map(str, CAPPED_KINDS)),
         "of_prices": list(map(str, PRICE_CHANGE_KINDS | UNDIRECTED)),
     }

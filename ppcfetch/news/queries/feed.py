@@ -47,7 +47,7 @@ def into_entries(events: Iterable[Event]) -> list[list[Event]]:
     """Return the ranked events of each entry: the urgent entries first, then the latest."""
     ranked = rank(event for event in events if not event.is_explained)
     entries = group_events(
-        ranked, lambda event: (event.domain.name, event.fetch_id, event.known_at)
+        ranked, lambda event: (event.domain.name, event.check_id, event.known_at)
     )
     latest_first = sorted(entries.values(), key=lambda entry: entry[0].known_at, reverse=True)
 

@@ -105,8 +105,15 @@ def _group_by_change(
             continue
         new = new_by_change.get(change_id, [])
         # A wording that repeats its cut is no follow-up: the price went back up and was cut again.
-        old_wordings = {event.move.wording for event in old if event.move}
-        yield old, [event for event in new if event.move and event.move.wording not in old_wordings]
+        old_wordings = {event.copy_change.wording for event in old if event.copy_change}
+        yield (
+            old,
+            [
+                event
+                for event in new
+                if event.copy_change and event.copy_change.wording not in old_wordings
+            ],
+        )
 
 
 def _is_launch(event: Event) -> bool:
@@ -115,9 +122,9 @@ def _is_launch(event: Event) -> bool:
 
 def _is_late(event: Event) -> bool:
     """Return whether a volume change was reported over two weeks after it became certain."""
-    if event.act is None or event.position is None:
+    if event.volume_change is None or event.position is None:
         return False
-    established = established_on(event.kind, event.day, event.act)
+    established = established_on(event.kind, event.day, event.volume_change)
     return (archive_day(event.known_at) - established).days > CONFIRM_DAYS
 
 
@@ -126,13 +133,18 @@ def _was_announced(launch: Event, updates: Sequence[Event]) -> bool:
     window = nesting_window(launch)
 
     def has_same_ads(update: Event) -> bool:
-        if update.move:
+        if update.copy_change:
             return window is not None and window.includes(update)
-        if update.act and launch.act:
+        if update.volume_change and launch.volume_change:
             # Two volume changes have the same ads if they share a format and their days overlap.
-            shares_format = not update.act.started.keys().isdisjoint(launch.act.started)
+            shares_format = not update.volume_change.started.keys().isdisjoint(
+                launch.volume_change.started
+            )
             days_later = (launch.day - update.day).days
-            return shares_format and -launch.act.days < days_later < update.act.days
+            return (
+                shares_format
+                and -launch.volume_change.days < days_later < update.volume_change.days
+            )
         is_same_week = abs(update.day - launch.day) <= RECENT_PERIOD
         return is_same_week and update.advertiser_id == launch.advertiser_id
 

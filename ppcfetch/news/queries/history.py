@@ -76,13 +76,13 @@ def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date
     if takedowns:
         return takedowns[0]
     recent = _recent_events(list(events), on)
-    major = [event for event in recent if not (event.move and event.move.is_minor)]
+    major = [event for event in recent if not (event.copy_change and event.copy_change.is_minor)]
     # Merge related events, the most important first, and drop unconfirmed amounts.
     ranked = merge(event for event in major if event.kind is not Kind.TAKEN_DOWN)
     ranked = [event for event in ranked if not event.is_doubted]
     # The ID of the check that found the ads to be back. Later checks have higher IDs.
-    return_check_id = max((event.fetch_id for event in ranked if event.ends_takedown), default=0)
-    eligible = (row for row in ranked if row.fetch_id >= return_check_id or is_warning(row))
+    return_check_id = max((event.check_id for event in ranked if event.ends_takedown), default=0)
+    eligible = (row for row in ranked if row.check_id >= return_check_id or is_warning(row))
     # Lower weights are more important. A headline must matter at least as much as a price change.
     return next((event for event in eligible if weigh(event) <= Weight.CHANGED), None)
 
@@ -136,11 +136,11 @@ def describe_wording_limit(previews: int, active: int) -> str:
 
 def _recent_events(events: Sequence[Event], on: date) -> Iterable[Event]:
     """Yield the events recent enough for a headline, but of volume changes only the latest."""
-    last_volume_change = max((event.day for event in events if event.act), default=on)
+    last_volume_change = max((event.day for event in events if event.volume_change), default=on)
     for event in events:
         # Cutbacks and stops qualify for longer, because they take weeks to confirm.
         max_age = ACTIVE_PERIOD if event.kind in FALL_KINDS else MAX_HEADLINE_AGE
-        is_outdated = event.act is not None and event.day < last_volume_change
+        is_outdated = event.volume_change is not None and event.day < last_volume_change
         if on - _news_day(event) < max_age and not is_outdated:
             yield event
 

@@ -9,7 +9,7 @@ from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 # One row per event: the phrases in the earliest version of its first ad that has the message.
 _SELECT_FIRST_VERSIONS = planned_once("""
@@ -31,7 +31,11 @@ WHERE events.id = ANY(CAST(:ids AS bigint[]))
 
 def read_message_quotes(connection: Connection, events: Iterable[Event]) -> Mapping[int, str]:
     """Return the quotation of each new message whose ad is still stored, by event ID."""
-    ids = [event.id for event in events if event.move and event.move.kind is MoveKind.NEW_PHRASE]
+    ids = [
+        event.id
+        for event in events
+        if event.copy_change and event.copy_change.kind is CopyChangeKind.NEW_PHRASE
+    ]
     if not ids:
         return {}
     rows = connection.execute(_SELECT_FIRST_VERSIONS, {"ids": ids}).all()

@@ -53,7 +53,7 @@ class BiggestEvents:
     """The kinds that are wanted besides copy changes and volume changes."""
 
     # Only report links without a stored page override these defaults.
-    with_acts: bool = True
+    with_volume_changes: bool = True
     with_payers: bool = True
     """Whether to include the volume changes of third-party advertisers."""
     of_any_reach: bool = False
@@ -151,12 +151,12 @@ def _select_biggest(
 ) -> _Selected:
     """Select copy changes last, because those listed beneath a volume change need no rows."""
     row_limits, first, last = wanted.max_copy_rows, wanted.first_day, wanted.last_day
-    span = EventFilter(first_day=first, last_day=last, with_move=False)
+    span = EventFilter(first_day=first, last_day=last, with_copy_change=False)
     kinds = set(wanted.kinds) - VOLUME_CHANGE_KINDS
     stored = read_events(
         connection, row_limits, span, viewer, kinds=kinds, summed=True, routine=False
     )
-    if wanted.with_acts:
+    if wanted.with_volume_changes:
         changes = read_volume_changes(connection, row_limits, first, last, viewer=viewer)
         stored += changes if wanted.with_payers else without_third_parties(changes)
     events = [*stored, *extra_events]
@@ -170,7 +170,7 @@ def _select_biggest(
             last,
             viewer,
             of_each=row_limit,
-            with_explained=not wanted.with_acts,
+            with_explained=not wanted.with_volume_changes,
             beside=events,
             of_any_reach=wanted.of_any_reach,
         )
@@ -178,7 +178,7 @@ def _select_biggest(
         unloaded += biggest.further
         changed |= biggest.changed
     # Stops are not shown, so the endings that a stop would explain need their own rows.
-    if not wanted.with_acts:
+    if not wanted.with_volume_changes:
         events = [
             replace(event, is_explained=False) if event.is_explained else event for event in events
         ]

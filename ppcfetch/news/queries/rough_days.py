@@ -58,7 +58,7 @@ def with_rough_days(connection: Connection, events: list[Event]) -> list[Event]:
     quoted_ads = {
         event.id: (event.domain.name, event.advertiser_id or "", event.creative_ids[0])
         for event in events
-        if event.move and event.creative_ids and not event.move.is_inferred
+        if event.copy_change and event.creative_ids and not event.copy_change.is_inferred
     }
     days_by_ad = read_rough_days(connection, set(quoted_ads.values()))
 

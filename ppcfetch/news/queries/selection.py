@@ -119,7 +119,7 @@ _SPAN_CONDITIONS = {
     "first_day": "day >= :first_day",
     "last_day": "day <= :last_day",
     "warned_from": _BEGUN_OR_WARNED_SQL,
-    "with_move": "(move IS NOT NULL) = :with_move",
+    "with_copy_change": "(move IS NOT NULL) = :with_copy_change",
 }
 # The new ads that `EventFilter.counted_from` skips. Arriving advertisers and "somebody else" are
 # exempt, because `ranking.merge` reports their ads by name.
@@ -178,7 +178,7 @@ class EventFilter:
     """Skip new ads before this day, unless their advertiser became active or is somebody else."""
     warned_from: date | None = None
     """Like `first_day`, but also selects the older ads of somebody else that were found since."""
-    with_move: bool | None = None
+    with_copy_change: bool | None = None
     """False excludes copy changes, for callers that load them through `biggest_changes`."""
 
 
@@ -266,10 +266,10 @@ def read_volume_changes(
     """
 
     def is_within(event: Event) -> bool:
-        if event.act is None:
+        if event.volume_change is None:
             return first <= event.day <= last
         happened_on = effective_date(event.kind, event.day)
-        confirmed_on = established_on(event.kind, event.day, event.act)
+        confirmed_on = established_on(event.kind, event.day, event.volume_change)
         if happened_on < first:
             return first <= confirmed_on <= last
         return happened_on <= last
@@ -282,7 +282,11 @@ def read_volume_changes(
 
     def may_open_report(event: Event) -> bool:
         tracked_from = began.get(event.domain.name, date.min)
-        day = lead_day(event.kind, event.day, event.act, tracked_from) if event.act else event.day
+        day = (
+            lead_day(event.kind, event.day, event.volume_change, tracked_from)
+            if event.volume_change
+            else event.day
+        )
         return first <= day <= last
 
     return [replace(event, is_only_listed=not may_open_report(event)) for event in changes]
@@ -331,7 +335,7 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
 
 def _with_opened(connection: Connection, rows: Sequence[Event]) -> list[Event]:
     """Set `opened`, the events that an expanded row lists. These need only their phrases."""
-    events_by_row = [(row.parts if row.move else row.under)[:MAX_EXPANDED] for row in rows]
+    events_by_row = [(row.parts if row.copy_change else row.under)[:MAX_EXPANDED] for row in rows]
     keys = {key for events in events_by_row for event in events for key in _phrase_keys(event)}
     phrases = read_phrases_by_key(connection, keys) if keys else {}
     return [
@@ -341,10 +345,12 @@ def _with_opened(connection: Connection, rows: Sequence[Event]) -> list[Event]:
 
 
 def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Event:
-    if event.move is None:
+    if event.copy_change is None:
         return event
     current = [phrases[key] for key in _phrase_keys(event)]
-    old = [current.pop()] if event.move.old_phrase_id else []  # The old phrase's key is last.
+    old = (
+        [current.pop()] if event.copy_change.old_phrase_id else []
+    )  # The old phrase's key is last.
     return replace(
         event,
         phrase=current[0].excerpt,
@@ -383,7 +389,7 @@ def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: in
 
 def _example_ad_keys(event: Event, max_ads: int) -> list[AdKey]:
     """Return the keys of the ads to load. A volume change needs all, to choose distinct ones."""
-    limit = MAX_AD_IDS if event.act and max_ads else max_ads
+    limit = MAX_AD_IDS if event.volume_change and max_ads else max_ads
     distinct_keys = dict.fromkeys(event.ad_keys)
     return [(event.domain.name, *key) for key in islice(distinct_keys, limit)]
 
@@ -426,9 +432,9 @@ def _build_event(
         return Event(_KINDS_BY_VALUE[kind], names[domain], *fields)
     extra_fields: dict[str, Any]
     if kind in VOLUME_CHANGE_KINDS:
-        extra_fields = {"act": _VOLUME_CHANGE_DECODER.decode(row[_PAYLOAD])}
+        extra_fields = {"volume_change": _VOLUME_CHANGE_DECODER.decode(row[_PAYLOAD])}
     else:
-        extra_fields = {"move": _COPY_CHANGE_DECODER.decode(row[_PAYLOAD])}
+        extra_fields = {"copy_change": _COPY_CHANGE_DECODER.decode(row[_PAYLOAD])}
         owner = owners.get(key)
         if owner and owner.is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
             extra_fields |= {"payer": owner.name, "may_be_reseller": owner.may_be_reseller}
@@ -439,10 +445,14 @@ def _build_event(
 
 def _phrase_keys(event: Event) -> list[tuple[str, int]]:
     """Return the keys of an event's phrase, of its first variants, and of its old phrase."""
-    if event.move is None:
+    if event.copy_change is None:
         return []
-    changes = [part.move for part in (event.parts or [event])[: _MAX_VARIANTS + 1] if part.move]
-    ids = [*(change.phrase_id for change in changes), event.move.old_phrase_id]
+    changes = [
+        part.copy_change
+        for part in (event.parts or [event])[: _MAX_VARIANTS + 1]
+        if part.copy_change
+    ]
+    ids = [*(change.phrase_id for change in changes), event.copy_change.old_phrase_id]
     return [(event.domain.name, phrase_id) for phrase_id in ids if phrase_id]
 
 

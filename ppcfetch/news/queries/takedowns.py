@@ -46,7 +46,7 @@ def read_takedowns(connection: Connection, domains: Iterable[DomainName | str]) 
             row.known_at,
             id=row.id,
             position=row.position,
-            fetch_id=row.fetch_id,
+            check_id=row.fetch_id,
             ads=row.ads,
         )
         for row in rows

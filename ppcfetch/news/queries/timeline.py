@@ -119,11 +119,11 @@ def _read_events_and_takedowns(
     """Return a span's events and any ongoing takedown, by ID."""
     events = read_events(connection, [page.domain], span, viewer)
     # Drop the takedowns from before the last check that found the ads to be back.
-    return_check_id = max((event.fetch_id for event in events if event.ends_takedown), default=0)
+    return_check_id = max((event.check_id for event in events if event.ends_takedown), default=0)
     events = [
         event
         for event in events
-        if event.kind is not Kind.TAKEN_DOWN or event.fetch_id >= return_check_id
+        if event.kind is not Kind.TAKEN_DOWN or event.check_id >= return_check_id
     ]
     if page.as_of is not None and page.as_of.taken_down_on is not None:
         events += read_takedowns(connection, [page.domain])

@@ -26,7 +26,7 @@ from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.launch_examples import distinct_ads, shared_words
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 
@@ -60,7 +60,7 @@ def attribute_volume_changes(
     connection: Connection, events: list[Event], viewer: int | None
 ) -> list[Event]:
     """Attribute each volume change that is mostly not the owner's to its largest third party."""
-    changes = [(event.domain.name, event.act) for event in events if event.act]
+    changes = [(event.domain.name, event.volume_change) for event in events if event.volume_change]
     if not changes:
         return events
     keys = {(domain, share.advertiser_id) for domain, change in changes for share in change.shares}
@@ -69,7 +69,9 @@ def attribute_volume_changes(
         verdicts[domain][advertiser] = verdict
 
     def attribute(event: Event) -> Event:
-        account = event.act and main_third_party(event.act.shares, verdicts[event.domain.name])
+        account = event.volume_change and main_third_party(
+            event.volume_change.shares, verdicts[event.domain.name]
+        )
         if not account:
             return event
         return replace(
@@ -160,8 +162,10 @@ def with_explained_messages(connection: Connection, events: list[Event]) -> list
     candidates = [
         event
         for event in events
-        if event.move and event.move.kind is MoveKind.NEW_PHRASE and event.ads >= MIN_LAUNCH_ADS
-        if event.move.share >= 1 - 1 / LAUNCH_GROWTH
+        if event.copy_change
+        and event.copy_change.kind is CopyChangeKind.NEW_PHRASE
+        and event.ads >= MIN_LAUNCH_ADS
+        if event.copy_change.share >= 1 - 1 / LAUNCH_GROWTH
     ]
     if not candidates:
         return events
@@ -178,7 +182,7 @@ def with_explained_messages(connection: Connection, events: list[Event]) -> list
 
 def with_volume_change_details(connection: Connection, events: Sequence[Event]) -> list[Event]:
     """Add what the sentence about each volume change needs. The `shown` ads must be loaded."""
-    domains = list({event.domain.name for event in events if event.act})
+    domains = list({event.domain.name for event in events if event.volume_change})
     rows = connection.execute(_SELECT_STATUS, {"domains": domains}) if domains else ()
     status_by_domain = {domain: status for domain, *status in rows}
 
@@ -195,10 +199,14 @@ def with_volume_change_details(connection: Connection, events: Sequence[Event]) 
             resumed_on=next(later_returns, None) if event.kind is Kind.ADS_STOPPED else None,
         )
 
-    return [add_details(event) if event.act else event for event in events]
+    return [add_details(event) if event.volume_change else event for event in events]
 
 
 def _sampled_fraction(event: Event) -> float:
     """Return the fraction of a volume change's ads that the advertiser of its examples has."""
-    ads = {share.advertiser_id: share.ads for share in event.act.shares} if event.act else {}
+    ads = (
+        {share.advertiser_id: share.ads for share in event.volume_change.shares}
+        if event.volume_change
+        else {}
+    )
     return ads.get(event.advertiser_id or "", 0) / max(sum(ads.values()), 1)

@@ -46,7 +46,7 @@ from ppcfetch.news.sentences.clause import (
 )
 from ppcfetch.news.sentences.line import DOUBT_MARK, EventText, fill_template
 from ppcfetch.news.sentences.volume_changes import change_quoted_in_launch, describe_volume_change
-from ppcfetch.news_kinds import NEWS, MoveKind, NewsKind
+from ppcfetch.news_kinds import NEWS, CopyChangeKind, NewsKind
 from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.text.prices.terms import OfferKind, OfferTerm, changed_terms, read_terms
 
@@ -56,7 +56,9 @@ _BILLING_PERIODS = {"week": _("{} a week"), "month": _("{} a month"), "year": _(
 _SPELLED_DAYS = _(
     "one day, two days, three days, four days, five days, six days, seven days"
 ).split(", ")
-_FIRST_SHOWINGS = frozenset({MoveKind.NEW_OFFER, MoveKind.NEW_AMOUNT, MoveKind.NEW_PHRASE})
+_FIRST_SHOWINGS = frozenset(
+    {CopyChangeKind.NEW_OFFER, CopyChangeKind.NEW_AMOUNT, CopyChangeKind.NEW_PHRASE}
+)
 _MAX_DIFFERING_WORDS = 4
 """A variant is named by the words in which it differs, if there are at most this many."""
 _MAX_QUOTES = 3
@@ -75,7 +77,7 @@ def describe_copy_change(event: Event, today: date) -> EventText:
     amounts = _changed_amounts(event)
     template = _choose_template(event)
     if "{now}" in template and not amounts:  # The current parser no longer finds the amounts.
-        template = _in_tense(NEWS[MoveKind.OFFER_CHANGED], event)
+        template = _in_tense(NEWS[CopyChangeKind.OFFER_CHANGED], event)
     if amounts and (percent := format_price_change(event)):
         amounts = {**amounts, "now": f"{amounts['now']} ({percent})"}
     quotation, aside = _split_quotation(event)
@@ -96,7 +98,9 @@ def describe_copy_change(event: Event, today: date) -> EventText:
     return replace(
         with_folded(line, event),
         is_sentence=True,
-        label=NEWS[MoveKind.RARE_PHRASE].label if _may_be_older(event) else event.news_kind.label,
+        label=NEWS[CopyChangeKind.RARE_PHRASE].label
+        if _may_be_older(event)
+        else event.news_kind.label,
         has_days=bool(str(timing) or older_ad),
         evidence=_quote_old_phrase(event) if "{now}" in template and event.old_phrase else "",
         note=_footnote(event),
@@ -123,7 +127,7 @@ def _fits_all_wordings(row: Event) -> bool:
     quotes_old_wording = "{old}" in template
     if not row.is_offer or quotes_old_wording:
         return False
-    changes = [part.move for part in row.parts if part.move]
+    changes = [part.copy_change for part in row.parts if part.copy_change]
     names_amounts = "{now}" in template
     if names_amounts:
         return len({(change.kind, change.topic, change.old_topic) for change in changes}) == 1
@@ -138,7 +142,7 @@ def _choose_template(event: Event) -> str:
         return _in_tense(event.news_kind, event)
     if event.is_offer:
         return _("{who} was first seen advertising: {what}")
-    return NEWS[MoveKind.RARE_PHRASE].sentence
+    return NEWS[CopyChangeKind.RARE_PHRASE].sentence
 
 
 def _may_be_older(event: Event) -> bool:
@@ -147,7 +151,7 @@ def _may_be_older(event: Event) -> bool:
     Only the ads of the last 30 days are read. If a first check finds an offer in ads that began 45
     days ago, the ads that they replaced may have had the offer too.
     """
-    change = event.move
+    change = event.copy_change
     if change is None or change.kind not in _FIRST_SHOWINGS:
         return False
     read_from = archive_day(event.known_at) - ACTIVE_PERIOD
@@ -159,7 +163,7 @@ def _in_tense(kind: NewsKind, event: Event) -> str:
 
 
 def _has_begun_and_ended(event: Event) -> bool:
-    is_new = event.move is not None and event.move.kind is MoveKind.NEW_OFFER
+    is_new = event.copy_change is not None and event.copy_change.kind is CopyChangeKind.NEW_OFFER
     return is_new and bool(event.steps and event.latest.away_since)
 
 
@@ -167,10 +171,10 @@ def with_folded(line: EventText, row: Event) -> EventText:
     """Add to a line the list of merged events that appears when its row is expanded."""
     if not row.opened:
         return line
-    count = row.count if row.move else len(row.under) + row.more_under
+    count = row.count if row.copy_change else len(row.under) + row.more_under
     if is_price_feed(row):
         label = quote_copy_change(row)
-    elif row.move:
+    elif row.copy_change:
         label = plural(count, "{} wording", "{} wordings")
     elif row.opened[0].away_since:
         ended = sum(member.count for member in row.under) + row.more_under
@@ -190,7 +194,7 @@ def with_folded(line: EventText, row: Event) -> EventText:
 
 def _count_quoted(row: Event) -> int:
     """Return how many of a row's first members its sentence quotes, so that none comes twice."""
-    if row.move is None:
+    if row.copy_change is None:
         return 1 if change_quoted_in_launch(row) else 0
     if is_price_feed(row):
         return 0 if is_minor(row) or row.opened[0].is_doubted else 1
@@ -226,11 +230,11 @@ def _describe_member(member: Event, row: Event) -> Clause:
 
 def change_sentence(event: Event) -> str:
     """Return a copy or volume change as a page's opening sentence; "" for a minor copy change."""
-    if event.act:
+    if event.volume_change:
         return with_one_full_stop(
-            f"{describe_volume_change(event, event.act, archive_today()).sentence}."
+            f"{describe_volume_change(event, event.volume_change, archive_today()).sentence}."
         )
-    if not event.move or is_minor(event):
+    if not event.copy_change or is_minor(event):
         return ""
     line = describe_copy_change(event, archive_today())
     return with_one_full_stop(f"{line.sentence}.") + (DOUBT_MARK if line.is_doubted else "")
@@ -254,8 +258,8 @@ def quote_copy_change(event: Event) -> str:
 
 def format_price_change(event: Event) -> str:
     """Return by how much a price has moved, such as "+28%"; nothing for other copy changes."""
-    change = event.move
-    if not change or change.kind not in PRICE_CHANGE_KINDS - {MoveKind.PRICE_RESTORED}:
+    change = event.copy_change
+    if not change or change.kind not in PRICE_CHANGE_KINDS - {CopyChangeKind.PRICE_RESTORED}:
         return ""
     percent = round(100 * change.size)
     return f"{_MINUS if change.kind in CUTS else '+'}{number(percent)}%" if percent else ""
@@ -345,7 +349,7 @@ def _unrelated_offers(event: Event, parts: Sequence[str]) -> list[str]:
 
 def _older_ad_suffix(event: Event, today: date) -> str:
     """Quote the older ad and date both ads, if an amount differs without a proven cut or rise."""
-    change = event.move
+    change = event.copy_change
     if not (change and change.kind in UNDIRECTED and event.old_phrase):
         return ""
     old = _quoted(event.old_phrase)
@@ -354,7 +358,7 @@ def _older_ad_suffix(event: Event, today: date) -> str:
     else:
         new_days = _(" (since {})").format(_format_day(event.day, today))
     old_days = ""
-    if change.kind is MoveKind.ALSO_ADVERTISED:
+    if change.kind is CopyChangeKind.ALSO_ADVERTISED:
         if change.old_first_day and change.old_first_day > RECORDS_BEGIN.date():
             old_days = _(" (since {})").format(_format_day(change.old_first_day, today))
         return new_days + _(", beside {}").format(old) + old_days
@@ -397,7 +401,7 @@ def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | 
     if not later:
         return began
     end = later[0]
-    is_cut = event.move is not None and event.move.kind in CUTS
+    is_cut = event.copy_change is not None and event.copy_change.kind in CUTS
     is_restored = is_cut and end.is_restoration
     has_exact_days = not (event.has_rough_day or end.has_rough_day)
     # An offer or cut that simply ended gets a duration: " for four days, 12 to 15 January".
@@ -426,7 +430,9 @@ def _shared_clause(words: str, events: Sequence[Event]) -> Clause:
 def _describe_step(event: Event, today: date) -> str:
     amounts = _changed_amounts(event)
     template = (
-        event.news_kind.step if amounts or event.away_since else NEWS[MoveKind.OFFER_CHANGED].step
+        event.news_kind.step
+        if amounts or event.away_since
+        else NEWS[CopyChangeKind.OFFER_CHANGED].step
     )
     action = template.format(what=_quoted(event.phrase), now=isolate_bidi(amounts.get("now", "")))
     return action + _on_day(event, today)
@@ -564,6 +570,6 @@ def _footnote(event: Event) -> str:
     if is_summary(event):
         return ""
     notes = [format_change_ads(event)]
-    if event.move and event.move.is_inferred:
+    if event.copy_change and event.copy_change.is_inferred:
         notes.append(_("day inferred from the ad’s start"))
     return ", ".join(notes)

@@ -36,10 +36,14 @@ def describe(event: Event, now: datetime | None = None) -> EventText:
     Without `now`, the text stays true at any later time, and the caller shows the event's date.
     """
     today = archive_day(now) if now else None
-    if event.act:
-        line = describe_volume_change(event, event.act, today or archive_today(), path_of(event))
+    if event.volume_change:
+        line = describe_volume_change(
+            event, event.volume_change, today or archive_today(), path_of(event)
+        )
         return with_folded(line, event)
-    build_line = _copy_change_line if event.move else _LINE_BUILDERS.get(event.kind, _ad_count_line)
+    build_line = (
+        _copy_change_line if event.copy_change else _LINE_BUILDERS.get(event.kind, _ad_count_line)
+    )
     line = build_line(event, today)
     return replace(
         line,

@@ -34,7 +34,7 @@ from ppcfetch.formatting import (
 from ppcfetch.news.event import Event
 from ppcfetch.news.sentences.clause import Clause, claim, grounds_of, quote_claim, wrap_clause
 from ppcfetch.news.sentences.line import EventText, fill_template
-from ppcfetch.news_kinds import Kind, MoveKind
+from ppcfetch.news_kinds import CopyChangeKind, Kind
 
 _FORMAT_NAMES = {AdFormat.TEXT: _("text"), AdFormat.IMAGE: _("image"), AdFormat.VIDEO: _("video")}
 _DAYS_PER_MONTH = 30
@@ -63,7 +63,7 @@ def describe_volume_change(
 def change_quoted_in_launch(event: Event) -> Event | None:
     """Return the launch's biggest new offer or phrase, if it is reliable enough to quote."""
     # `opened` lists the launch's offers, the biggest first. `away_since` marks an offer's end.
-    first = next(iter(event.opened), None) if event.act else None
+    first = next(iter(event.opened), None) if event.volume_change else None
     if first is None or first.away_since or first.is_doubted or first.is_single_day:
         return None
     return first
@@ -73,7 +73,9 @@ def _new_offer_clause(event: Event) -> Clause:
     biggest = change_quoted_in_launch(event)
     if biggest is None:
         return Clause()
-    has_spread = biggest.move is not None and biggest.move.kind is MoveKind.OFFER_SPREAD
+    has_spread = (
+        biggest.copy_change is not None and biggest.copy_change.kind is CopyChangeKind.OFFER_SPREAD
+    )
     template = _("; more ads now say {}") if has_spread else _("; the new ads include {}")
     last_day = biggest.latest.away_since
     end = _(", last seen on {}").format(day_in_words(last_day, event.day)) if last_day else ""

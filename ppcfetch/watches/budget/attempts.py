@@ -1,7 +1,7 @@
 """Track, for the scheduler, the large first checks that watchers have agreed to pay for.
 
 A first check downloads all of a domain's ads, and a provider bills each request (a *search*). An
-agreement (see `consent`) buys one attempt, up to a maximum number of searches. Each time the check
+agreement buys one attempt, up to a maximum number of searches. Each time the check
 is continued, it may spend at most what remains of that maximum.
 
 If the check fails permanently or cannot finish within the maximum, the agreement is deleted and the
@@ -17,7 +17,7 @@ from sqlalchemy import Connection, text
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.formatting import _, sanitise_text
-from ppcfetch.watches.budget.consent import FirstCheck, read_first_checks
+from ppcfetch.watches.budget.agreements import FirstCheck, read_first_checks
 from ppcfetch.watches.budget.share import DueDomain
 
 # One row per agreement whose domain is still only partly checked, for `AgreedAttempt`. Stored
@@ -34,10 +34,10 @@ SELECT user_id, agreed.domain,
     EXISTS (
         SELECT FROM fetches stopped JOIN jobs read_all ON read_all.id = stopped.job_id
         WHERE stopped.domain = agreed.domain AND (
-            -- Since agreeing, the user has withdrawn consent from a check,
+            -- Since agreeing, the user has withdrawn agreement from a check,
             CAST(read_all.task -> 'withdrawn_at' ->> CAST(user_id AS text) AS timestamptz)
                 > agreed_at
-            -- or has paid for a "Read all" that was cancelled, or stopped with no consent left.
+            -- or has paid for a "Read all" that was cancelled, or stopped with no agreement left.
             OR read_all.payer = CAST(user_id AS text) AND read_all.finished_at > agreed_at
                 AND (stopped.needs_consent AND read_all.task -> 'confirmed_by' = '[]'
                     OR stopped.state = 'cancelled' AND read_all.task ? 'confirmed_by')

@@ -60,7 +60,7 @@ class DomainShares:
     searches: float
     days: float
     ordinary: int
-    """The most searches that a check may use without consent. A costlier domain is *large*."""
+    """The most searches that a check may use without agreement. A costlier domain is *large*."""
     period_searches: float = 0
     """The user's searches for a whole period. Ignored if lower than `searches`."""
     has_agreed: bool = False

@@ -8,7 +8,7 @@ gets a *ceiling*, the most requests (searches) that it may use, and stops there.
 - A full check that a short one can replace may use the spare searches or a tenth of the watcher's
   remaining share, within the daily allowance. Otherwise it is postponed.
 - Any other check gets what `domain_shares` makes available. A first check starts with the default
-  ("ordinary") ceiling; `consent` decides whether it may continue, and `first_checks` when.
+  ("ordinary") ceiling; `agreements` decides whether it may continue, and `first_checks` when.
 - With a paid provider, a check that could not finish reads only the newest page. That gives the
   total of ads, and a fresh cursor to continue from once the remainder fits. In case the total is
   wrong, a complete check is also tried monthly, with the default ceiling.

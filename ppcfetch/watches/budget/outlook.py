@@ -16,7 +16,7 @@ from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, day, duration, number
-from ppcfetch.watches.budget.consent import FirstCheck, read_first_checks, read_unagreed
+from ppcfetch.watches.budget.agreements import FirstCheck, read_first_checks, read_unagreed
 from ppcfetch.watches.budget.demands import NAME_SEARCHES, read_domain_demands
 from ppcfetch.watches.budget.domain_shares import Demand, DomainShares
 from ppcfetch.watches.budget.first_checks import Start, forecast_first_checks

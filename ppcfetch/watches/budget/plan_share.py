@@ -81,7 +81,7 @@ class Shares:
     """Each user's guaranteed searches: what they would get if every need were unlimited."""
     demands: _Demands = field(default_factory=dict)
     ordinary: int = DEFAULT_SEARCH_CEILING
-    """The most searches that a check may use without consent."""
+    """The most searches that a check may use without agreement."""
     renewed: "Shares | None" = None
     """The shares of a whole billing period, as they will be once the plan has renewed."""
     too_large: Collection[str] = ()

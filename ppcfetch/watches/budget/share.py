@@ -62,7 +62,7 @@ class DueDomain:
     stopped: Check | None = None
     """The check to continue, in place of a new one."""
     may_continue: bool = True
-    """False if a check was already continued in this interval, or the user's consent is missing."""
+    """False if a check was already continued in this interval, or the user has not agreed."""
     may_replace: bool = True
     """False if a new check would repeat what the stopped one has read within this interval."""
     replaces: Check | None = None

@@ -52,7 +52,7 @@ ON CONFLICT DO NOTHING
 """)
 
 # Flags a watch whose running ads exceed both its baseline by a third and `:ordinary_ads`, the most
-# that a check reads without consent. The latest check must be complete. Setting `position` makes
+# that a check reads without agreement. The latest check must be complete. Setting `position` makes
 # the notice reportable. Ads are compared, because searches also rise after an outage or a retry.
 _FLAG_GROWN_WATCHES = text("""
 UPDATE watch_notices noted SET since = now(), position = next_position()

@@ -174,7 +174,7 @@ class WatchConcern(StrEnum):
     COST = "cost"
     """The domain has grown, so its checks cost more."""
     ASKING = "asking"
-    """The first check waits for the watcher's agreement; see `consent`."""
+    """The first check waits for the watcher's agreement; see `agreements`."""
     RESUMED = "resumed"
     """The watch had stopped, and has been checked since."""
 

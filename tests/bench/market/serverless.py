@@ -99,19 +99,19 @@ class _Rules:
 
     def rows(self, findings):
         """Return a row for each family of major moves, which quotes its other members too."""
-        major = [one for one in findings if not one.move.is_minor and one.advertiser_id == _OWNER]
-        feed = [one for one in major if one.move.old_topic and 0 < one.move.size <= _FEED_STEP]
+        major = [one for one in findings if not one.change.is_minor and one.advertiser_id == _OWNER]
+        feed = [one for one in major if one.change.old_topic and 0 < one.change.size <= _FEED_STEP]
         if len(feed) >= MANY:
             major = [one for one in major if one not in feed]
-        ranked = sorted(major, key=lambda one: -copy_change_impact(one.move))
-        families = group_events(ranked, lambda one: one.move.family or id(one)).values()
+        ranked = sorted(major, key=lambda one: -copy_change_impact(one.change))
+        families = group_events(ranked, lambda one: one.change.family or id(one)).values()
         return [
             replace(self.row(first), also=tuple(self.row(one).now for one in others))
             for first, *others in families
         ]
 
     def row(self, finding):
-        move = finding.move
+        move = finding.change
         now, was = (self._phrases.get(one) for one in (move.phrase_id, move.old_phrase_id))
         row = row_of_move(self._domain, move.kind.value, now.quote, was and was.quote)
         return replace(row, is_doubted=finding.is_doubted)

@@ -74,7 +74,7 @@ class Rival(Shop):
         """Compare a period with the one before it, as the pages do."""
         return compare(self.activity(), self.day(first), self.day(last))
 
-    def acts(self):
+    def volume_changes(self):
         """Return kind, day, ads and whether it is news, of each act since the last call."""
         return self.events(columns="kind, day, ads, is_news", where="act IS NOT NULL")
 

@@ -24,7 +24,7 @@ def test_a_first_check_finds_the_past_and_tells_only_the_last_week(rival, day, i
 
     rival.checked(0, 0)
 
-    assert rival.acts() == [
+    assert rival.volume_changes() == [
         ("ads_cut_back", -250, 20, False),
         ("ads_stopped", -200, 4, False),
         ("ads_resumed", -100, 8, False),
@@ -48,11 +48,11 @@ def test_a_first_check_tells_a_stop_that_lasts_and_a_single_old_ad_ends_it(rival
     rival.runs(1, days(-400, -200) + days(-2))
 
     rival.checked(-7)
-    assert rival.acts() == [("ads_stopped", -200, 6, True)]
+    assert rival.volume_changes() == [("ads_stopped", -200, 6, True)]
     assert f"shows no ad since {rival.date(-200)};" in str(rival.lines()[0])
 
     rival.checked(0)
-    assert rival.acts() == [("ads_resumed", -2, 1, True)]
+    assert rival.volume_changes() == [("ads_resumed", -2, 1, True)]
 
 
 def test_a_stored_domain_gets_its_past_without_news(rival):
@@ -62,7 +62,7 @@ def test_a_stored_domain_gets_its_past_without_news(rival):
 
     rival.sweep()
 
-    assert rival.acts() == [("ads_stopped", -20, 6, False)]
+    assert rival.volume_changes() == [("ads_stopped", -20, 6, False)]
 
 
 @pytest.mark.parametrize(("day", "is_news"), [(-14, True), (-15, False)])
@@ -73,7 +73,7 @@ def test_a_check_that_overtakes_the_upgrade_tells_only_what_is_new(rival, day, i
 
     rival.checked(0)
 
-    assert rival.acts() == [("ads_stopped", day, 6, is_news)]
+    assert rival.volume_changes() == [("ads_stopped", day, 6, is_news)]
 
 
 def test_a_check_after_months_stores_all_and_tells_the_recent(rival):
@@ -83,7 +83,10 @@ def test_a_check_after_months_stores_all_and_tells_the_recent(rival):
 
     rival.checked(-150, 0)
 
-    assert rival.acts() == [("ads_launched", -61, 10, False), ("ads_launched", -20, 30, True)]
+    assert rival.volume_changes() == [
+        ("ads_launched", -61, 10, False),
+        ("ads_launched", -20, 30, True),
+    ]
 
 
 def test_ads_that_are_listed_late_join_their_launch_without_new_news(rival):
@@ -91,11 +94,11 @@ def test_ads_that_are_listed_late_join_their_launch_without_new_news(rival):
     rival.runs(10, days(-20))
     late = rival.runs(5, days(-20), VIDEO)
     rival.checked(-15, without=late)
-    assert rival.acts() == [("ads_launched", -20, 10, True)]
+    assert rival.volume_changes() == [("ads_launched", -20, 10, True)]
 
     rival.checked(0)
 
-    assert rival.acts() == []
+    assert rival.volume_changes() == []
     assert rival.lines()[0].subject == "10 text and 5 video ads"
 
 
@@ -120,22 +123,22 @@ def test_a_late_ad_that_has_ended_moves_a_stop_without_news(rival, last, added):
     rival.runs(20, days(-500, -25))
     late = rival.runs(1, days(-24, last))
     rival.checked(-5, without=late)
-    assert rival.acts() == [("ads_stopped", -25, 20, True)]
+    assert rival.volume_changes() == [("ads_stopped", -25, 20, True)]
 
     rival.checked(0, 0)
 
-    assert [(kind, is_news) for kind, *_, is_news in rival.acts()] == added
+    assert [(kind, is_news) for kind, *_, is_news in rival.volume_changes()] == added
     assert f"shows no ad since {rival.date(last)};" in str(rival.lines()[-1])
 
 
 def test_a_stop_that_proves_a_cutback_gets_one_correction_which_names_the_cutback(rival):
     rival.runs(20, days(-500, -25))
     rival.checked(-5, without=rival.runs(1, days(-24)))
-    rival.acts()
+    rival.volume_changes()
 
     rival.checked(0, 0)
 
-    assert ("ads_cut_back", -25, 19, True) in rival.acts()
+    assert ("ads_cut_back", -25, 19, True) in rival.volume_changes()
     [line] = rival.lines()
     assert str(line).startswith("Shoes had not stopped, but cut back from 20 to 1 running ad after")
 
@@ -157,7 +160,11 @@ def test_a_return_and_a_launch_of_one_week_are_one_row(rival):
 
     rival.checked(-7, 0)
 
-    assert [act[0] for act in rival.acts()] == ["ads_stopped", "ads_resumed", "ads_launched"]
+    assert [act[0] for act in rival.volume_changes()] == [
+        "ads_stopped",
+        "ads_resumed",
+        "ads_launched",
+    ]
     assert [line.event for line in rival.lines()[1:]] == ["Shoes came back and launched"]
 
 

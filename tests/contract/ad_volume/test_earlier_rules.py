@@ -40,14 +40,14 @@ def test_each_count_of_an_earlier_release_is_corrected_once(rival):
 
 def test_a_check_that_comes_first_corrects_the_acts_and_keeps_its_news(rival):
     [right] = launch(rival, last_check=-12)
-    rival.acts()
+    rival.volume_changes()
     rival.runs(40, days(-8))
     rival.run(AS_AN_EARLIER_RELEASE)
 
     rival.checked(0)
 
     assert rows(rival.engine, STORED)[0]["creative_ids"] == right["creative_ids"]
-    assert rival.acts() == [("ads_launched", -8, 40, True)]
+    assert rival.volume_changes() == [("ads_launched", -8, 40, True)]
 
 
 def test_a_domain_waits_while_it_is_being_checked(rival):

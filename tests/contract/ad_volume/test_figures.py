@@ -142,7 +142,7 @@ def test_a_new_format_that_is_listed_two_days_behind_is_not_also_a_launch(rival)
 
     rival.checked(0)
 
-    assert rival.acts() == [("format_new", -7, 29, False)]
+    assert rival.volume_changes() == [("format_new", -7, 29, False)]
 
 
 @pytest.mark.parametrize(
@@ -192,7 +192,7 @@ def test_a_cutback_is_dated_by_its_largest_step(rival, endings, *, day, last, co
 
     rival.checked(*range(-21, 1, 7))
 
-    assert rival.acts() == [("ads_cut_back", day, counts[0] - counts[1], True)]
+    assert rival.volume_changes() == [("ads_cut_back", day, counts[0] - counts[1], True)]
     assert figures(rival) == [counts]
     assert rival.lines()[0].path.endswith(ended_between(rival, day - 3, last))
 
@@ -226,10 +226,10 @@ def test_one_ad_that_leaves_the_archive_neither_loses_nor_doubles_a_stop(
     rival.checked(-47)
 
     rival.checked(-40, -33, without=dropped)
-    assert [act[:2] for act in rival.acts()] == [("ads_stopped", -50 + longer)]
+    assert [act[:2] for act in rival.volume_changes()] == [("ads_stopped", -50 + longer)]
 
     rival.checked(*range(-26, 1, 13), without=() if is_back else dropped)
-    assert (rival.acts(), len(rival.lines())) == ([], 1)
+    assert (rival.volume_changes(), len(rival.lines())) == ([], 1)
 
 
 def test_a_stop_that_many_removed_ads_kept_in_doubt_is_still_told(rival):
@@ -238,21 +238,21 @@ def test_a_stop_that_many_removed_ads_kept_in_doubt_is_still_told(rival):
     rival.checked(-47)
 
     rival.checked(-40, -33, -26, -19, without=dropped)
-    assert rival.acts() == []
+    assert rival.volume_changes() == []
 
     rival.checked(-12, -5, without=dropped)
-    assert rival.acts() == [("ads_stopped", -49, 28, True)]
+    assert rival.volume_changes() == [("ads_stopped", -49, 28, True)]
 
 
 def test_the_last_ad_leaving_the_archive_is_no_stop(rival):
     rival.runs(19, days(-400, -40))
     last = rival.runs(1, days(-400))
     rival.checked(-21)
-    assert [act[0] for act in rival.acts()] == ["ads_cut_back"]
+    assert [act[0] for act in rival.volume_changes()] == ["ads_cut_back"]
 
     rival.checked(-20, -10, 0, without=last)
 
-    assert rival.acts() == []
+    assert rival.volume_changes() == []
 
 
 def test_a_correction_does_not_credit_the_owner_with_a_newcomers_launch(rival):

@@ -82,7 +82,7 @@ def test_an_unchanged_shop_with_a_long_tail_stays_within_a_tenth(rival, seed):
         assert numbers.ads == pytest.approx(numbers.before, rel=0.1)
         assert activity.totals[-1] >= 0.9 * max(activity.totals)
         assert activity.totals[-1] == pytest.approx(activity.running_ads, rel=0.1)
-    assert rival.acts() == []
+    assert rival.volume_changes() == []
 
 
 @pytest.mark.parametrize("seed", range(5))
@@ -126,7 +126,7 @@ def test_a_vanished_account_keeps_its_past_and_makes_no_fall(rival):
     assert gone.removals(gone.first_day, gone.checked_on) == {rival.day(-10): 30}
     assert rival.compared(-35, -10).direction == rival.compared(-130, -100).direction == 0
     assert set(rival.checked(0).totals[-35:]) == {40}
-    assert rival.acts() == []
+    assert rival.volume_changes() == []
 
 
 def test_a_list_that_ends_early_keeps_the_past(rival):
@@ -135,7 +135,7 @@ def test_a_list_that_ends_early_keeps_the_past(rival):
     rival.checked(-1)
 
     assert rival.checked(0, without=old).totals == [20] * 355 + [40] * 3 + [20] * 7
-    assert rival.acts() == []
+    assert rival.volume_changes() == []
 
 
 def test_a_doubted_check_changes_nothing_and_a_takedown_is_no_fall(rival):
@@ -145,7 +145,7 @@ def test_a_doubted_check_changes_nothing_and_a_takedown_is_no_fall(rival):
     assert rival.checked(-29, without=every).running_ads == 30
     assert rival.checked(-28, without=every).running_ads == 0
     assert rival.checked(-10, 0, without=every).totals[-31:] == [30] * 2 + [0] * 29
-    assert [act for act in rival.acts() if act[1] > -100] == []
+    assert [act for act in rival.volume_changes() if act[1] > -100] == []
 
 
 def test_nothing_is_counted_from_an_incomplete_first_check(rival):

@@ -288,7 +288,7 @@ def test_every_figure_equals_a_recount(empty_database_url, redis_url, receiver, 
             mails = player.play_day(today, listings, is_last=day == LAST_DAY)
             if not day:
                 hook = f"http://127.0.0.1:{receiver.server_port}/"
-                choice = SubscriptionOptions(rhythm=Frequency.DAILY, hour=22)
+                choice = SubscriptionOptions(frequency=Frequency.DAILY, hour=22)
                 player.site.services.subscriptions.add(player.person.id, choice, hook)
             for listing in listings:
                 assert player.searches.pop(listing.domain), "each domain is checked"

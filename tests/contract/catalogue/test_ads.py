@@ -158,7 +158,7 @@ def test_an_ad_is_read_as_it_was_stored(engine: Engine, catalogue: Catalogue) ->
     assert [each.domain.name for each in found] == ["hats.example", "shoes.example"]
     stored_ad = found[1]
     assert stored_ad.ad == changed
-    assert (stored_ad.first_fetch_id, stored_ad.last_fetch_id, stored_ad.changed_fetch_id) == (
+    assert (stored_ad.first_check_id, stored_ad.last_check_id, stored_ad.changed_check_id) == (
         first,
         second,
         second,

@@ -69,7 +69,10 @@ def show(shop, ads, read_ads=None):
 
 
 def outline(row):
-    kind, under = row.move.kind if row.move else row.kind, len(row.under) + row.more_under
+    kind, under = (
+        row.copy_change.kind if row.copy_change else row.kind,
+        len(row.under) + row.more_under,
+    )
     return row.id, kind, row.count, tuple(one.id for one in row.steps), under
 
 
@@ -84,7 +87,9 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
 
     with shop.engine.connect() as connection:
         acts = read_volume_changes(connection, [SHOES], first, last, viewer=None)
-        moves = read_events(connection, [SHOES], EventFilter(first_day=first, with_move=True))
+        moves = read_events(
+            connection, [SHOES], EventFilter(first_day=first, with_copy_change=True)
+        )
         every = merge([*acts, *moves])
         read = partial(read_biggest_changes, connection, {DomainName(SHOES): first}, last, None)
         major = [one for one in every if not is_minor(one)]
@@ -99,7 +104,7 @@ def test_every_cut_has_whole_rows_in_order_and_counts_the_rest(shop, seed, with_
     for most, cut in cuts.items():
         merged = merge(cut.events)
         first = [one for one in merged if not is_minor(one)]
-        unlimited = [one for one in major if one.act or is_price_feed(one)]
+        unlimited = [one for one in major if one.volume_change or is_price_feed(one)]
         biggest = [one for one in major if one not in unlimited][:most]
         wanted = [one for one in major if one in (*unlimited, *biggest)]
         assert list(map(outline, first)) == list(map(outline, wanted))
@@ -119,7 +124,7 @@ def test_the_runs_of_offers_give_a_move_the_same_reach_as_the_news(shop, read_ad
         moves = read_events_by_id(connection, stored)
 
     same_change = group_events(
-        moves, lambda one: (one.move.topic, one.move.old_topic, one.day)
+        moves, lambda one: (one.copy_change.topic, one.copy_change.old_topic, one.day)
     ).values()
     assert {one["is_minor"] for one in stored.values()} == {False, True}
     for wordings in same_change:

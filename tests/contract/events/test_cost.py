@@ -4,7 +4,7 @@ import pytest
 from sqlalchemy import text
 
 from ppcfetch.ad_copy.postgres.event_store import read_topic_events
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 pytestmark = pytest.mark.proof
 
@@ -46,7 +46,7 @@ def planner(request, engine):
 @pytest.fixture(params=["none", "of other moves", "of other events"])
 def stale(request, planner):
     """The same, with statistics that do not know the shop."""
-    add_moves(planner, MoveKind.PRICE_CUT, EACH, EACH, domain=NEIGHBOUR)
+    add_moves(planner, CopyChangeKind.PRICE_CUT, EACH, EACH, domain=NEIGHBOUR)
     if request.param == "of other events":
         planner.execute(text("UPDATE events SET move = NULL"))
     if request.param != "none":
@@ -55,10 +55,10 @@ def stale(request, planner):
 
 
 def test_the_last_moves_of_thousands_of_topics_cost_a_few_blocks_each(stale):
-    add_moves(stale, MoveKind.PRICE_CUT, SHARED, EACH)
+    add_moves(stale, CopyChangeKind.PRICE_CUT, SHARED, EACH)
     before = stale.scalar(_BLOCKS)
 
     found = read_topic_events(stale, SHOP, EACH, with_unsettled=True)
 
-    assert sorted(one.move.topic for one in found) == list(EACH)
+    assert sorted(one.change.topic for one in found) == list(EACH)
     assert stale.scalar(_BLOCKS) - before < 20 * PRICES

@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from tests.contract.events.test_readings import major_moves
 from tests.contract.pages_rig import rows
 
@@ -58,9 +58,12 @@ def two_returns(shop):
 @pytest.mark.parametrize(
     ("play", "kinds"),
     [
-        (pause_and_relaunch, [MoveKind.OFFER_ENDED, MoveKind.NEW_OFFER]),
-        (cut_and_return, [MoveKind.PRICE_CUT, MoveKind.PRICE_RESTORED]),
-        (two_returns, [MoveKind.PRICE_CUT, MoveKind.PRICE_RESTORED, MoveKind.PRICE_CUT]),
+        (pause_and_relaunch, [CopyChangeKind.OFFER_ENDED, CopyChangeKind.NEW_OFFER]),
+        (cut_and_return, [CopyChangeKind.PRICE_CUT, CopyChangeKind.PRICE_RESTORED]),
+        (
+            two_returns,
+            [CopyChangeKind.PRICE_CUT, CopyChangeKind.PRICE_RESTORED, CopyChangeKind.PRICE_CUT],
+        ),
     ],
 )
 def test_moves_around_a_pause_outlive_new_rules(shop, play, kinds):
@@ -78,7 +81,7 @@ def test_an_end_is_hidden_if_another_ad_has_shown_the_offer_all_along(shop):
     shop.says(OFFER, 1)
     shop.sweep()
     shop.check(-15, shop.ad(1, -90, -24))
-    assert [kind for kind, *_ in major_moves(shop)] == [MoveKind.OFFER_ENDED]
+    assert [kind for kind, *_ in major_moves(shop)] == [CopyChangeKind.OFFER_ENDED]
     shop.check(0, shop.ad(1, -90, -24), shop.ad(2, -90, 0))
     shop.says(OFFER, 2)
     shop.sweep()

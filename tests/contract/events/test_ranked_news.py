@@ -27,7 +27,7 @@ def connection(shop):
 
 
 def cuts(news):
-    return [one for one in news.rows if one.move and one.move.changes_price]
+    return [one for one in news.rows if one.copy_change and one.copy_change.changes_price]
 
 
 def test_rows_are_folded_and_ranked_and_get_details_only_when_they_are_shown(connection):

@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
 from tests.support.tiers import first_only
@@ -16,9 +16,9 @@ def major_moves(shop):
     shop.sweep()
     with shop.engine.connect() as connection:
         events = read_events(connection, [SHOES], EventFilter(first_day=shop.at(-80).date()))
-        moves = [one for one in events if one.move and not one.move.is_minor]
+        moves = [one for one in events if one.copy_change and not one.copy_change.is_minor]
         moves = sorted(with_details(connection, moves), key=lambda one: (one.day, one.id))
-    return [(one.move.kind, one.phrase, one.old_phrase) for one in moves]
+    return [(one.copy_change.kind, one.phrase, one.old_phrase) for one in moves]
 
 
 @pytest.mark.parametrize(
@@ -44,7 +44,7 @@ def test_a_change_quotes_the_reading_that_a_second_picture_confirms(shop, days):
             shop.says(f"Lamps From ${price}", number, in_picture=f"picture {number}")
         shop.sweep()
 
-    assert major_moves(shop) == [(MoveKind.PRICE_RISE, "Lamps From $599", "Lamps From $420")]
+    assert major_moves(shop) == [(CopyChangeKind.PRICE_RISE, "Lamps From $599", "Lamps From $420")]
     news = "SELECT is_doubted, CAST(move -> 'size' AS float) AS size FROM events"
     wanted = [{"is_doubted": False, "size": 0.4262}]
     assert rows(shop.engine, f"{news} WHERE move ->> 'kind' = 'price_rise'") == wanted
@@ -61,7 +61,9 @@ def test_an_ad_that_resumes_with_an_unreadable_price_does_not_stop_judging(shop)
 
     shop.check(0, shop.ad(1, -90, 0), stopped, shop.ad(3, -10, -5))
 
-    assert major_moves(shop) == cut == [(MoveKind.PRICE_CUT, "Tents From $60", "Tents From $80")]
+    assert (
+        major_moves(shop) == cut == [(CopyChangeKind.PRICE_CUT, "Tents From $60", "Tents From $80")]
+    )
 
 
 def test_an_old_price_returns_although_a_reseller_still_shows_the_lower_one(shop):

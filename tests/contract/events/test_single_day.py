@@ -71,7 +71,7 @@ def test_the_offer_leaves_the_table_without_an_update_and_keeps_its_moves(shop):
         check(shop, today, (-10, -10))
         news = read(shop, EventFilter(after=0), folds_changes=False)
         [(*_, is_current)] = offers(shop, last=today)
-        found.append(({one.move.kind: is_update(one) for one in news}, is_current))
+        found.append(({one.copy_change.kind: is_update(one) for one in news}, is_current))
 
     assert found == [
         ({"new_offer": True}, True),
@@ -83,7 +83,7 @@ def test_the_offer_leaves_the_table_without_an_update_and_keeps_its_moves(shop):
 def test_a_proven_cut_leads_even_after_a_single_day(shop):
     show(shop, "Tents Now $60, Was $80", (-5, -5))
 
-    assert biggest_change(month(shop)).move.kind == "price_cut"
+    assert biggest_change(month(shop)).copy_change.kind == "price_cut"
 
 
 def test_an_upgrade_corrects_moves_and_runs_and_notifies_nobody(shop):

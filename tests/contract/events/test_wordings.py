@@ -6,7 +6,7 @@ import pytest
 
 from ppcfetch.news.grouping.ranking import merge
 from ppcfetch.news.queries.selection import EventFilter, read_events
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
@@ -180,9 +180,11 @@ def test_the_minor_wordings_of_a_first_check_share_one_row(shop, count, sizes):
 
     with shop.engine.connect() as connection:
         events = read_events(connection, [SHOES], EventFilter(first_day=shop.at(-60).date()))
-    offer, *minor = (one for one in merge(events) if one.move)
+    offer, *minor = (one for one in merge(events) if one.copy_change)
 
-    assert offer.move.kind is MoveKind.NEW_OFFER
+    assert offer.copy_change.kind is CopyChangeKind.NEW_OFFER
     assert [one.count for one in minor if one.position] == [1], "what a check saw keeps its row"
     assert [one.count for one in minor if not one.position] == sizes
-    assert sum(one.move.kind is MoveKind.EARLIER_PHRASES for one in minor) == (count > 2)
+    assert sum(one.copy_change.kind is CopyChangeKind.EARLIER_PHRASES for one in minor) == (
+        count > 2
+    )

@@ -202,7 +202,7 @@ def test_at_once_means_after_a_check_whose_ads_have_been_read(
     reader: Reader, box: Mailbox, postgres: RealRig
 ) -> None:
     reader.checked(SHOP, 9, new_ad(1, "Company 1"))
-    reader.subscribed(SubscriptionOptions(rhythm=Frequency.AT_ONCE))
+    reader.subscribed(SubscriptionOptions(frequency=Frequency.AT_ONCE))
     assert reader.comes_due() == 0  # no check since then
 
     reader.checked(SHOP, 0, new_ad(1, "Company 1"), new_ad(2, "Company 2"))
@@ -267,7 +267,7 @@ def test_a_test_message_changes_nothing_and_says_at_once_what_is_wrong(
     (mail,) = box.mails
     assert "Company 2" in body(mail)
     assert reader.subscription.problem is None
-    assert reader.subscription.told_until - before.told_until < DAY / 100
+    assert reader.subscription.notified_until - before.notified_until < DAY / 100
 
 
 def test_a_name_that_is_hidden_during_an_outage_is_not_sent_after_it(reader, box):

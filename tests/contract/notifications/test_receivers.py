@@ -89,12 +89,12 @@ def test_every_chat_shows_messages_and_alarms(reader):
 def test_a_refusal_pauses_with_its_reason_and_no_job_dies(reader, *, path, status, body, reason):
     with receiver(status, body) as (address, _):
         queue(reader, address + path)
-        before = reader.subscription.told_until
+        before = reader.subscription.notified_until
         reader.works(networks=LOOPBACK)
 
     after = reader.subscription
     assert after.problem == f"127.0.0.1 answered with status {reason}"
-    assert (after.next_at, after.told_until) == (None, before)
+    assert (after.next_at, after.notified_until) == (None, before)
     assert (reader.comes_due(), states(reader)) == (0, ["done"])
 
 

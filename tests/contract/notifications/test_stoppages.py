@@ -53,7 +53,7 @@ def test_news_comes_with_the_stoppage(reader, box):
 @pytest.mark.proof
 def test_who_is_notified_after_each_check_is_reminded_once_a_day(reader, box):
     reader.checked(SHOP, 20, OLD)
-    reader.subscribed(SubscriptionOptions(rhythm=Frequency.AT_ONCE))
+    reader.subscribed(SubscriptionOptions(frequency=Frequency.AT_ONCE))
     stop_checks(reader.postgres.engine, "key")
 
     queued = [one_round(reader)[0] for _ in range(2)]

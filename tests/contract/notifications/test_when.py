@@ -85,12 +85,12 @@ def test_a_check_that_does_not_end_is_waited_for_an_hour(reader):
 
 @pytest.mark.proof
 @pytest.mark.parametrize(
-    ("rhythm", "longest"),
+    ("frequency", "longest"),
     [(Frequency.AT_ONCE, DAY / 24), (Frequency.DAILY, DAY), (Frequency.WEEKLY, 7 * DAY)],
 )
-def test_after_the_clock_was_set_back_a_stranger_is_told_once(reader, box, rhythm, longest):
+def test_after_the_clock_was_set_back_a_stranger_is_told_once(reader, box, frequency, longest):
     reader.checked(SHOP, 9, OWN)
-    reader.subscribed(SubscriptionOptions(rhythm=rhythm), days_ago=0)
+    reader.subscribed(SubscriptionOptions(frequency=frequency), days_ago=0)
     reader.postgres.run(
         "UPDATE subscriptions SET told_until = now() + :ahead, next_at = now() + :ahead + :longest",
         ahead=3 * DAY,
@@ -136,7 +136,7 @@ def test_what_an_earlier_release_has_queued_is_sent_and_the_rest_follows(reader,
 @pytest.mark.proof
 def test_a_domain_that_is_watched_after_quiet_months_does_not_bring_their_news(reader, box):
     reader.checked("busy.example", 80, new_ad(1, "Busy", 400, shown=80), watched=False)
-    reader.subscribed(SubscriptionOptions(rhythm=Frequency.AT_ONCE), days_ago=70)
+    reader.subscribed(SubscriptionOptions(frequency=Frequency.AT_ONCE), days_ago=70)
     reader.checked("busy.example", 60, new_ad(2, "Autumn Resale", 61, shown=60), watched=False)
     assert reader.comes_due() == 0
 
@@ -154,7 +154,8 @@ def test_a_domain_that_is_watched_after_quiet_months_does_not_bring_their_news(r
 def test_a_check_without_news_is_reported_at_once_only_on_request(reader, box, even_if_nothing):
     reader.checked(SHOP, 2, OWN)
     reader.subscribed(
-        SubscriptionOptions(rhythm=Frequency.AT_ONCE, even_if_nothing=even_if_nothing), days_ago=1
+        SubscriptionOptions(frequency=Frequency.AT_ONCE, even_if_nothing=even_if_nothing),
+        days_ago=1,
     )
     reader.checked(SHOP, 0, OWN)
 
@@ -200,7 +201,7 @@ def test_a_weekly_mail_says_once_which_countries_it_covers(reader, box, country,
     if country:
         reader.postgres.run("INSERT INTO facts VALUES ('only country', :code)", code=country)
     reader.checked(SHOP, 9, OWN)
-    reader.subscribed(SubscriptionOptions(rhythm=Frequency.WEEKLY))
+    reader.subscribed(SubscriptionOptions(frequency=Frequency.WEEKLY))
     reader.checked(SHOP, 0, OWN, new_ad(2, "Stranger"))
 
     reader.comes_due()

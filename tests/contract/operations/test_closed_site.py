@@ -161,7 +161,7 @@ def test_notifications_wait_and_an_alarm_says_so(commands):
         reader.subscribed()
         reader.checked(SHOP, 0, new_ad(1, "Shop", 20), new_ad(2, "Rival"))
         assert reader.comes_due() == 1  # The backup holds this job.
-        reader.subscribed(SubscriptionOptions(rhythm=Frequency.DAILY))
+        reader.subscribed(SubscriptionOptions(frequency=Frequency.DAILY))
         mark_restored(database.engine)
 
         assert reader.comes_due() == 0

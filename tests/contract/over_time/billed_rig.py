@@ -167,12 +167,12 @@ class BilledSite:
         for domain in domains:
             self.site.services.watches.add(self.ada.id, DomainName(domain))
 
-    def subscribe(self, person=None, rhythm=Frequency.AT_ONCE, **choice):
+    def subscribe(self, person=None, frequency=Frequency.AT_ONCE, **choice):
         """Give a person a webhook with their name. From now on a worker counts as alive."""
         person = person or self.ada
         address = self.product.webhook(person.email.partition("@")[0])
         self.site.services.subscriptions.add(
-            person.id, SubscriptionOptions(rhythm=rhythm, **choice), address
+            person.id, SubscriptionOptions(frequency=frequency, **choice), address
         )
         self.postgres.run(
             "INSERT INTO workers VALUES ('bulk.1', 'p', 'infinity') ON CONFLICT DO NOTHING"

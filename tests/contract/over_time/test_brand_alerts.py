@@ -35,7 +35,7 @@ class Owner(Person):
     def __init__(self, product):
         super().__init__(product.site, "ada", operator=False)
         self.product, self.numbers = product, count(1)
-        self.subscribe(SubscriptionOptions(rhythm=Frequency.AT_ONCE))
+        self.subscribe(SubscriptionOptions(frequency=Frequency.AT_ONCE))
 
     def subscribe(self, choice, name="ada"):
         self.site.services.subscriptions.add(self.id, choice, self.product.webhook(name))

@@ -93,7 +93,7 @@ def test_a_takedown_whose_total_falls_too_takes_two_checks(start):
 
 def test_a_list_that_stays_short_is_checked_as_usual_and_is_no_takedown(start):
     site = watched(start, Account(4450, 4450), source="emulator", settings={"schedule_hours": 24})
-    site.subscribe(rhythm=Frequency.WEEKLY)
+    site.subscribe(frequency=Frequency.WEEKLY)
     break_off(site)
 
     told = live(site)

@@ -174,7 +174,7 @@ def test_the_cause_is_named_only_to_its_payer_and_only_where_it_is_listed(start)
     live(site, 2)
     services = site.site.services
     for list_id, name in site.postgres.run("SELECT id, name FROM lists"):
-        choice = SubscriptionOptions(rhythm=Frequency.AT_ONCE, list_id=list_id)
+        choice = SubscriptionOptions(frequency=Frequency.AT_ONCE, list_id=list_id)
         services.subscriptions.add(site.ada.id, choice, site.product.webhook(name.lower()))
     site.subscribe(ben)
     site.notifications()

@@ -72,7 +72,7 @@ def test_a_slowed_watch_that_has_been_checked_meanwhile_is_not_called_unchecked(
     live(site, 6)
     assert len(site.checks(SHOP)) >= 2
     site.postgres.run("DELETE FROM subscriptions")
-    site.subscribe(rhythm=Frequency.DAILY)
+    site.subscribe(frequency=Frequency.DAILY)
 
     told = live(site)
 
@@ -176,7 +176,7 @@ def test_the_notice_that_no_bulk_worker_runs_is_left_to_the_others(start):
 
 def test_a_stoppage_between_two_weekly_notifications_is_told_once_with_its_reason(start):
     site = watched(start, Account(5, 5))
-    site.subscribe(rhythm=Frequency.WEEKLY)
+    site.subscribe(frequency=Frequency.WEEKLY)
     live(site)
     pause(site)
     assert live(site, 2).count("Automatic checks are paused.") == 1
@@ -225,7 +225,7 @@ def test_a_backlog_at_the_archive_s_pace_is_not_blamed_on_the_share(start):
 def test_a_later_notification_gives_the_same_day_as_the_notice_of_a_late_watch(start):
     site = watched(start, Account(5, 5))
     site.postgres.run("DELETE FROM subscriptions")
-    site.subscribe(rhythm=Frequency.DAILY, even_if_nothing=True)
+    site.subscribe(frequency=Frequency.DAILY, even_if_nothing=True)
     site.worker.passes(9 * DAY)
     assert f"Not checked since 1 Nov 2026: {SHOP}" in site.notifications()[0][1]
 

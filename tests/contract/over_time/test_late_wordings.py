@@ -33,13 +33,13 @@ NOTHING = ([], [], [])
 class Follower(Person):
     """Somebody who watches a domain through the inbox, a feed reader and a webhook."""
 
-    def __init__(self, product, rhythm=Frequency.AT_ONCE):
+    def __init__(self, product, frequency=Frequency.AT_ONCE):
         super().__init__(product.site, "ada", operator=False)
         self.product, self.entries = product, set()
         self.check(OLD)
         self.post(f"/domains/{SHOP}/watch")
         self.site.services.subscriptions.add(
-            self.id, SubscriptionOptions(rhythm=rhythm), product.webhook("ada")
+            self.id, SubscriptionOptions(frequency=frequency), product.webhook("ada")
         )
 
     def check(self, *ads):
@@ -89,12 +89,12 @@ def ada(product):
     return Follower(product)
 
 
-@pytest.mark.parametrize("rhythm", first_only([Frequency.AT_ONCE, Frequency.DAILY]))
+@pytest.mark.parametrize("frequency", first_only([Frequency.AT_ONCE, Frequency.DAILY]))
 @pytest.mark.parametrize("order", [(OLD, NEW), (NEW, OLD)], ids=["the new ad", "an older ad"])
-def test_a_wording_is_told_once_when_an_ad_is_read_a_day_late(product, rhythm, order):
+def test_a_wording_is_told_once_when_an_ad_is_read_a_day_late(product, frequency, order):
     product.begin(DEFAULTS)
     ada, said = (
-        Follower(product, rhythm),
+        Follower(product, frequency),
         {OLD: "Tents", NEW: "We Resole Boots", TWIN: "We Resole Boots"},
     )
     ada.check(OLD, NEW, TWIN)

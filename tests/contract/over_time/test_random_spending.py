@@ -110,7 +110,7 @@ class Months:
         site = self.site
         site.shops[BUSY], self.largest[BUSY] = QUIET_DAY, 1500
         for _ in range(2):
-            read_all = CheckRequest(DomainName(BUSY), CheckReason.COMMAND, gives_consent=True)
+            read_all = CheckRequest(DomainName(BUSY), CheckReason.COMMAND, agrees_to_cost=True)
             site.postgres.checks.request(read_all)
             site.worker.work()
         self.watchers |= {name: Person(site.site, name, operator=False) for name in ("cleo", "dan")}
@@ -334,9 +334,11 @@ class Months:
 
     def has_searches(self, name):
         """Return whether a watcher's share and allowance would pay for another check today."""
-        rhythm, since = self.site.next_check(self.watchers[name]), self.site.now - DAY
+        frequency, since = self.site.next_check(self.watchers[name]), self.site.now - DAY
         used = sum(bill[3] for bill in self.bills if bill[0] == name and bill[1] > since)
-        return not (rhythm.held or rhythm.is_stretched) and used < (self.per_day or self.plan / 150)
+        return not (frequency.held or frequency.is_stretched) and used < (
+            self.per_day or self.plan / 150
+        )
 
     def judge_hold(self):
         """The small watch may only wait if it has had a third of what look-ups have left over."""

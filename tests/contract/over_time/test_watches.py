@@ -363,7 +363,7 @@ def test_any_stoppage_is_told_once_and_the_next_one_again(start, cause, reason):
 
 def test_a_weekly_notification_without_news_names_ten_late_watches_and_counts_the_rest(start):
     site = start()
-    site.subscribe(rhythm=Frequency.WEEKLY)
+    site.subscribe(frequency=Frequency.WEEKLY)
     site.watch([f"ads-{number}.example" for number in range(11, 23)])
 
     site.worker.passes(8 * DAY)

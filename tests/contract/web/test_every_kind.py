@@ -7,7 +7,7 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.ad_copy.copy_changes import ENDINGS, MANY
 from ppcfetch.news.queries.selection import REPORTED_KINDS
-from ppcfetch.news_kinds import NEWS, Kind, MoveKind, Weight
+from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind, Weight
 from ppcfetch.notifications.draft import prepare_notification
 from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.notifications.writing import NoticeUrls, write_html, write_json, write_text
@@ -26,8 +26,8 @@ WAS, NOW = "<i>Tents $80", "<i>Tents $60"
 PLACES = NoticeUrls("https://ppc.example", "https://ppc.example/stop")
 # These are only worked out when events are read, from the stored kind and number beside them.
 DERIVED = {
-    MoveKind.SMALL_CHANGES: (MoveKind.PRICE_CUT, 5),
-    MoveKind.EARLIER_PHRASES: (MoveKind.RARE_PHRASE, MANY),
+    CopyChangeKind.SMALL_CHANGES: (CopyChangeKind.PRICE_CUT, 5),
+    CopyChangeKind.EARLIER_PHRASES: (CopyChangeKind.RARE_PHRASE, MANY),
 }
 IN_A_ROW = {
     Kind.TAKEN_DOWN: "had ads removed",
@@ -35,12 +35,12 @@ IN_A_ROW = {
     Kind.ADS_MOVED: "in another account",
     Kind.ADVERTISER_QUIET: "was last seen with an ad",
 }
-TOLD = [kind for kind in NEWS if kind in REPORTED_KINDS or isinstance(kind, MoveKind)]
+TOLD = [kind for kind in NEWS if kind in REPORTED_KINDS or isinstance(kind, CopyChangeKind)]
 
 
 def test_the_table_has_every_kind():
-    assert set(NEWS) == {*Kind, *MoveKind}
-    assert len(NEWS) == len(Kind) + len(MoveKind), "no two kinds have one value"
+    assert set(NEWS) == {*Kind, *CopyChangeKind}
+    assert len(NEWS) == len(Kind) + len(CopyChangeKind), "no two kinds have one value"
 
 
 @pytest.fixture
@@ -74,10 +74,10 @@ def store(site, kind):
     event = Kind.WORDING_ENDED if kind in ENDINGS else Kind.WORDING_NEW
     if any(part in NEWS[stored].sentence for part in ("{old}", "{was}")):
         event, move = Kind.WORDING_CHANGED, move | {"old_phrase_id": old, "old_topic": old_topic}
-    is_news = kind is not MoveKind.EARLIER_PHRASES
+    is_news = kind is not CopyChangeKind.EARLIER_PHRASES
     more = {"move": json.dumps(move), "is_news": is_news, "is_offer": is_news, "known_at": ago(0)}
     for number in range(count):
-        if kind is MoveKind.SMALL_CHANGES:
+        if kind is CopyChangeKind.SMALL_CHANGES:
             more["move"] = json.dumps(
                 move | {"topic": 100 + number, "wording": 1 + number, "share": 0.019}
             )
@@ -120,13 +120,13 @@ def test_a_kind_reaches_every_reader(site, ada, kind):
         "api": " ".join(one for domain in news["domains"] for one in domain["sentences"]),
     }
 
-    is_past = kind is MoveKind.EARLIER_PHRASES  # and so no news
+    is_past = kind is CopyChangeKind.EARLIER_PHRASES  # and so no news
     readers = ["domain", "inbox"] if is_past else list(read)
-    is_minor = isinstance(kind, MoveKind) and row.weight >= Weight.OTHER
+    is_minor = isinstance(kind, CopyChangeKind) and row.weight >= Weight.OTHER
     if (is_minor and not is_past) or kind is Kind.ADVERTISER_QUIET:
         readers = ["domain", "inbox", "feed", "api"]
         assert all("1 minor change" in read[one] for one in ("text", "html", "chat", "inbox"))
-    if kind is MoveKind.SMALL_CHANGES:
+    if kind is CopyChangeKind.SMALL_CHANGES:
         readers.remove("api")
         assert read["api"].count("cut a price") == 5
     assert [reader for reader in readers if not is_told(kind, read[reader])] == []

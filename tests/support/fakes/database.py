@@ -86,7 +86,7 @@ class FakeDatabase(FakeDue):
         task = CheckTask.from_json(lease.job.task)
         domain = task.domain.name
         known = {key[1:]: stored for key, stored in self.ads.items() if key[0] == domain}
-        stored = compute_changes(page.ads, StoredPageData(ads=known), task.fetch_id)
+        stored = compute_changes(page.ads, StoredPageData(ads=known), task.check_id)
         for one in stored.ads:
             self.ads[domain, one.ad.advertiser_id, one.ad.creative_id] = one
         self.domains[domain].ads += stored.new

@@ -166,7 +166,7 @@ class Tables:
 
     def check_of(self, job: Job) -> Check:
         """Return the fetch that a job belongs to."""
-        return self.checks[CheckTask.from_json(job.task).fetch_id]
+        return self.checks[CheckTask.from_json(job.task).check_id]
 
     def job_of(self, check: Check) -> JobRow | None:
         """Return the job of a fetch, None when it was deleted."""

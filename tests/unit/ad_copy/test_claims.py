@@ -40,7 +40,7 @@ def judge(*ads, is_exact=True, with_messages=False):
     rules.offers.find_returns()
     rules.find_endings(RECENT_PERIOD)
     rules.revise()
-    moves = ((one.move, history.phrases[one.move.phrase_id]) for one in found.events)
+    moves = ((one.change, history.phrases[one.change.phrase_id]) for one in found.events)
     major = ((move, phrase) for move, phrase in moves if not move.is_minor)
     return [(move, phrase) for move, phrase in major if phrase.terms or with_messages]
 

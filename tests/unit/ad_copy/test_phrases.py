@@ -13,7 +13,7 @@ from ppcfetch.ad_copy.event_log import CopyEventLog
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory
 from ppcfetch.ad_copy.phrasebook import Phrasebook
 from ppcfetch.ad_copy.splitting import split_ad
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 
 START, DAY = date(2026, 1, 1), timedelta(days=1)
 
@@ -49,7 +49,7 @@ def moves_of(*days, is_exact=True):
         judge = CopyChangeDetector(history, findings, START)
         new = judge.judge(versions[judged:], is_inferred=not number)
         judge.revise()
-    return [one.move for one in new]
+    return [one.change for one in new]
 
 
 def kinds_of(*days, **options):
@@ -270,7 +270,7 @@ def test_phrases_that_differ_in_one_slot_are_variants():
 
     moves = moves_of(known, [frame.format(one) for one in ("Exeter", "Milton Keynes")])
 
-    assert [one.kind for one in moves] == [MoveKind.VARIANT] * 2
+    assert [one.kind for one in moves] == [CopyChangeKind.VARIANT] * 2
     assert len({one.family for one in moves}) == 1
 
 
@@ -278,9 +278,13 @@ def test_a_move_weighs_its_size_times_its_share_and_has_a_fixed_size_without_an_
     def weight(kind, size, share):
         return copy_change_impact(CopyChange(kind, 1, 1, size=size, share=share))
 
-    assert weight(MoveKind.PRICE_CUT, 0.25, 0.5) == weight(MoveKind.PRICE_RISE, 0.5, 0.25) == 0.125
-    assert weight(MoveKind.NEW_OFFER, 0, 0.5) == 0.1
-    assert weight(MoveKind.PRICE_RESTORED, 0.5, 1) == weight(MoveKind.OFFER_ENDED, 0, 1)
+    assert (
+        weight(CopyChangeKind.PRICE_CUT, 0.25, 0.5)
+        == weight(CopyChangeKind.PRICE_RISE, 0.5, 0.25)
+        == 0.125
+    )
+    assert weight(CopyChangeKind.NEW_OFFER, 0, 0.5) == 0.1
+    assert weight(CopyChangeKind.PRICE_RESTORED, 0.5, 1) == weight(CopyChangeKind.OFFER_ENDED, 0, 1)
 
 
 def test_a_perk_in_every_ad_weighs_less_than_a_tenth_off_a_price():
@@ -289,9 +293,9 @@ def test_a_perk_in_every_ad_weighs_less_than_a_tenth_off_a_price():
     least = min(
         copy_change_impact(CopyChange(kind, 1, 1, size=0.1, share=1))
         for kind in (
-            *PRICE_CHANGE_KINDS - {MoveKind.PRICE_RESTORED},
-            MoveKind.BIGGER_DISCOUNT,
-            MoveKind.SMALLER_DISCOUNT,
+            *PRICE_CHANGE_KINDS - {CopyChangeKind.PRICE_RESTORED},
+            CopyChangeKind.BIGGER_DISCOUNT,
+            CopyChangeKind.SMALLER_DISCOUNT,
         )
     )
 

@@ -104,4 +104,4 @@ def test_a_moved_stop_shortens_the_pause_and_keeps_the_day_that_established_it()
 
     (stop, back), _denied = follow(batches, [14, 20, 25])
 
-    assert (stop.day, stop.act.established_after, back.act.absent_days) == (2, 12, 17)
+    assert (stop.day, stop.change.established_after, back.change.absent_days) == (2, 12, 17)

@@ -31,7 +31,7 @@ def change(was, now, **more):
         datetime(2027, 1, 12, tzinfo=UTC),
         title="quillbase.example",
         brand="Quillbase",
-        move=CopyChange(CONFIRMED_KINDS.get(kind, kind), 1, 1, 2, 2, size=size),
+        copy_change=CopyChange(CONFIRMED_KINDS.get(kind, kind), 1, 1, 2, 2, size=size),
         phrase=new.quote,
         old_phrase=old.quote,
         phrases=[new, old],

@@ -26,15 +26,15 @@ BEING_READ = UNTOLD._replace(is_being_read=True)
 CHECKING = SubscriptionFacts(has_domains=True, has_checks=True)
 MISSING_A_CHECK = CHECKING._replace(has_missed_checks=True)
 
-periodic = pytest.mark.parametrize("rhythm", [Frequency.DAILY, Frequency.WEEKLY])
+periodic = pytest.mark.parametrize("frequency", [Frequency.DAILY, Frequency.WEEKLY])
 
 
-def candidate(rhythm=Frequency.AT_ONCE, **facts):
-    return Candidate(1, "1/1", NOW, 0, rhythm, next_at=NOW, told_until=NOW)._replace(**facts)
+def candidate(frequency=Frequency.AT_ONCE, **facts):
+    return Candidate(1, "1/1", NOW, 0, frequency, next_at=NOW, notified_until=NOW)._replace(**facts)
 
 
-def step(news, rhythm=Frequency.AT_ONCE, *, has_stopped=False, **facts):
-    return decide(candidate(rhythm, **facts), news, has_stopped=has_stopped)
+def step(news, frequency=Frequency.AT_ONCE, *, has_stopped=False, **facts):
+    return decide(candidate(frequency, **facts), news, has_stopped=has_stopped)
 
 
 @pytest.mark.parametrize(
@@ -85,13 +85,13 @@ def test_who_follows_a_domain_is_reminded_daily_that_checks_have_stopped(news, s
     assert step(news, has_stopped=True, sent_at=sent_at) is expected
 
 
-@pytest.mark.parametrize("rhythm", Frequency)
-def test_a_disabled_account_and_new_rules_hold_everything_back(rhythm):
+@pytest.mark.parametrize("frequency", Frequency)
+def test_a_disabled_account_and_new_rules_hold_everything_back(frequency):
     urgent = {"has_notices": True, "has_stopped": True}
 
-    assert step(UNTOLD, rhythm, **urgent) is DueAction.SEND
-    assert step(UNTOLD, rhythm, **urgent, is_disabled=True) is DueAction.NOTHING
-    assert step(UNTOLD._replace(awaits_new_rules=True), rhythm, **urgent) is DueAction.NOTHING
+    assert step(UNTOLD, frequency, **urgent) is DueAction.SEND
+    assert step(UNTOLD, frequency, **urgent, is_disabled=True) is DueAction.NOTHING
+    assert step(UNTOLD._replace(awaits_new_rules=True), frequency, **urgent) is DueAction.NOTHING
 
 
 @periodic
@@ -109,8 +109,8 @@ def test_a_disabled_account_and_new_rules_hold_everything_back(rhythm):
         ),  # The workers are catching up.
     ],
 )
-def test_a_check_is_waited_for_only_if_it_would_be_missed(rhythm, news, late, expected):
-    assert step(news, rhythm, next_at=NOW - late) is expected
+def test_a_check_is_waited_for_only_if_it_would_be_missed(frequency, news, late, expected):
+    assert step(news, frequency, next_at=NOW - late) is expected
 
 
 @periodic
@@ -123,8 +123,8 @@ def test_a_check_is_waited_for_only_if_it_would_be_missed(rhythm, news, late, ex
         (CHECKING, 2 * BATCHING_DELAY, DueAction.SEND),  # Waiting does not make it late.
     ],
 )
-def test_a_wait_ends_with_the_checks_or_after_an_hour(rhythm, news, waited, expected):
-    assert step(news, rhythm, next_at=NOW - waited, waiting_since=NOW - waited) is expected
+def test_a_wait_ends_with_the_checks_or_after_an_hour(frequency, news, waited, expected):
+    assert step(news, frequency, next_at=NOW - waited, waiting_since=NOW - waited) is expected
 
 
 def test_a_wait_that_began_late_goes_on_for_any_check():
@@ -143,13 +143,13 @@ def test_a_wait_for_an_earlier_notification_or_in_the_future_does_not_count(sinc
     [
         ({}, NOTHING_NEW, True),
         ({"is_disabled": True}, NOTHING_NEW, True),
-        ({"told_until": NOW - QUIET_AFTER}, NOTHING_NEW, False),
-        ({"rhythm": Frequency.WEEKLY}, NOTHING_NEW, False),
+        ({"notified_until": NOW - QUIET_AFTER}, NOTHING_NEW, False),
+        ({"frequency": Frequency.WEEKLY}, NOTHING_NEW, False),
         ({}, BEING_READ, False),
         ({}, SubscriptionFacts(has_findings=True), False),
     ],
 )
 def test_only_a_day_without_any_news_is_skipped(facts, news, expected):
-    one = candidate(**{"told_until": NOW - QUIET_AFTER - SECOND, **facts})
+    one = candidate(**{"notified_until": NOW - QUIET_AFTER - SECOND, **facts})
 
     assert is_quiet(one, news) is expected

@@ -74,14 +74,14 @@ def test_a_notice_without_news_says_what_was_checked(followed, values, beginning
 
 
 @pytest.mark.parametrize(
-    ("rhythm", "period"),
+    ("frequency", "period"),
     [(Frequency.WEEKLY, "week"), (Frequency.DAILY, "day"), (Frequency.AT_ONCE, "update")],
 )
-def test_a_neutral_subject_suits_the_rhythm(rhythm, period):
+def test_a_neutral_subject_suits_the_rhythm(frequency, period):
     checked = {"quiet_domains": 1, "quiet_advertisers": 1, "checked_with_news": 1}
 
     notice = SubscriptionCoverage(
-        THEN, NOW, UTC, 6, unread=[SHOP.name], rhythm=rhythm, **checked
+        THEN, NOW, UTC, 6, unread=[SHOP.name], frequency=frequency, **checked
     ).notice()
 
     assert notice.subject == f"Your {period}: 6 companies"

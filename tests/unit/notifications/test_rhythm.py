@@ -11,7 +11,7 @@ DAILY, WEEKLY, AT_ONCE = Frequency.DAILY, Frequency.WEEKLY, Frequency.AT_ONCE
 
 
 @pytest.mark.parametrize(
-    ("rhythm", "place", "after", "expected"),
+    ("frequency", "place", "after", "expected"),
     [
         (WEEKLY, "Europe/Berlin 8", "2026-12-14T06:59Z", "2026-12-14T07:00Z"),
         (WEEKLY, "Europe/Berlin 8", "2026-12-14T07:00Z", "2026-12-21T07:00Z"),
@@ -25,10 +25,10 @@ DAILY, WEEKLY, AT_ONCE = Frequency.DAILY, Frequency.WEEKLY, Frequency.AT_ONCE
         (AT_ONCE, "Europe/Berlin 8", "2026-12-14T07:00Z", "2026-12-14T07:10Z"),
     ],
 )
-def test_the_next_message(rhythm: Frequency, place: str, after: str, expected: str) -> None:
+def test_the_next_message(frequency: Frequency, place: str, after: str, expected: str) -> None:
     zone, hour = place.split()
     then = datetime.fromisoformat(after)
 
-    due = next_time(rhythm, then, weekday=1, hour=int(hour), time_zone=zone)
+    due = next_time(frequency, then, weekday=1, hour=int(hour), time_zone=zone)
 
     assert due == datetime.fromisoformat(expected).astimezone(ZoneInfo("UTC"))

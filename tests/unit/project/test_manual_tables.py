@@ -7,7 +7,7 @@ from fnmatch import fnmatchcase
 import pytest
 
 from ppcfetch.catalogue import export
-from ppcfetch.news_kinds import MoveKind
+from ppcfetch.news_kinds import CopyChangeKind
 from tests.support.source import ROOT
 from tests.unit.project.test_readme import text_of
 from web.api import OPERATIONS
@@ -84,7 +84,7 @@ EXPORTED = {
     "Download a list": download.COLUMNS,
     "Download your watched domains": watch_list.COLUMNS,
     "Download offers": offers._COLUMNS,  # noqa: SLF001 - no other module needs them
-    "Kinds of move": list(MoveKind),
+    "Kinds of move": list(CopyChangeKind),
 }
 
 

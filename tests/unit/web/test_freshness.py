@@ -316,7 +316,7 @@ def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
     check = a_fetch(
         ACTIVE, pages=200, found=20_000, started_at=NOW - DAY, total=TotalRange(900_000, 10**6)
     )
-    waiting = WaitStatus(for_consent=True, stored_at=NOW - DAY + timedelta(minutes=4))
+    waiting = WaitStatus(for_agreement=True, stored_at=NOW - DAY + timedelta(minutes=4))
 
     visitor, ada = (bar(check, user=user, ads=20_000, waiting=waiting) for user in (None, ADA))
 

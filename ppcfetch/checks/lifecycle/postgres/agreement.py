@@ -18,7 +18,7 @@ from ppcfetch.checks.lifecycle.postgres.budget import (
     require_allowance,
 )
 from ppcfetch.checks.lifecycle.postgres.continuing import Continuation, continue_check
-from ppcfetch.checks.lifecycle.postgres.requesters import add_consent, is_requester
+from ppcfetch.checks.lifecycle.postgres.requesters import add_agreement, is_requester
 from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS, read_allowance, read_price
 from ppcfetch.checks.lifecycle.price import CheckCost
 from ppcfetch.checks.lifecycle.request import CheckRequest
@@ -37,7 +37,7 @@ _LOCK_JOB = text("SELECT FROM jobs WHERE id = :job FOR UPDATE")
 _SET_PAYER = text("""
 UPDATE jobs SET payer = :payer, error = NULL, wait_reason = NULL,
     max_searches = coalesce(searches + CAST(:searches AS bigint), max_searches),
-    -- A revocable agreement gets a list of consenting users, from which Stop removes them.
+    -- A revocable agreement gets a list of agreeing users, from which Stop removes them.
     task = CASE WHEN :is_revocable THEN task || '{"confirmed_by": []}' ELSE task END
         -- Lift any limit to one page, but remember it, to be restored if the payer withdraws.
         - 'newest_page'
@@ -54,7 +54,7 @@ class RemainingCost:
     searches_left: int
     """The searches left before the check reaches its ceiling."""
     is_asking: bool
-    """Whether the check has stopped and needs consent to continue."""
+    """Whether the check has stopped and needs agreement to continue."""
     can_take_over: bool
     """Whether a user may take over: the schedule pays now, or the payer has reached a limit."""
     allowance: int | None
@@ -90,12 +90,12 @@ def join_billed(connection: Connection, quota: Quota, request: CheckRequest, che
         connection, quota, check, user_id=request.asked_by, per_day=request.limits.pages_per_day
     )
     if cost is None or not cost.can_take_over:
-        if request.gives_consent and check.job_id:
-            add_consent(connection, check.job_id, request.asked_by)
+        if request.agrees_to_cost and check.job_id:
+            add_agreement(connection, check.job_id, request.asked_by)
         return True
     # Joining means paying. `accepted` is the number of searches that the user agreed to, if any.
     price, accepted = cost.price, request.accepts
-    if accepted is None and request.gives_consent:
+    if accepted is None and request.agrees_to_cost:
         accepted = price.ceiling
     if cost.allowance is not None and cost.allowance < price.estimate:
         # The site explains why nothing happens, but a program would take silence for success.
@@ -125,7 +125,7 @@ def agree_to_pay(
     terms = {"payer": str(user_id or "command"), "searches": searches}
     connection.execute(_SET_PAYER, {"job": job_id, "is_revocable": is_revocable, **terms})
     if is_revocable and job_id:
-        add_consent(connection, job_id, user_id)
+        add_agreement(connection, job_id, user_id)
 
 
 def continue_for_user(

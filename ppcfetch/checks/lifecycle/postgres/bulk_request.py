@@ -267,7 +267,7 @@ def _classify(
 
 def _not_yet_joined(connection: Connection, check_ids: Sequence[int], requester: str) -> list[int]:
     checks = read_shared_checks(connection, check_ids, with_ended=True)
-    return [check.fetch_id for check in checks if requester not in check]
+    return [check.check_id for check in checks if requester not in check]
 
 
 def _join_checks(connection: Connection, check_ids: Sequence[int], options: BulkRequest) -> None:

@@ -36,7 +36,7 @@ from ppcfetch.checks.lifecycle.postgres.promotion import (
     require_room_to_promote,
 )
 from ppcfetch.checks.lifecycle.postgres.requesters import (
-    add_consent,
+    add_agreement,
     add_requester,
     lock_for_joining,
 )
@@ -147,7 +147,7 @@ def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[An
     """Join, continue or create a check of the domain; return its row, and whether it existed.
 
     A check that has recently stopped at its ceiling is returned as it is, and will not run, unless
-    the request consents to continuing it.
+    the request agrees to continuing it.
     Raises: NotAllowedNow if the domain is fresh, or the user has reached a limit.
     """
     if request.limits.at_once is not None and request.asked_by is not None:
@@ -210,15 +210,15 @@ def _join_check(connection: Connection, request: CheckRequest, active: Row[Any])
         quota = read_quota(connection)
         if quota and not join_billed(connection, quota, request, check):
             return
-        if not quota and request.gives_consent is not False:
-            add_consent(connection, active.job_id, request.asked_by)
+        if not quota and request.agrees_to_cost is not False:
+            add_agreement(connection, active.job_id, request.asked_by)
         promote_on_request(connection, request, check)
     record_allowance(connection, [active.id], request.limits.pages_per_day)
     add_requester(connection, active.id, request.asked_by)
 
 
 def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[Any] | None:
-    """Return the domain's stopped check, after continuing it if the request consents.
+    """Return the domain's stopped check, after continuing it if the request agrees.
 
     Reusing it avoids paying for the same pages again. Return None if a new check is needed: there
     is no stopped check, or it is outdated or cannot be continued.
@@ -229,8 +229,8 @@ def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[A
         return None
     quota = read_quota(connection)
     # Unless the request says otherwise, continue only if no provider bills the searches.
-    consents = quota is None if request.gives_consent is None else request.gives_consent
-    if not consents or POOLS[request.reason] is not Pool.INTERACTIVE:
+    agrees = quota is None if request.agrees_to_cost is None else request.agrees_to_cost
+    if not agrees or POOLS[request.reason] is not Pool.INTERACTIVE:
         is_recent = is_recently_stopped(connection, stopped.id, request.limits.max_age)
         return stopped if is_recent else None
     if refusal := limit_reached(connection, request.asked_by, request.limits.at_once, None):
@@ -314,15 +314,15 @@ class PostgresChecks:
         jobs = admit_committed(self._engine, self._admission_window, [row.job_id])
         return RequestedCheck(check_from_row(row), jobs, joined)
 
-    def get(self, fetch_id: int) -> Check:
+    def get(self, check_id: int) -> Check:
         """Return a check as it is now."""
         with translate_db_errors(), self._engine.begin() as connection:
-            row = connection.execute(_SELECT_CHECK, {"id": fetch_id}).one_or_none()
+            row = connection.execute(_SELECT_CHECK, {"id": check_id}).one_or_none()
         if row is None:
-            raise NotFound(f"there is no fetch {fetch_id}")
+            raise NotFound(f"there is no fetch {check_id}")
         return check_from_row(row)
 
-    def cancel(self, fetch_id: int) -> bool:
+    def cancel(self, check_id: int) -> bool:
         """Cancel the check's job, which ends the check."""
         with translate_db_errors(), self._engine.begin() as connection:
-            return cancel_check(connection, fetch_id)
+            return cancel_check(connection, check_id)

@@ -80,7 +80,7 @@ UPDATE domains SET
     gap_before = CASE WHEN saved.is_newest THEN saved.gap_before ELSE domains.gap_before END,
     gap_after = CASE WHEN saved.is_newest THEN saved.gap_after ELSE domains.gap_after END,
     doubted_from = CASE WHEN saved.is_newest THEN saved.doubted_from ELSE domains.doubted_from END,
-    -- The most ads of any complete check. Reading as many again needs no consent.
+    -- The most ads of any complete check. Reading as many again needs no agreement.
     agreed_ads = greatest(domains.agreed_ads, CASE WHEN saved.state = 'done' THEN saved.found END),
     -- The end of the last full check, and the ad count and ID of the last one that is trusted.
     walked_at = CASE WHEN saved.is_newest AND saved.counts_as_full
@@ -142,7 +142,7 @@ def _write_events(raw: RawConnection, check: EndedCheck, ending: Ending, times: 
     fills_gap = not is_partial and check.gaps.is_filled_in(check.gaps_afterwards)
     summary = CompleteCheck(
         domain=check.domain,
-        fetch_id=check.id,
+        check_id=check.id,
         finished_at=times.finished_at,
         checked_before=ending.since,
         found=check.found,

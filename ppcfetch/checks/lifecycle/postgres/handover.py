@@ -133,8 +133,8 @@ def hand_over(connection: Connection, check: SharedCheck) -> None:
     account = account_of(successors[0])
     user_id = None if account == COMMAND else int(account)
     if successors[0].startswith("lists:"):
-        connection.execute(_REASSIGN_UNSTARTED_CHECK, {"fetch": check.fetch_id, "user": user_id})
-    charge_remaining_pages(connection, check.fetch_id, user_id)
+        connection.execute(_REASSIGN_UNSTARTED_CHECK, {"fetch": check.check_id, "user": user_id})
+    charge_remaining_pages(connection, check.check_id, user_id)
 
 
 def charge_remaining_pages(connection: Connection, check_id: int, user_id: int | None) -> None:

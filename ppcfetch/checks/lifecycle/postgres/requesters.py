@@ -1,7 +1,7 @@
 """Track the users who have requested a check, and let them withdraw.
 
 Several users can share one check. Each has a row in `followers` until they withdraw. A large check
-also needs somebody's consent to its cost (*Read all*), which is recorded in its job's task.
+also needs somebody's agreement to its cost (*Read all*), which is recorded in its job's task.
 """
 
 from collections.abc import Sequence
@@ -49,8 +49,8 @@ ORDER BY fetches.id LIMIT :count
 
 _REMOVE_FOLLOWER = text("DELETE FROM followers WHERE fetch_id = :fetch AND user_id = :user")
 
-# Moves or adds :who (a user ID, or "command") to the end of `confirmed_by`, the list of consents.
-_ADD_CONSENT = text("""
+# Moves or adds :who (a user ID, or "command") to the end of `confirmed_by`, the list of agreements.
+_ADD_AGREEMENT = text("""
 UPDATE jobs SET task = (task - 'unconfirmed') || jsonb_build_object(
     'confirmed_by',
     (coalesce(task -> 'confirmed_by', '[]') - CAST(:who AS text)) || to_jsonb(CAST(:who AS text))
@@ -58,8 +58,8 @@ UPDATE jobs SET task = (task - 'unconfirmed') || jsonb_build_object(
 WHERE id = :job AND task ? 'confirmed_by'
 """)
 
-# `withdrawn_at` makes the schedule revoke the user's consent for scheduled checks of the domain.
-_REMOVE_CONSENT = text("""
+# `withdrawn_at` makes the schedule revoke the user's agreement for scheduled checks of the domain.
+_REMOVE_AGREEMENT = text("""
 UPDATE jobs SET task = task || jsonb_build_object(
     'confirmed_by', (task -> 'confirmed_by') - CAST(:who AS text),
     'withdrawn_at', coalesce(task -> 'withdrawn_at', '{}')
@@ -102,10 +102,10 @@ def is_requester(connection: Connection, check_id: int, user_id: int | None) -> 
     return bool(connection.scalar(_IS_FOLLOWER, {"fetch": check_id, "user": user_id}))
 
 
-def add_consent(connection: Connection, job_id: int, user_id: int | None) -> None:
-    """Add the consent of a user or command to a job, if its task has a `confirmed_by` list."""
+def add_agreement(connection: Connection, job_id: int, user_id: int | None) -> None:
+    """Add the agreement of a user or command to a job, if its task has a `confirmed_by` list."""
     account = "command" if user_id is None else str(user_id)
-    connection.execute(_ADD_CONSENT, {"job": job_id, "who": account})
+    connection.execute(_ADD_AGREEMENT, {"job": job_id, "who": account})
 
 
 def _withdraw(connection: Connection, check_id: int, user_id: int) -> bool:
@@ -118,7 +118,7 @@ def _withdraw(connection: Connection, check_id: int, user_id: int) -> bool:
     if not check.is_wanted_by_others([requester]):
         cancel_check(connection, check_id)
         return False
-    connection.execute(_REMOVE_CONSENT, {"job": check.job_id, "who": str(user_id)})
+    connection.execute(_REMOVE_AGREEMENT, {"job": check.job_id, "who": str(user_id)})
     if check.agreed == (str(user_id),):  # None of the others has agreed to pay for the rest.
         stop_check(connection, check.job_id, STOPPED_BY_USER)
         connection.execute(_DEFER_CONTINUATION, {"fetch": check_id})
@@ -156,9 +156,9 @@ class PostgresRequesters:
             return [DomainName(check.domain) for check in checks]
 
     def withdraw(self, check_id: int, user_id: int) -> bool:
-        """Withdraw a user's request and consent; return whether the check is kept for others.
+        """Withdraw a user's request and agreement; return whether the check is kept for others.
 
-        The check is cancelled if nobody else can take it over. If only this user had consented, it
+        The check is cancelled if nobody else can take it over. If only this user had agreed, it
         stops and can be continued later. Otherwise `leave_checks` passes the rest to the others.
         """
         with translate_db_errors(), self._write_engine.begin() as connection:

@@ -114,7 +114,7 @@ def add_background_requester(
     joined = [check for check in checks if requester not in check]
     background_by_job = {check.job_id: (*check.background, requester) for check in joined}
     _store_wanted_by(connection, background_by_job)
-    connection.execute(_MARK_ALSO_WANTED, {"ids": [check.fetch_id for check in joined]})
+    connection.execute(_MARK_ALSO_WANTED, {"ids": [check.check_id for check in joined]})
 
 
 def leave_checks(
@@ -165,10 +165,10 @@ def _store_wanted_by(connection: Connection, by_job: Mapping[int, Sequence[str]]
 
 
 def _parse_shared_check(row: Row[Any]) -> SharedCheck:
-    # A consent stays in the task after its account has been disabled or deleted.
+    # An agreement stays in the task after its account has been disabled or deleted.
     accounts = {COMMAND, *map(str, row.user_ids)}
     return SharedCheck(
-        fetch_id=row.id,
+        check_id=row.id,
         job_id=row.job_id,
         queued_by=_queued_by(row),
         users=tuple(f"user:{user_id}" for user_id in row.user_ids if user_id != row.visitor),

@@ -23,9 +23,9 @@ _COLUMNS: Mapping[str, Callable[[AdRow], object]] = {
     "preview_url": lambda stored: stored.ad.preview.url,
     "preview_width": lambda stored: stored.ad.preview.width,
     "preview_height": lambda stored: stored.ad.preview.height,
-    "first_fetch_id": lambda stored: stored.first_fetch_id,
-    "last_fetch_id": lambda stored: stored.last_fetch_id,
-    "changed_fetch_id": lambda stored: stored.changed_fetch_id,
+    "first_fetch_id": lambda stored: stored.first_check_id,
+    "last_fetch_id": lambda stored: stored.last_check_id,
+    "changed_fetch_id": lambda stored: stored.changed_check_id,
 }
 _IMMUTABLE_COLUMNS = {"advertiser_id", "creative_id", "first_fetch_id"}
 

@@ -23,5 +23,5 @@ WHERE fetches.id = :fetch
 def read_history(engine: Engine, task: CheckTask) -> CheckHistory:
     """Return the history of a domain before this check. Raises: DatabaseUnavailable."""
     with translate_db_errors(), engine.connect() as connection:
-        row = connection.execute(_SELECT_HISTORY, {"fetch": task.fetch_id}).one_or_none()
+        row = connection.execute(_SELECT_HISTORY, {"fetch": task.check_id}).one_or_none()
     return CheckHistory(*row) if row else CheckHistory()

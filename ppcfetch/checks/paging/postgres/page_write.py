@@ -241,7 +241,7 @@ class PostgresPages:
                 if locked is None:  # The page is already stored, or the lease is lost.
                     return _progress(lease, checkpoint, _read_logged_counts(raw, parameters))
                 known, thresholds = locked
-                changes = compute_changes(page.ads, known, task.fetch_id)
+                changes = compute_changes(page.ads, known, task.check_id)
                 if page.advertiser:
                     store_profile(connection, page.advertiser)
                 resumed_ads = list(_possibly_resumed(changes, known))
@@ -264,7 +264,7 @@ def _query_parameters(
         **step_parameters(lease, checkpoint.to_json(), ended=checkpoint.ended),
         "fence": lease.fence,
         "domain": task.domain.name,
-        "fetch": task.fetch_id,
+        "fetch": task.check_id,
         "holder": lease.holder.consumer,
         "cursor_in": Checkpoint.from_json(job.checkpoint).cursor,
         "cursor": checkpoint.cursor,

@@ -70,7 +70,7 @@ def test_each_requested_domain_gets_a_fetch_with_a_bulk_job(
     jobs = [postgres.row(job_id) for job_id, _ in answer.jobs]
     assert {DomainName(job.subject) for job in jobs} == {NEW, STALE}
     assert {(job.pool, job.state, job.fence) for job in jobs} == {(Pool.BULK, JobState.QUEUED, 0)}
-    checks = [postgres.checks.get(postgres.fetch_id(job.id)) for job in jobs]
+    checks = [postgres.checks.get(postgres.check_id(job.id)) for job in jobs]
     assert {(one.state, one.reason, one.asked_by) for one in checks} == {
         (CheckState.ACTIVE, reason, None)
     }
@@ -82,7 +82,7 @@ def test_a_repeated_import_finds_its_own_fetches_and_adds_none(postgres: RealRig
     again = postgres.imports.ask([NEW, STALE], an_import())
 
     assert (len(first.jobs), again) == (2, BulkResult(fresh=0, active=2))
-    last = max(postgres.fetch_id(job_id) for job_id, _ in first.jobs)
+    last = max(postgres.check_id(job_id) for job_id, _ in first.jobs)
     with pytest.raises(NotFound):
         postgres.checks.get(last + 1)
 

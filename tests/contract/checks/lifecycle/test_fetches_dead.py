@@ -49,7 +49,7 @@ def test_a_discarded_job_stays_dead_and_its_fetch_failed(postgres: RealRig) -> N
     assert postgres.dead.discard(job_id, DISCARD)
 
     assert postgres.row(job_id) == before
-    assert postgres.checks.get(postgres.fetch_id(job_id)).state is CheckState.FAILED
+    assert postgres.checks.get(postgres.check_id(job_id)).state is CheckState.FAILED
     assert actions(postgres, job_id) == [DISCARD]
 
 

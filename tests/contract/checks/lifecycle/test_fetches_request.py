@@ -50,7 +50,7 @@ def test_a_request_creates_a_fetch_with_a_job_in_the_pool_for_its_reason(
     [(job_id, named_pool)] = asked.jobs
     job, check = database.row(job_id), asked.check
     assert (asked.joined, named_pool, job.pool) == (False, pool, pool)
-    assert (database.fetch_id(job_id), job.kind, job.state) == (
+    assert (database.check_id(job_id), job.kind, job.state) == (
         check.id,
         CHECK_JOB,
         JobState.QUEUED,

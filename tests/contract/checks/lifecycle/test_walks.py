@@ -45,7 +45,7 @@ def begin(
 
 
 def check_of(database: Rig, lease: Lease) -> Check:
-    return database.checks.get(database.fetch_id(lease.job.id))
+    return database.checks.get(database.check_id(lease.job.id))
 
 
 def read_whole(database: Rig, *ads: Ad) -> Check:

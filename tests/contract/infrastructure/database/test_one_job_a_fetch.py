@@ -150,6 +150,6 @@ def read_to_its_end(rig: RealRig, fetch_id: int) -> None:
     """Take a lease on the fetch's job and store its only page."""
     job_id = job_of(rig, fetch_id)
     job = rig.row(job_id)
-    assert rig.fetch_id(job_id) == fetch_id
+    assert rig.check_id(job_id) == fetch_id
     rig.step(rig.lease(job_id, pool=job.pool), ArchivePage((an_ad(1),), None, None))
     assert rig.checks.get(fetch_id).state is CheckState.DONE

@@ -43,7 +43,7 @@ class Days(Stage):
         model, received = self.model, self.product.deliver()
         for name, one in model.subscriptions.items():
             own = [message for to, message in received if to == name]
-            is_due = one.rhythm != "weekly" or model.today // 7 > model.days[one.told] // 7
+            is_due = one.frequency != "weekly" or model.today // 7 > model.days[one.told] // 7
             if is_due and one.who not in model.disabled:
                 judge.judge_message(model, one, own)
                 if self._is_told_today(name):
@@ -53,7 +53,7 @@ class Days(Stage):
 
     def _is_told_today(self, name):
         """Return whether a subscription had its turn. At once, it has none without a check."""
-        return self.model.subscriptions[name].rhythm != "at once" or self.product.run(
+        return self.model.subscriptions[name].frequency != "at once" or self.product.run(
             "SELECT FROM subscriptions WHERE address = :to AND told_until > now() - :hour",
             to=self.product.webhook(name),
             hour=DAY / 24,

@@ -22,9 +22,9 @@ from tests.contract.over_time.year.stage import (
     MOST_LINKS,
     Stage,
     domains,
+    frequencies,
     people,
     picks,
-    rhythms,
     some_domains,
     users,
     verdicts,
@@ -106,17 +106,17 @@ class Lists(Stage):
         if self._post(who, f"/domains/{name}/{action}"):
             self._toggle(self.model.watches[who], name)
 
-    @rule(who=people, pick=picks, rhythm=rhythms, even_if_nothing=st.booleans())
-    def somebody_subscribes(self, who, pick, rhythm, even_if_nothing):
+    @rule(who=people, pick=picks, frequency=frequencies, even_if_nothing=st.booleans())
+    def somebody_subscribes(self, who, pick, frequency, even_if_nothing):
         if sum(one.who == who for one in self.model.subscriptions.values()) > 1:
             return
         seen = [*(key for key, one in self.model.lists.items() if one.is_visible_to(who)), None]
         list_id, moment = seen[pick % len(seen)], self.model.moment()
-        always, name = even_if_nothing and rhythm != "at once", f"hook{moment}"
-        choice = SubscriptionOptions(list_id, Frequency(rhythm), even_if_nothing=always)
+        always, name = even_if_nothing and frequency != "at once", f"hook{moment}"
+        choice = SubscriptionOptions(list_id, Frequency(frequency), even_if_nothing=always)
         subscriptions = self.product.site.services.subscriptions
         subscriptions.add(self.people[who].id, choice, self.product.webhook(name))
-        self.model.subscriptions[name] = Subscription(who, list_id, rhythm, always, moment)
+        self.model.subscriptions[name] = Subscription(who, list_id, frequency, always, moment)
 
     @rule(who=people, zone=st.sampled_from(("Europe/Berlin", "America/New_York")))
     def time_zone_is_changed(self, who, zone):

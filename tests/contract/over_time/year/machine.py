@@ -25,26 +25,26 @@ from tests.contract.over_time.year.model import (
 )
 from tests.contract.over_time.year.operators import Operators
 from tests.contract.over_time.year.readers import Readers
-from tests.contract.over_time.year.stage import fates, rhythms, some_domains
+from tests.contract.over_time.year.stage import fates, frequencies, some_domains
 from tests.contract.over_time.year.team import Team
 
 
 class Year(Checks, Days, Lists, Brands, Operators, Readers, Team, Corrections):
     """Two users, an operator, a hostile account, four domains and their advertisers."""
 
-    @initialize(names=some_domains, rhythm=rhythms, daily=st.booleans(), fates=fates)
-    def ada_shares_a_list_with_bob(self, names, rhythm, daily, fates):
+    @initialize(names=some_domains, frequency=frequencies, daily=st.booleans(), fates=fates)
+    def ada_shares_a_list_with_bob(self, names, frequency, daily, fates):
         # Hypothesis begins every seed with the same simplest run.
-        assume((names, rhythm, daily) != (DOMAINS, "daily", False))
+        assume((names, frequency, daily) != (DOMAINS, "daily", False))
         self.product.begin(self.settings)
         for who in PEOPLE:
             self.people[who] = Person(self.product.site, who, operator=who == OPERATOR)
         self.list_is_made("ada", names)
         self.list_is_changed("ada", 0, shared=True, daily=daily)
         self.list_is_watched("ada", 0, watch=True)
-        self.somebody_subscribes("bob", 0, rhythm, even_if_nothing=True)
+        self.somebody_subscribes("bob", 0, frequency, even_if_nothing=True)
         if self.chance.random() < 0.6:
-            self.somebody_subscribes("ada", 1, rhythm, even_if_nothing=False)
+            self.somebody_subscribes("ada", 1, frequency, even_if_nothing=False)
             self.alert_is_saved("ada", ("Alder",))
             self.advertiser_is_watched_or_not("ada", STRANGERS[0])
         self.checks_run(fates)
@@ -52,7 +52,7 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team, Corrections):
         self.link_is_made("ada", 0, client, rivals)
         self.link_is_made("ada", 0, client, DOMAINS)  # Every second link stores its page.
         if self.has_team:
-            self.team_is_formed(rhythm)
+            self.team_is_formed(frequency)
         self.hostile_account_acts(("other",) * len(DOMAINS))
 
     def those_who_watch_nothing_are_warned(self):

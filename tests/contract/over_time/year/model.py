@@ -241,7 +241,7 @@ class Domain:
         if returned is not None or (self.taken_down is None and walk.until is None):
             self.removals = [one for one in self.removals if not self._is_undone(*one)]
         changes = paying, came, gone, returned
-        self.checks.append(Check(moment, today, dict(self.ads), lost, walk.fetch_id, *changes))
+        self.checks.append(Check(moment, today, dict(self.ads), lost, walk.check_id, *changes))
         self.failing = None
 
     def _is_undone(self, day, before, left, seen):
@@ -344,7 +344,7 @@ class List:
 class Subscription:
     who: str
     list_id: int | None
-    rhythm: str
+    frequency: str
     even_if_nothing: bool
     told: int
     """The moment until which everything was told."""

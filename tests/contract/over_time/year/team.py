@@ -18,7 +18,7 @@ from tests.contract.over_time.year.stage import (
 
 
 class Team(Stage):
-    def team_is_formed(self, rhythm):
+    def team_is_formed(self, frequency):
         """Ada opens her list, on which Bob gets all that a colleague can lose."""
         self.colleague_comes_or_goes("ada")
         self.colleague_comes_or_goes("bob")
@@ -26,7 +26,7 @@ class Team(Stage):
         self.role_is_changed("bob", 0, DOMAINS[1])
         self.address_is_made("bob", 0)
         self.link_is_made("bob", 0, 0, DOMAINS)
-        self.somebody_subscribes("bob", 1, rhythm, even_if_nothing=False)
+        self.somebody_subscribes("bob", 1, frequency, even_if_nothing=False)
 
     @rule(who=users)
     def colleague_comes_or_goes(self, who):

@@ -71,7 +71,7 @@ def test_a_single_job_does_not_wait_for_the_many_of_another_requester(database: 
     [(admitted, _)] = database.due.admit()
 
     assert one.jobs == ()
-    assert database.fetch_id(admitted) == one.check.id
+    assert database.check_id(admitted) == one.check.id
 
 
 def test_requesters_take_turns(database: Rig) -> None:

@@ -98,7 +98,7 @@ def test_an_ad_counts_as_changed_when_it_looks_different(
     page = seen_again(replace(KNOWN, **before), replace(KNOWN, **after))
 
     assert counts(page) == (1, 0, changed)
-    assert page.ads[0].changed_fetch_id == (FETCH if changed else None)
+    assert page.ads[0].changed_check_id == (FETCH if changed else None)
 
 
 def test_a_fetch_counts_an_ad_once_however_often_it_sees_it() -> None:

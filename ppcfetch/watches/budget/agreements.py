@@ -31,7 +31,7 @@ from ppcfetch.watches.budget.first_checks import (
     maximum_searches,
 )
 
-MAX_CONSENT_DOMAINS = 200
+MAX_AGREEMENT_DOMAINS = 200
 """The most domains that a user can agree to in one form. The inbox asks about the others."""
 
 # The watches of domains that have neither a complete check nor the watcher's agreement.
@@ -135,7 +135,7 @@ class FirstCheck:
     maximum: int = field(default=0, compare=False)
     """The most searches that an agreement allows."""
     last_failure: str = field(default="", compare=False)
-    """Why the watcher's previous agreement ended. Only `read_awaiting_consent` sets this."""
+    """Why the watcher's previous agreement ended. Only `read_awaiting_agreement` sets this."""
 
 
 def read_unagreed(connection: Connection, domains: Collection[str]) -> set[tuple[int, str]]:
@@ -175,7 +175,7 @@ def _estimate_completion(size: DomainSize, last_check: Check) -> FirstCheck:
     )
 
 
-def read_awaiting_consent(
+def read_awaiting_agreement(
     connection: Connection, user_id: int, every: timedelta | None
 ) -> Sequence[FirstCheck]:
     """Return the first checks that await a user's agreement. `every` is the watch interval."""
@@ -227,7 +227,7 @@ def agree_to_first_checks(
     return rejected
 
 
-def record_consent_prompts(connection: Connection, every: timedelta | None) -> None:
+def record_agreement_prompts(connection: Connection, every: timedelta | None) -> None:
     """Delete ended agreements, and store which agreements notifications must ask for."""
     connection.execute(_END_AGREEMENTS)
     connection.execute(_SYNC_PROMPT_NOTICES, {"every": every})
