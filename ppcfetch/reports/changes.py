@@ -34,7 +34,7 @@ from ppcfetch.news.grouping.ranking import (
 )
 from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
 from ppcfetch.news.queries.takedowns import read_takedowns
-from ppcfetch.news.sentences.clause import Clause, grounds_of
+from ppcfetch.news.sentences.clause import Clause, dependencies_of
 from ppcfetch.news.sentences.copy_changes import (
     change_sentence,
     describe_copy_change,
@@ -420,7 +420,7 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         line = describe_row(replace(event, verdict=None))  # Verdicts are not for the client.
     if event.kind is Kind.TAKEN_DOWN:
         line = replace(_with_stop_first(line, event, period), is_warning=False)
-        line = line.with_clauses(Clause((), grounds_of(*event.members)), ())
+        line = line.with_clauses(Clause((), dependencies_of(*event.members)), ())
     latest = event.latest
     ended_on = event.away_since if event.copy_change else None
     ad = None
@@ -442,7 +442,7 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         reach=impact_of(event),
         is_only_listed=event.is_only_listed,
         phrases={
-            grounds_of(part)[0]: sanitise_text(part.phrases[0].text)
+            dependencies_of(part)[0]: sanitise_text(part.phrases[0].text)
             for part in (event, *event.steps, *event.opened)
             if part.phrases and not part.away_since
         },

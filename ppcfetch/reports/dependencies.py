@@ -11,7 +11,7 @@ A *dependency* is the key of one such fact, stored as text in the report's HTML:
   the first. It is valid until the archive belatedly lists an ad that ran on the second day.
 
 `withdrawals` finds out why a dependency is invalid, and so what the shared report loses. Attributes
-such as `Clause.grounds` hold these keys.
+such as `Clause.dependencies` hold these keys.
 """
 
 from collections.abc import Collection, Mapping

@@ -84,9 +84,9 @@ class ShownFacts:
     """The day of the last showing, if the `caveat` says that no ad has run since."""
     endings: tuple[str, str] = ("", "")
     """The `remark` and the `caveat` with their punctuation, as `change` ends with them."""
-    fall_ground: str = ""
+    fall_dependency: str = ""
     """The key under which a stored report tracks the down arrow, in case it proves wrong."""
-    idle_ground: str = ""
+    idle_dependency: str = ""
     """The corresponding key for the statement "none since …"."""
 
     @property

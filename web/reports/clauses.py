@@ -1,6 +1,6 @@
 """Split a report's sentences into clauses with their dependencies, for `reports/clauses.html`.
 
-A dependency is the key of a fact that a clause relies on, such as `event:12`; `Clause.grounds`
+A dependency is the key of a fact that a clause relies on, such as `event:12`; `Clause.dependencies`
 lists them. If we later withdraw that fact, the clause is removed from the shared report.
 """
 
@@ -23,7 +23,7 @@ _MAX_SUMMARY_LENGTH = 190
 def row_clause(domain: DomainName, row: RivalChange) -> Clause:
     """Return an empty clause with the dependencies of the row as a whole."""
     if clause := row.line.clause:
-        return Clause((), (domain.name, *clause.grounds), clause.is_shared)
+        return Clause((), (domain.name, *clause.dependencies), clause.is_shared)
     return Clause((), row_dependencies(domain, row))
 
 
@@ -31,7 +31,7 @@ def opening_dependencies(domain: DomainName, row: RivalChange) -> Sequence[str]:
     """Return the dependencies of a row's opening claim, which its date and details share."""
     frame = row_clause(domain, row)
     # A shared clause covers several events. Its first two keys are the domain and first event.
-    return frame.grounds[:2] if frame.is_shared else frame.grounds
+    return frame.dependencies[:2] if frame.is_shared else frame.dependencies
 
 
 def quoted_dependencies(row: RivalChange, words: str) -> Sequence[str]:
@@ -42,7 +42,7 @@ def quoted_dependencies(row: RivalChange, words: str) -> Sequence[str]:
 def counted_dependencies(domain: DomainName, row: RivalChange) -> Sequence[str]:
     """Return the keys of the events that a row only counts. They too may need a correction."""
     clauses = (row_clause(domain, row), row.line.clause or Clause(), *row.line.folded_clauses)
-    in_clauses = {key for clause in clauses for key in clause.all_grounds()}
+    in_clauses = {key for clause in clauses for key in clause.all_dependencies()}
     return [key for key in row_dependencies(domain, row) if key not in in_clauses]
 
 
@@ -64,7 +64,7 @@ def summary_clause(domain: DomainName, row: RivalChange, own_words: str) -> Clau
 
 def figures_clause(sentence: str, shown: ShownFacts) -> Clause:
     """Split a sentence about ad counts, so "down from" and "none since" can each be removed."""
-    idle = shown.idle_ground.split()
+    idle = shown.idle_dependency.split()
     before, phrase, after = sentence.rpartition(shown.phrase)
     if not shown.facts.numbers.ads:
         return Clause((sentence,), idle)
@@ -72,6 +72,6 @@ def figures_clause(sentence: str, shown: ShownFacts) -> Clause:
         return Clause((sentence,))
     # For example: count "12 running ads", remark ", down from about 40", caveat "; none since …".
     remark, caveat = shown.endings
-    fall = () if shown.facts.numbers.is_average else shown.fall_ground.split()
+    fall = () if shown.facts.numbers.is_average else shown.fall_dependency.split()
     count = phrase.removesuffix(remark + caveat)
     return Clause((before, count, Clause((remark,), fall), Clause((caveat,), idle), after))

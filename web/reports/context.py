@@ -82,7 +82,7 @@ def content_context(report: CompetitorReport, *, in_form: bool = False) -> Mappi
             if rival.domain in facts
         ),
         "idle": {
-            domain: shown.idle_ground for domain, shown in facts.items() if shown.facts.is_idle
+            domain: shown.idle_dependency for domain, shown in facts.items() if shown.facts.is_idle
         },
         "chapters": chapters_of(report, ticked_ads, in_form=in_form),
         "without_rows": _describe_rivals_without_rows(report, facts),
@@ -178,8 +178,8 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
         display = replace(
             display,
             chart=replace(display.chart, events=marks),
-            fall_ground=f"{FALL}:{domain.name}" if display.direction < 0 else "",
-            idle_ground=f"{IDLE}:{domain.name}/{since}/{facts.day}" if since else "",
+            fall_dependency=f"{FALL}:{domain.name}" if display.direction < 0 else "",
+            idle_dependency=f"{IDLE}:{domain.name}/{since}/{facts.day}" if since else "",
         )
         # `rest` is the sentence after the count. Omit it where a row reports the stop.
         is_explained = domain in with_ending and facts.is_idle
@@ -266,7 +266,7 @@ def _summarise_figures(report: CompetitorReport, facts: Mapping[DomainName, Show
     ):
         domain, sentence = standout
         clause = figures_clause(f"{sentence} {source}", facts[domain])
-        return replace(clause, grounds=[domain.name, *clause.grounds])
+        return replace(clause, dependencies=[domain.name, *clause.dependencies])
     if early := report.early_counts.get(client):
         ads = plural(early.ads, "{} running ad", "{} running ads")
         ads = ads if early.is_exact else _("at least {}").format(ads)

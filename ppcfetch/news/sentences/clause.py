@@ -1,8 +1,8 @@
 """Sentences as trees of clauses, each of which records the facts that it depends on.
 
 A report that is shared by secret link is stored. If an event is later withdrawn, only the clauses
-that depend on it are removed. A clause's `grounds` are its dependencies: the keys of those facts,
-such as `event:12`.
+that depend on it are removed. A clause's `dependencies` are the keys of those facts, such as
+`event:12`.
 """
 
 from collections.abc import Iterator, Sequence
@@ -17,10 +17,10 @@ from ppcfetch.news.event import Event
 
 @dataclass(frozen=True, slots=True)
 class Clause:
-    """A sentence or a part of one, which is false once any of its `grounds` is withdrawn."""
+    """A sentence or a part of one, which is false once any of its `dependencies` is withdrawn."""
 
     parts: Sequence["str | Clause"] = ()
-    grounds: Sequence[str] = ()
+    dependencies: Sequence[str] = ()
     """Dependency keys, such as `event:12`. `reports.dependencies` has all kinds."""
     is_shared: bool = False
     """If true, the clause instead stays valid until all of its events are withdrawn."""
@@ -30,33 +30,33 @@ class Clause:
     def __str__(self) -> str:
         return "".join(map(str, self.parts))
 
-    def all_grounds(self) -> Iterator[str]:
+    def all_dependencies(self) -> Iterator[str]:
         """Yield the dependencies of the clause and of the clauses within."""
-        yield from self.grounds
+        yield from self.dependencies
         for part in self.parts:
             if isinstance(part, Clause):
-                yield from part.all_grounds()
+                yield from part.all_dependencies()
 
 
-def grounds_of(*events: Event) -> tuple[str, ...]:
+def dependencies_of(*events: Event) -> tuple[str, ...]:
     """Return the dependency key of each event."""
     return tuple(f"event:{event.id}" for event in events)
 
 
 def claim(event: Event, *parts: str | Clause) -> Clause:
     """Return a clause that depends on an event. An empty clause has no dependencies."""
-    return Clause(parts, grounds_of(event)) if any(map(str, parts)) else Clause()
+    return Clause(parts, dependencies_of(event)) if any(map(str, parts)) else Clause()
 
 
 def quote_claim(event: Event, phrase: str) -> Clause:
     """Return ad text in quotation marks. A correction of the event repeats this quotation."""
-    return Clause((f"“{isolate_bidi(phrase)}”",), grounds_of(event), role="quotation")
+    return Clause((f"“{isolate_bidi(phrase)}”",), dependencies_of(event), role="quotation")
 
 
 def wrap_clause(template: str, inner: Clause) -> Clause:
     """Insert a clause at a template's `{}`. The surrounding text gets the same dependencies."""
     before, _place, after = template.partition("{}")
-    return Clause((before, inner, after), inner.grounds, inner.is_shared)
+    return Clause((before, inner, after), inner.dependencies, inner.is_shared)
 
 
 def series_of(items: Sequence[Clause]) -> Clause:
@@ -70,5 +70,5 @@ def series_of(items: Sequence[Clause]) -> Clause:
             joined.append(replace(item, parts=(joint, item), role=""))
         else:
             joined.append(item)
-    grounds = tuple(ground for item in items for ground in item.grounds)
-    return Clause((*joined, end), grounds, is_shared=True, role="series")
+    dependencies = tuple(key for item in items for key in item.dependencies)
+    return Clause((*joined, end), dependencies, is_shared=True, role="series")

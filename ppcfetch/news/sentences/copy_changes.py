@@ -8,8 +8,8 @@ news row, which is an `Event` too, may stand for several events:
 - `steps`: one offer's successive changes, such as $80 to $60 and back to $80.
 - A *summary* of many minor phrases, or of a product *feed*'s many small price changes.
 
-Sentences are built from `Clause`s. Each records the events that it depends on (`grounds`), so that
-a stored report can drop just that clause if an event is withdrawn.
+Sentences are built from `Clause`s. Each records the events that it depends on, so that a stored
+report can drop just that clause if an event is withdrawn.
 """
 
 import re
@@ -39,7 +39,7 @@ from ppcfetch.news.grouping.stories import CUTS
 from ppcfetch.news.sentences.clause import (
     Clause,
     claim,
-    grounds_of,
+    dependencies_of,
     quote_claim,
     series_of,
     wrap_clause,
@@ -92,9 +92,9 @@ def describe_copy_change(event: Event, today: date) -> EventText:
     timing = _describe_timing(event, today)
     details = claim(event, also_says, older_ad, timing)
     others = _describe_others(event)
-    subject_grounds = () if is_summary(event) else grounds_of(event)
+    subject_dependencies = () if is_summary(event) else dependencies_of(event)
     root = _root_clause(event, others)
-    line = opening.with_clauses(root, subject_grounds, details, others, _paid_for(event))
+    line = opening.with_clauses(root, subject_dependencies, details, others, _paid_for(event))
     return replace(
         with_folded(line, event),
         is_sentence=True,
@@ -115,10 +115,10 @@ def _root_clause(row: Event, others: Clause) -> Clause:
     follow, so that it stays valid when the first is withdrawn.
     """
     if is_summary(row):
-        return Clause((), grounds_of(*row.members), is_shared=True)
+        return Clause((), dependencies_of(*row.members), is_shared=True)
     if _fits_all_wordings(row):
-        return Clause((), (*grounds_of(row), *others.grounds), is_shared=True)
-    return Clause((), grounds_of(row))
+        return Clause((), (*dependencies_of(row), *others.dependencies), is_shared=True)
+    return Clause((), dependencies_of(row))
 
 
 def _fits_all_wordings(row: Event) -> bool:
@@ -424,7 +424,7 @@ def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | 
 
 def _shared_clause(words: str, events: Sequence[Event]) -> Clause:
     """Return a clause that stays valid until all the events are withdrawn."""
-    return Clause((words,), grounds_of(*events), is_shared=True)
+    return Clause((words,), dependencies_of(*events), is_shared=True)
 
 
 def _describe_step(event: Event, today: date) -> str:

@@ -32,7 +32,7 @@ from ppcfetch.formatting import (
     sanitise_text,
 )
 from ppcfetch.news.event import Event
-from ppcfetch.news.sentences.clause import Clause, claim, grounds_of, quote_claim, wrap_clause
+from ppcfetch.news.sentences.clause import Clause, claim, dependencies_of, quote_claim, wrap_clause
 from ppcfetch.news.sentences.line import EventText, fill_template
 from ppcfetch.news_kinds import CopyChangeKind, Kind
 
@@ -48,7 +48,7 @@ def describe_volume_change(
     site = event.title if event.domain.advertiser_id else event.domain.unicode
     who = event.brand or event.title
     line = fill_template(template, link_text, who=who, domain=site, payer=event.advertiser)
-    frame = Clause((), grounds_of(*event.members))
+    frame = Clause((), dependencies_of(*event.members))
     return replace(
         line.with_clauses(frame, (), suffix, _new_offer_clause(event)),
         label=event.news_kind.label,
