@@ -23,7 +23,7 @@ from tests.support.servers.embedded import libpq
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
 
-# These jobs belong to no fetch, so only the queue is measured.
+# These jobs belong to no check, so only the queue is measured.
 ADD = """
 INSERT INTO jobs (kind, pool, subject)
 SELECT 'empty', 'bulk', format('job %%s', number) FROM generate_series(1, %(count)s::int) AS number

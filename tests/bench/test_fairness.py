@@ -95,7 +95,7 @@ def fullest(deployment: Deployment) -> int:
 
 
 def seconds(deployment: Deployment, ids: Sequence[int]) -> float:
-    """Wait for the end of a fetch; gives how long it waited for its start."""
+    """Wait for the end of a check; gives how long it waited for its start."""
     [row] = wait_until(
         lambda: deployment.query(WAITED, ids), describe="the fetch has ended", timeout=120
     )

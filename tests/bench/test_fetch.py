@@ -1,4 +1,4 @@
-"""How long a fetch takes, against a bare loop that requests the same pages.
+"""How long a check takes, against a bare loop that requests the same pages.
 
 The figures are medians of three rounds. The difference is parsing and committing each page before
 the next is requested.
@@ -46,7 +46,7 @@ def deployment(database_url: str, redis_url: str, tmp_path: Path) -> Iterator[De
 
 
 @pytest.mark.parametrize("requests_per_second", [10_000, 5])
-def test_a_fetch_of_a_hundred_pages(deployment: Deployment, requests_per_second: int) -> None:
+def test_a_check_of_a_hundred_pages(deployment: Deployment, requests_per_second: int) -> None:
     deployment.settings["PPCFETCH_ARCHIVE_REQUESTS_PER_SECOND"] = str(requests_per_second)
     deployment.start_worker("bulk", threads=1)
     pairs = []
@@ -62,7 +62,7 @@ def test_a_fetch_of_a_hundred_pages(deployment: Deployment, requests_per_second:
 
 
 def fetch(deployment: Deployment, domain: str) -> float:
-    """Fetch a domain; return the seconds from its lease to its end, as the database knows them."""
+    """Check a domain; return the seconds from its lease to its end, as the database knows them."""
     [number] = deployment.ask(domain, reason=CheckReason.IMPORT)
     wait_until(lambda: deployment.query(TOOK, number), describe=f"{domain} is fetched", timeout=120)
     [row] = deployment.query(TOOK, number)

@@ -1,4 +1,4 @@
-"""People with a real browser: they read, sign in, and see a page fill during a fetch."""
+"""People with a real browser: they read, sign in, and see a page fill during a check."""
 
 import re
 from base64 import b64decode
@@ -157,7 +157,7 @@ def test_every_page_is_accessible_and_loads_nothing_from_other_sites(
     page.wait_for_function("blocked.length === 5")
 
 
-def test_a_stale_page_requests_a_refresh_and_fills_during_the_fetch(
+def test_a_stale_page_requests_a_check_and_fills_during_it(
     window: Window, deployment: Deployment
 ) -> None:
     """The only click after registering is on *Look up*."""

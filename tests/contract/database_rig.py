@@ -102,7 +102,7 @@ class _Ports(ABC):
         limit: int | None = None,
         pages_per_day: int | None = None,
     ) -> RequestedCheck:
-        """Request a fetch, also of a fresh domain."""
+        """Request a check, also of a fresh domain."""
         name = DomainName(domain)
         request = CheckRequest(
             name,
@@ -146,7 +146,7 @@ class _Ports(ABC):
         return answer
 
     def check_id(self, job_id: int) -> int:
-        """Return the fetch that a job belongs to."""
+        """Return the check that a job belongs to."""
         return CheckTask.from_json(self.row(job_id).task).check_id
 
     def row(self, job_id: int) -> Job:

@@ -56,7 +56,7 @@ def page(*ads: Ad, cursor: str | None = "next", total: TotalRange | None = None)
 
 
 def lease_of(engine: Engine, domain: str = "shoes.example") -> Lease:
-    """Return the lease of a full walk through a domain, which is requested unless it is active."""
+    """Return the lease of a full check of a domain, which is requested unless it is active."""
     request = CheckRequest(
         DomainName(domain),
         CheckReason.SCHEDULE,
@@ -89,7 +89,7 @@ def walk(engine: Engine, lease: Lease, written: Sequence[ArchivePage]) -> Lease:
 def fetched(
     engine: Engine, *ads: Ad, domain: str = "shoes.example", at: datetime | None = None
 ) -> int:
-    """Fetch a domain that has these ads, to its end, now or `at`; return the ID of the fetch."""
+    """Check a domain that has these ads, to its end, now or `at`; return the ID of the check."""
     lease = lease_of(engine, domain)
     with _ending(engine, lease, at) if at else nullcontext():
         walk(engine, lease, [page(*ads, cursor=None)])
@@ -98,7 +98,7 @@ def fetched(
 
 @contextmanager
 def _ending(engine: Engine, lease: Lease, at: datetime) -> Iterator[None]:
-    """Let a fetch take place at another time, so that its events are those of that day."""
+    """Let a check take place at another time, so that its events are those of that day."""
     with engine.begin() as connection:
         connection.execute(text(_BEGIN_AT), {"at": at, "job": lease.job.id})
         connection.execute(text(_END_WHEN_BEGUN))

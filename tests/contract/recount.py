@@ -52,7 +52,7 @@ _COUNTED = {
         CROSS JOIN LATERAL (VALUES (ads.advertiser_id), ('')) AS counted (advertiser_id)
         GROUP BY 1, 2, 3, 4 ORDER BY 1, 2, 3, 4
     """,
-    # Only the newest fetch of a domain can be counted again: ads remember no others.
+    # Only the newest check of a domain can be counted again: ads remember no others.
     "fetches": """
         SELECT f.id,
             (SELECT count(*) FROM page_log WHERE page_log.job_id = f.job_id)

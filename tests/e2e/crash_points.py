@@ -96,7 +96,7 @@ STEPS: dict[str, tuple[Point, ...]] = {
         Point("after/sweep_store.admit", "spill", short=True),
     ),
     "next lap": (
-        # The last page of the longer walk starts it again from the top.
+        # The last page of the longer check starts it again from the top.
         Point("before/pages.write_page", count=6),
         Point("commit/pages.write_page", count=6, short=True),
         Point("after/pages.write_page", count=6, short=True),

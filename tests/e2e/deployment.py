@@ -39,7 +39,7 @@ from tests.support.waiting import PATIENCE, wait_until
 SHORT_LEASES = {"PPCFETCH_LEASE_SECONDS": "2", "PPCFETCH_STALL_SECONDS": "60"}
 """For tests that wait for a lease to expire. On a busy machine, a healthy worker can lose one."""
 SLOW_PAGE_MS = 400
-"""Leaves a test ample time to interrupt a fetch; afterwards it lets the archive answer at once."""
+"""Leaves a test ample time to interrupt a check; afterwards it lets the archive answer at once."""
 PARTS = {"web": "site", "worker": "workers", "transcribe": "workers"}
 """Commands that run with a limited login."""
 SECRET = "only-for-tests-" + "x" * 32
@@ -223,7 +223,7 @@ class Deployment:
         reason: CheckReason = CheckReason.PERSON,
         who: int | None = None,
     ) -> list[int]:
-        """Request domains as the site does; return their fetches, in order."""
+        """Request domains as the site does; return their checks, in order."""
         settings = load_settings(
             database_url=self.database,
             redis_url=self.redis,
@@ -370,21 +370,21 @@ class Deployment:
             return sum(int(client.xlen(f"{{ppcfetch}}:{pool}")) for pool in ("interactive", "bulk"))
 
     def pages(self, domain: str) -> int:
-        """Return how many pages the newest fetch of a domain has saved."""
+        """Return how many pages the newest check of a domain has saved."""
         rows = self.query(
             "SELECT pages FROM fetches WHERE domain = %s ORDER BY id DESC LIMIT 1", domain
         )
         return int(rows[0]["pages"]) if rows else 0
 
     def wait_for_pages(self, domain: str, pages: int) -> None:
-        """Wait until the newest fetch has saved this many pages."""
+        """Wait until the newest check has saved this many pages."""
         wait_until(
             lambda: self.pages(domain) >= pages,
             describe=f"{pages} pages of {domain} are stored",
         )
 
     def wait_for_end(self, domain: str, state: str = "done") -> dict[str, Any]:
-        """Wait until the newest fetch of a domain has ended; return its row."""
+        """Wait until the newest check of a domain has ended; return its row."""
         statement = "SELECT * FROM fetches WHERE domain = %s ORDER BY id DESC LIMIT 1"
 
         def ended() -> dict[str, Any] | None:

@@ -27,7 +27,7 @@ IN_SCRIPTS = {
 
 
 def read_ads(deployment: Deployment) -> None:
-    """Fetch a domain and wait until its newest ads are read, also by a worker that is killed."""
+    """Check a domain and wait until its newest ads are read, also by a worker that is killed."""
     deployment.settings |= {"PPCFETCH_PREVIEWS": str(ADS), "PPCFETCH_COUNTRIES": "US,DE"}
     deployment.settings |= SHORT_LEASES
     deployment.start_worker()

@@ -1,4 +1,4 @@
-"""Servers that stop, lose everything or hang during a fetch."""
+"""Servers that stop, lose everything or hang during a check."""
 
 import signal
 
@@ -10,7 +10,7 @@ from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
 from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from tests.e2e.deployment import SHORT_LEASES, SLOW_PAGE_MS, Deployment, assert_truth
 from tests.e2e.loopback import ask
-from tests.e2e.test_fetches import DOMAIN, LAP, PAGES
+from tests.e2e.test_checks import DOMAIN, LAP, PAGES
 from tests.support.servers.embedded import frozen, heal
 from tests.support.waiting import wait_until
 from workers.heartbeat import EXIT_STUCK

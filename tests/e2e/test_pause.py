@@ -10,7 +10,7 @@ from tests.support.waiting import wait_until
 DOMAIN = "ads-2350.example"
 PAGES = 24
 LAPS = 2
-"""After each of the two walks, the first page is read again."""
+"""After each of the two checks, the first page is read again."""
 
 
 @pytest.mark.proof

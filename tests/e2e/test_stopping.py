@@ -1,4 +1,4 @@
-"""Stopping a fetch, importing a list and watching a domain with real processes and servers."""
+"""Stopping a check, importing a list and watching a domain with real processes and servers."""
 
 import httpx
 import pytest
@@ -18,7 +18,7 @@ def text_of(page: httpx.Response) -> str:
 
 
 @pytest.mark.proof
-def test_a_fetch_continues_until_its_last_request_is_withdrawn(deployment: Deployment) -> None:
+def test_a_check_continues_until_its_last_request_is_withdrawn(deployment: Deployment) -> None:
     """At most one more archive page is requested then, and what was read is kept."""
     ann, bob = deployment.visitor(), deployment.visitor("bob@mail.example")
     deployment.behave(latency_ms=100)

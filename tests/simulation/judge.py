@@ -17,7 +17,7 @@ ROUND_IN_LEASES = 0.25
 """How often workers look for deliveries that nobody works on."""
 MAX_LEASES_BEHIND_POISON = 3.0
 MAX_PAGES_AGAIN = 3
-"""How often a fetch may read as many pages as it needed to find all its ads."""
+"""How often a check may read as many pages as it needed to find all its ads."""
 MAX_LEASES_TO_END = 60.0
 MAX_LEASES_TO_FORGET = 6.0
 LONGEST_REST = MAX_DELAY.total_seconds()

@@ -73,7 +73,7 @@ class Ledger:
     found: dict[int, set[str]] = field(default_factory=dict)
     fetch_pages: Counter[int] = field(default_factory=Counter)
     useful: Counter[int] = field(default_factory=Counter)
-    """The last page of a fetch that brought an ad new to it, or a date that calls for a lap."""
+    """The last page of a check that brought an ad new to it, or a date that calls for a lap."""
 
     def backup(self) -> Mapping[str, object]:
         """Return what is true of the database as it is now."""
@@ -209,7 +209,7 @@ class Ledger:
     def completed(
         self, lease: Lease, held: Mapping[str, datetime | None], *, is_one_look: bool
     ) -> None:
-        """Compare a fetch that is done with what the archive had (I4).
+        """Compare a check that is done with what the archive had (I4).
 
         Every ad that was there when it began must be held. If its last lap was a look at one
         moment, so must every ad of that moment, with the date that it had then.

@@ -80,7 +80,7 @@ class Summary:
 
 
 def walks_of(world: World, ledger: Ledger) -> Counter[str]:
-    """Count the kinds of walks in a run, and the ends that were compared with the archive."""
+    """Count the kinds of checks in a run, and the ends that were compared with the archive."""
     database = world.database
     checks, rows = database.checks.values(), database.jobs.values()
     return Counter(

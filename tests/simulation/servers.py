@@ -240,7 +240,7 @@ class SimArchive:
         return {a.creative_id for n in range(self.pages[domain]) for a in self.ads_of(domain, n)}
 
     def truth(self, domain: str) -> Mapping[str, datetime | None] | None:
-        """What a fetch that ends now must hold; None when the judge compares that at the end."""
+        """What a check that ends now must hold; None when the judge compares that at the end."""
         return None
 
     def kills(self, query: Query, cursor: str | None) -> bool:

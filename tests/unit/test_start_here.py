@@ -13,7 +13,7 @@ from ppcfetch.queue.outcome import Done, Spill
 from tests.support.stage import Stage
 
 LAP = [None]
-"""After a walk of several pages the first page is looked at again, for what moved meanwhile."""
+"""After a check of several pages the first page is looked at again, for what moved meanwhile."""
 
 
 def test_a_request_is_a_row_and_a_message() -> None:
@@ -42,7 +42,7 @@ def test_a_worker_walks_through_the_archive_and_stores_every_page() -> None:
     assert stage.messages() == 0
 
 
-def test_two_people_who_open_the_same_page_share_one_fetch() -> None:
+def test_two_people_who_open_the_same_page_share_one_check() -> None:
     """The second request joins; there is one job and one message."""
     stage = Stage()
     first = stage.request(who=1)

@@ -118,7 +118,7 @@ class Content:
         self.requests = ContentRequests(postgres.engine, self.bell, previews=window, window=8)
 
     def walked(self, *ads: Ad, domain: str = DOMAIN) -> None:
-        """Fetch a domain that has these ads, to its end."""
+        """Check a domain that has these ads, to its end."""
         job_id = self.postgres.ask(domain).check.job_id or 0
         rig_pages, self.postgres.pages = self.postgres.pages, self.pages
         self.postgres.write(self.postgres.lease(job_id), ads, last=True)

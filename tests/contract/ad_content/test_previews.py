@@ -1,4 +1,4 @@
-"""After a walk, the previews of a domain's newest ads are read and stored, a few at a time."""
+"""After a check, the previews of a domain's newest ads are read and stored, a few at a time."""
 
 from datetime import timedelta
 from itertools import pairwise
@@ -34,7 +34,7 @@ def asked(number: int, version: int = 1) -> str:
     return str(script(number, version).url).partition("&sig=")[0]
 
 
-def test_a_walk_ends_and_its_ads_get_words_and_pictures(content: Content) -> None:
+def test_a_check_ends_and_its_ads_get_words_and_pictures(content: Content) -> None:
     content.walked(text_ad(1), text_ad(2))
 
     content.read()
@@ -195,7 +195,7 @@ def test_the_more_jobs_wait_for_the_rate_the_longer_each_rests(content: Content)
     assert rest.value.retry_after == 3 * PAUSE
 
 
-def test_ads_of_a_walk_that_ends_meanwhile_get_a_job_of_their_own(content: Content) -> None:
+def test_ads_of_a_check_that_ends_meanwhile_get_a_job_of_their_own(content: Content) -> None:
     content.walked(text_ad(1))
     run = content.leased()
     steps = content.reading(run)

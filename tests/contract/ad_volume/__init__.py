@@ -1,1 +1,1 @@
-"""Running ads by day, and the acts among them."""
+"""Running ads by day, and the volume changes among them."""

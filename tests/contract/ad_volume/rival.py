@@ -75,7 +75,7 @@ class Rival(Shop):
         return compare(self.activity(), self.day(first), self.day(last))
 
     def volume_changes(self):
-        """Return kind, day, ads and whether it is news, of each act since the last call."""
+        """Return the kind, day, ads and news flag of each volume change since the last call."""
         return self.events(columns="kind, day, ads, is_news", where="act IS NOT NULL")
 
     def rows(self, kinds):

@@ -163,7 +163,7 @@ def _known_to_have_ended(seen, first, last, today):
 
 
 def check_act(sentence, link, seen, today, *, opened):
-    """Check an act's numbers, and that its link has `opened` so many ads. Return its figures."""
+    """Check and return a volume change's figures. Its link must have `opened` so many ads."""
     query = {key: values[0] for key, values in parse_qs(urlsplit(link).query).items()}
     linked = [date.fromisoformat(one) for one in query.get("ended", "").split("..") if one]
     if said := _LAUNCH.fullmatch(sentence):

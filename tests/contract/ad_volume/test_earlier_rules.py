@@ -38,7 +38,7 @@ def test_each_count_of_an_earlier_release_is_corrected_once(rival):
         assert count_queued(rival.engine, LONG) == 0
 
 
-def test_a_check_that_comes_first_corrects_the_acts_and_keeps_its_news(rival):
+def test_a_check_that_comes_first_corrects_the_volume_changes_and_keeps_its_news(rival):
     [right] = launch(rival, last_check=-12)
     rival.volume_changes()
     rival.runs(40, days(-8))

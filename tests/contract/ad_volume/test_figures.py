@@ -1,4 +1,4 @@
-"""Every number in an act, and beside a count, is one that a reader can recount."""
+"""Every number in a volume change, and beside a count, is one that a reader can recount."""
 
 import pytest
 
@@ -197,7 +197,7 @@ def test_a_cutback_is_dated_by_its_largest_step(rival, endings, *, day, last, co
     assert rival.lines()[0].path.endswith(ended_between(rival, day - 3, last))
 
 
-def test_stored_acts_are_corrected_without_news(rival):
+def test_stored_volume_changes_are_corrected_without_news(rival):
     rival.runs(6, days(-400))
     rival.runs(6, days(-400, -137))
     rival.runs(1, days(-400, -130))

@@ -53,7 +53,7 @@ class Reader:
         self.player, self.today = player, None
         self.seen = {shop.domain: Recount() for shop in shops}
         self.acts = {}
-        """The sentences of today's acts, each with its day and its counts before and after."""
+        """Today's volume changes as sentences, each with its day and counts before and after."""
         self.told = defaultdict(list)
         """The sentences that each kind of reader has met so far."""
 

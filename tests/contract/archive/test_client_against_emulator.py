@@ -138,7 +138,7 @@ def written(moment: datetime | None) -> str | None:
 @pytest.mark.parametrize(
     "domain", first_only([BUSY.domain.name, *(company.domain for company in COMPANIES)], 2)
 )
-def test_a_walk_finds_every_ad_as_it_is(
+def test_a_check_finds_every_ad_as_it_is(
     emulator: EmulatorServer, archive: ArchiveClient, domain: str
 ) -> None:
     pages = walk(archive, Query(DomainName(domain)))

@@ -69,7 +69,7 @@ def test_rows_of_an_advertiser_name_no_domain(server):
     assert {"14" in row for row in json.loads(reply.body)["1"]} == {False}
 
 
-def test_ads_of_an_advertiser_move_to_the_top_during_a_walk(server, client):
+def test_ads_of_an_advertiser_move_to_the_top_during_a_check(server, client):
     advertiser = advertiser_of("solo-250.example")
     behave(server, domain=advertiser, churn_per_page=5, churn_pages=1)
 

@@ -1,4 +1,4 @@
-"""The archive over real proxies: bad ones rest, the walk continues, no password is repeated."""
+"""The archive over real proxies: bad ones rest, the check continues, no password is repeated."""
 
 import io
 import json
@@ -98,7 +98,7 @@ def walk(archive: ArchiveClient, limiter: RedisRateLimiter) -> set[str]:
 
 
 @pytest.mark.proof
-def test_a_walk_continues_over_the_good_proxies_and_leaves_the_bad_ones_alone(
+def test_a_check_continues_over_the_good_proxies_and_leaves_the_bad_ones_alone(
     redis: Connections, emulator: EmulatorServer, commands: Commands
 ) -> None:
     log = io.StringIO()

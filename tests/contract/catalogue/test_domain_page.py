@@ -67,7 +67,7 @@ def test_a_page_has_counters_and_advertisers(engine: Engine, catalogue: Catalogu
     assert summary == DomainSummary(3, [("AR01", "Shoes Ltd", 2), ("AR02", None, 1)])
 
 
-def test_a_page_lists_the_newest_fetches_and_the_last_complete_one(
+def test_a_page_lists_the_newest_checks_and_the_last_complete_one(
     engine: Engine, catalogue: Catalogue
 ) -> None:
     complete = fetched(engine, ad(1))
@@ -196,7 +196,7 @@ def test_the_figures_of_a_domain_are_about_its_last_complete_check(
 
 @pytest.mark.proof
 @pytest.mark.parametrize(("admitted", "ahead"), [(True, 1), (False, 2)])
-def test_a_queued_fetch_has_a_position(
+def test_a_queued_check_has_a_position(
     engine: Engine, catalogue: Catalogue, *, admitted: bool, ahead: int
 ) -> None:
     """Jobs that are not admitted yet come after all that are, in the order of their turns."""
@@ -245,7 +245,7 @@ def test_a_check_whose_worker_has_gone_waits_for_another(
     assert (before.ahead, after.ahead, after.workers) == (None, 0, 0)
 
 
-def test_a_queued_fetch_knows_how_long_jobs_usually_take(
+def test_a_queued_check_knows_how_long_jobs_usually_take(
     engine: Engine, catalogue: Catalogue
 ) -> None:
     for seconds in (2, 10, 40):
@@ -264,7 +264,7 @@ def test_a_queued_fetch_knows_how_long_jobs_usually_take(
     assert waiting.typical == timedelta(seconds=10)
 
 
-def test_a_fetch_that_waits_for_a_retry_knows_when_and_why(
+def test_a_check_that_waits_for_a_retry_knows_when_and_why(
     engine: Engine, catalogue: Catalogue
 ) -> None:
     lease_of(engine)

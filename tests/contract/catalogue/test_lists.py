@@ -105,7 +105,7 @@ def test_somebody_else_who_pays_is_named_first_until_they_have_gone_quiet(
 
 
 @pytest.mark.usefixtures("_stored")
-def test_a_check_that_waits_for_consent_is_not_running(
+def test_a_check_that_waits_for_agreement_is_not_running(
     engine: Engine, catalogue: Catalogue
 ) -> None:
     for name in ("unread", "quiet"):

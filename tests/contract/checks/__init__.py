@@ -1,1 +1,1 @@
-"""Requests, permits and walks."""
+"""Requests, permits and paging."""

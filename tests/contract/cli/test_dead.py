@@ -89,7 +89,7 @@ def test_a_retried_job_is_published_and_one_that_is_not_dead_is_refused(
     assert [row["messages_waiting"] for row in commands.json("status")] == [1, 0]
 
 
-def test_a_job_is_not_retried_while_a_newer_fetch_is_active(commands: Commands) -> None:
+def test_a_job_is_not_retried_while_a_newer_check_is_active(commands: Commands) -> None:
     (job_id,) = dead_jobs(commands)
     newer = commands.database.ask()
 

@@ -51,7 +51,7 @@ def test_a_running_job_says_who_runs_it(commands: Commands) -> None:
     assert "interactive.1" in found["place"]
 
 
-def test_a_domain_means_the_job_of_its_active_or_else_newest_fetch(commands: Commands) -> None:
+def test_a_domain_means_the_job_of_its_active_or_else_newest_check(commands: Commands) -> None:
     old = commands.database.ask()
     commands.database.checks.cancel(old.check.id)
     cancelled = explained(commands, "shop.example")
@@ -62,7 +62,7 @@ def test_a_domain_means_the_job_of_its_active_or_else_newest_fetch(commands: Com
     assert (active["job"], active["why"][-1]) == (new.jobs[0][0], "it has no message yet")
 
 
-def test_a_check_that_waits_for_consent_says_who_can_give_it(commands: Commands) -> None:
+def test_a_check_that_waits_for_agreement_says_who_can_give_it(commands: Commands) -> None:
     lease = commands.database.lease(commands.database.queued("shop.example"))
     rest = Stopped("there are many more ads")
     commands.database.jobs.settle([(lease, rest)])
@@ -160,7 +160,7 @@ def test_people_read_check_where_programs_read_walk(commands: Commands) -> None:
 
 
 @pytest.mark.proof
-def test_the_fetch_is_described_before_its_job(commands: Commands) -> None:
+def test_the_check_is_described_before_its_job(commands: Commands) -> None:
     asked = commands.database.ask()
     lease = commands.database.lease(asked.jobs[0][0])
     commands.database.step(lease, ArchivePage((an_ad(1),), "more", None))

@@ -142,7 +142,7 @@ def test_the_last_page_is_told_after_its_job_has_ended(commands: Commands) -> No
     assert row["oldest_waiting_seconds"] is None
 
 
-def test_active_fetches_and_those_with_problems_are_listed(commands: Commands) -> None:
+def test_active_checks_and_those_with_problems_are_listed(commands: Commands) -> None:
     empty = commands.run("status", "--fetches").stdout
     good, shrunk, dead, active = (
         commands.database.ask(f"{name}.example") for name in ("good", "shrunk", "dead", "active")
@@ -176,7 +176,7 @@ def test_an_alarm_is_the_first_line_and_the_exit_code(commands: Commands) -> Non
 
 
 @pytest.mark.proof
-def test_a_failing_chore_is_shown_by_three_commands(commands: Commands) -> None:
+def test_a_failing_maintenance_task_is_shown_by_three_commands(commands: Commands) -> None:
     job_id = commands.database.queued()
     commands.database.due.replace_errors({"published": "disk full"})
 

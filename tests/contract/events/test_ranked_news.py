@@ -9,7 +9,7 @@ from ppcfetch.news.queries.ranked_news import AllEvents, BiggestEvents, read_ran
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.news_kinds import Kind
 from tests.contract.events.events_rig import SHOES
-from tests.contract.events.test_biggest_moves import show
+from tests.contract.events.test_biggest_changes import show
 
 VIEWER = 1
 EVERYTHING = AllEvents([SHOES], EventFilter())

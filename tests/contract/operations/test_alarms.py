@@ -214,7 +214,7 @@ def test_a_restart_between_two_jobs_is_no_standstill(commands: Commands) -> None
     assert problem.lasted < LEASE
 
 
-def test_a_chore_that_fails(commands: Commands) -> None:
+def test_a_maintenance_task_that_fails(commands: Commands) -> None:
     commands.database.due.replace_errors({"pruned": "disk full"})
 
     found = problems(commands)

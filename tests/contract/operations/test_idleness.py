@@ -39,7 +39,7 @@ WORK = {
 
 
 @pytest.mark.parametrize("change", WORK, ids=range(len(WORK)))
-def test_a_chore_with_work_is_not_idle(postgres, change):
+def test_a_maintenance_task_with_work_is_not_idle(postgres, change):
     postgres.person(1)
     postgres.run("INSERT INTO domains (domain) VALUES ('shop.example')")
     correct_future_times(postgres.engine)

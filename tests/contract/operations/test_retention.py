@@ -14,7 +14,7 @@ from tests.support.fakes.tables import LIMITS
 
 
 def complete(postgres: RealRig, domain: str = "shop.example") -> tuple[int, int]:
-    """Return a complete fetch and its job."""
+    """Return a complete check and its job."""
     asked = postgres.ask(domain)
     [(job_id, _)] = asked.jobs
     postgres.write(postgres.lease(job_id), [an_ad(1)], last=True)
@@ -22,7 +22,7 @@ def complete(postgres: RealRig, domain: str = "shop.example") -> tuple[int, int]
 
 
 def failed(postgres: RealRig, domain: str = "shop.example") -> tuple[int, int]:
-    """Return a failed fetch and its dead job."""
+    """Return a failed check and its dead job."""
     asked = postgres.ask(domain)
     [(job_id, _)] = asked.jobs
     postgres.jobs.settle([(postgres.lease(job_id), Dead("no use"))])
@@ -30,7 +30,7 @@ def failed(postgres: RealRig, domain: str = "shop.example") -> tuple[int, int]:
 
 
 def kept(postgres: RealRig) -> list[int]:
-    """Return the IDs of all fetches that are left."""
+    """Return the IDs of all checks that are left."""
     return [row.id for row in postgres.run("SELECT id FROM fetches ORDER BY id")]
 
 
@@ -64,7 +64,7 @@ def test_billed_searches_are_kept_for_a_hundred_days(postgres: RealRig) -> None:
     assert postgres.run("SELECT searches FROM spending") == [(99,)]
 
 
-def test_dead_jobs_are_kept_as_long_as_their_fetch(postgres: RealRig) -> None:
+def test_dead_jobs_are_kept_as_long_as_their_check(postgres: RealRig) -> None:
     complete(postgres)
     _, job_id = failed(postgres)
     postgres.passes(KEEPING.checks * 2)
@@ -84,7 +84,7 @@ def test_active_jobs_are_never_deleted(postgres: RealRig) -> None:
     assert postgres.job(running) is not None
 
 
-def test_old_fetches_are_deleted_except_the_last_and_last_complete_one(
+def test_old_checks_are_deleted_except_the_last_and_last_complete_one(
     postgres: RealRig,
 ) -> None:
     checks = [
@@ -101,7 +101,7 @@ def test_old_fetches_are_deleted_except_the_last_and_last_complete_one(
     assert kept(postgres) == [checks[2], checks[4]]
 
 
-def test_dead_jobs_are_deleted_with_their_fetch(postgres: RealRig) -> None:
+def test_dead_jobs_are_deleted_with_their_check(postgres: RealRig) -> None:
     _, job_id = failed(postgres)
     complete(postgres)
     postgres.passes(KEEPING.checks + MOMENT)
@@ -111,7 +111,7 @@ def test_dead_jobs_are_deleted_with_their_fetch(postgres: RealRig) -> None:
     assert postgres.job(job_id) is None
 
 
-def test_a_reopened_fetch_is_kept(postgres: RealRig) -> None:
+def test_a_reopened_check_is_kept(postgres: RealRig) -> None:
     fetch_id, job_id = failed(postgres)
     postgres.checks.cancel(postgres.ask().check.id)
     postgres.passes(KEEPING.checks + MOMENT)
@@ -122,8 +122,8 @@ def test_a_reopened_fetch_is_kept(postgres: RealRig) -> None:
     assert fetch_id in kept(postgres)
 
 
-def test_an_active_job_of_an_old_fetch_is_kept(postgres: RealRig) -> None:
-    """A retry may make it active while its fetch is being deleted."""
+def test_an_active_job_of_an_old_check_is_kept(postgres: RealRig) -> None:
+    """A retry may make it active while its check is being deleted."""
     fetch_id, job_id = failed(postgres)
     failed(postgres)
     postgres.passes(KEEPING.checks + MOMENT)
@@ -170,7 +170,7 @@ def test_expired_sessions_are_deleted(postgres: RealRig) -> None:
     assert [bytes(row.token_hash) for row in left] == [b"\x01"]
 
 
-def test_an_unwatched_domain_without_ads_is_deleted_with_its_last_fetch(
+def test_an_unwatched_domain_without_ads_is_deleted_with_its_last_check(
     postgres: RealRig,
 ) -> None:
     complete(postgres, "has-ads.example")

@@ -1,4 +1,4 @@
-"""A move that waits for a launch or a stop is mailed once, whether or not that act follows."""
+"""A copy change that waits for a launch or a stop is mailed once, whether or not one follows."""
 
 from datetime import date, timedelta
 

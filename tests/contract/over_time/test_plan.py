@@ -407,7 +407,7 @@ def test_automatic_checks_stop_at_four_fifths_and_a_confirmed_one_takes_the_rest
 
 
 @pytest.mark.quick
-def test_the_rhythm_of_a_list_is_stretched_to_the_plan_too(start):
+def test_the_frequency_of_a_list_is_stretched_to_the_plan_too(start):
     site = start("serpapi", {"schedule_hours": 24}, per_month=250, renews_on=RENEWAL)
     lists, domains = site.site.services.lists, [DomainName(f"none-{n}.example") for n in range(22)]
     one = lists.create(site.ada.id, "Shops", domains)

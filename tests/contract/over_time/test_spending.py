@@ -393,7 +393,7 @@ def test_a_slow_check_names_the_hourly_limit_and_its_ceiling(start):
     assert "not enough to finish" not in page
 
 
-def test_a_top_up_ends_a_stretched_rhythm_with_the_next_sweep(start):
+def test_a_top_up_ends_a_stretched_frequency_with_the_next_sweep(start):
     site = start(per_month=10)
     site.watch([f"ads-{number}.example" for number in range(1, 9)])
     site.schedule()

@@ -384,7 +384,7 @@ def test_a_new_watch_of_a_long_unchecked_domain_is_not_late(start):
     assert site.late() == ""
 
 
-def test_a_slower_rhythm_is_told_once_and_is_no_alarm(start):
+def test_a_slower_frequency_is_told_once_and_is_no_alarm(start):
     site = watched(start, Account(250, 250), plan=30)
 
     told = live(site, 10)

@@ -163,7 +163,7 @@ def test_many_people_with_large_checks_stay_within_the_share_together(postgres):
     assert 11 * 9 <= pages <= 11 * 9 + in_advance
 
 
-def test_a_chosen_rhythm_is_neither_stretched_nor_held_back(postgres):
+def test_a_chosen_frequency_is_neither_stretched_nor_held_back(postgres):
     limit(postgres, 0.01)
     watch(postgres, 7, 300)
     sweep(postgres)

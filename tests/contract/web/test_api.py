@@ -93,7 +93,7 @@ def test_a_script_keeps_a_list_and_reads_what_is_new(site: Site) -> None:
         assert script.get(f"/lists/{nobody}").status_code == 404
 
 
-def test_a_check_that_needs_consent_does_not_let_scripts_wait_for_ever(site: Site) -> None:
+def test_a_check_that_needs_agreement_does_not_let_scripts_wait_for_ever(site: Site) -> None:
     script = Script(site)
     asked = script.post("/domains/new.example/checks")
     address = asked.headers["Location"].removeprefix(API)

@@ -1,4 +1,4 @@
-"""The domain page: what it shows and at which address, and how it fills during a fetch."""
+"""The domain page: what it shows and at which address, and how it fills during a check."""
 
 import re
 from datetime import timedelta
@@ -319,7 +319,7 @@ def test_a_page_without_ads_is_replaced_as_a_whole(site: Site) -> None:
     assert "HX-Retarget" not in later.headers
 
 
-def test_after_a_fetch_the_page_stops_updating(site: Site) -> None:
+def test_after_a_check_the_page_stops_updating(site: Site) -> None:
     missing = site.visitor().get(f"{ADDRESS}/progress")
     site.store(a_fetch())
 

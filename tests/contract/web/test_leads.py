@@ -18,17 +18,17 @@ from tests.contract.ad_volume.recount import DAY
 from tests.contract.ad_volume.rival import days
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import fetched
-from tests.contract.web import test_acts
-from tests.contract.web.test_acts import AGENCY, next_notice
+from tests.contract.web import test_volume_changes
 from tests.contract.web.test_every_kind import OAK, PLACES
 from tests.contract.web.test_offers import texts
 from tests.contract.web.test_running_ads import batch
+from tests.contract.web.test_volume_changes import AGENCY, next_notice
 from tests.support.domain_page import latest_news
 from tests.support.site import ADA
 
 pytestmark = pytest.mark.proof
 
-ada, rival = test_acts.ada, test_acts.rival
+ada, rival = test_volume_changes.ada, test_volume_changes.rival
 PAGE = f"/domains/{SHOES}"
 
 

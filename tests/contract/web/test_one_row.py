@@ -1,4 +1,4 @@
-"""One act is one row for every reader, reach orders the rows, and the counts agree."""
+"""One volume change is one row for every reader, reach orders the rows, and the counts agree."""
 
 import re
 from datetime import timedelta
@@ -15,17 +15,17 @@ from ppcfetch.reports.changes import read_changes
 from ppcfetch.reports.period import ReportPeriod
 from tests.contract.ad_volume.rival import days
 from tests.contract.events.events_rig import SHOES
-from tests.contract.web import test_acts
-from tests.contract.web.test_acts import next_notice, read_everywhere
+from tests.contract.web import test_volume_changes
 from tests.contract.web.test_competitor_report import FORM, link_of, row_key
 from tests.contract.web.test_every_kind import OAK, PLACES
 from tests.contract.web.test_offers import texts
+from tests.contract.web.test_volume_changes import next_notice, read_everywhere
 from tests.support.site import ADA, BOB
 from tests.support.stored_events import store_event
 
 pytestmark = pytest.mark.proof
 
-ada, rival = test_acts.ada, test_acts.rival
+ada, rival = test_volume_changes.ada, test_volume_changes.rival
 TOWNS = "Hull Leeds York Bath Derby Exeter Luton Oxford Preston Reading Swindon Truro"
 NAMES = TOWNS.split()
 ROWS = ".inbox-events li"

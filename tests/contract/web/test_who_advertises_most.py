@@ -11,7 +11,6 @@ from ppcfetch.events.activity import count_queued
 from ppcfetch.notifications.notice import Notice
 from ppcfetch.notifications.writing import write_html, write_text
 from tests.contract.pages_rig import fetched
-from tests.contract.web.test_acts import next_notice
 from tests.contract.web.test_every_kind import PLACES
 from tests.contract.web.test_offers import texts
 from tests.contract.web.test_running_ads import (
@@ -23,6 +22,7 @@ from tests.contract.web.test_running_ads import (
     select,
     store_rivals,
 )
+from tests.contract.web.test_volume_changes import next_notice
 from tests.support.site import ADA, BOB, send
 
 pytestmark = pytest.mark.proof

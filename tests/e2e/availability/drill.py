@@ -1,4 +1,4 @@
-"""Break a server during a fetch and page views, and see what survives and when it continues."""
+"""Break a server during a check and page views, and see what survives and when it continues."""
 
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -19,12 +19,12 @@ _FIRST_PAGE_AFTER = """
 SELECT extract(epoch FROM min(written_at))::float FROM page_log
 WHERE written_at > to_timestamp(%s) AND (job_id = (SELECT min(job_id) FROM page_log)) = %s
 """
-"""Of the first fetch, or of any other."""
+"""Of the first check, or of any other."""
 _DOUBLED = """
 SELECT (SELECT sum(new) FROM page_log) - (SELECT count(*) FROM ads)
     + (SELECT count(cursor_in) - count(DISTINCT job_id || cursor_in) FROM page_log)
 """
-"""Ads counted twice and pages stored twice, but for the first page, which a fetch reads again."""
+"""Ads counted twice and pages stored twice, but for the first page, which a check reads again."""
 
 
 @dataclass(frozen=True)
@@ -42,7 +42,7 @@ class Figures:
 
 
 class Drill:
-    """A fetch that is under way. Site and workers are never started again."""
+    """A check that is under way. Site and workers are never started again."""
 
     def __init__(self, deployment, *, ads, page_ms):
         self.deployment, self.domain = deployment, f"ads-{ads}.example"

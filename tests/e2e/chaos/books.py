@@ -121,7 +121,7 @@ def recovery(stage: Stage, figures: Figures) -> None:
 
 
 def wait_for_ends(stage: Stage) -> None:
-    """Wait until every worker has started, every fetch has ended and no message is left."""
+    """Wait until every worker has started, every check has ended and no message is left."""
     wait_until(stage.all_work, describe="every worker has started")
     with _connected(stage) as connection:
 

@@ -16,7 +16,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.pause import Pause
-from tests.support.fakes.fetches import FakeDue
+from tests.support.fakes.checks import FakeDue
 from tests.support.fakes.tables import LoggedPage
 
 

@@ -1,4 +1,4 @@
-"""The database in memory: rows, a virtual clock, faults, and the end of fetches.
+"""The database in memory: rows, a virtual clock, faults, and the end of checks.
 
 What the SQL does in one transaction is one call under one lock here. Nothing is changed before
 everything was checked, so that a refusal leaves no trace.
@@ -109,7 +109,7 @@ class Tables:
     jobs: dict[int, JobRow] = field(default_factory=dict)
     checks: dict[int, Check] = field(default_factory=dict)
     barren: Counter[int] = field(default_factory=Counter)
-    """By fetch, the pages since the last one with an ad that was new to it."""
+    """By check, the pages since the last one with an ad that was new to it."""
     start_marks: dict[int, datetime | None] = field(default_factory=dict)
     domains: dict[str, DomainRow] = field(default_factory=dict)
     ads: dict[tuple[str, str, str], AdRow] = field(default_factory=dict)
@@ -165,15 +165,15 @@ class Tables:
                 raise DatabaseUnavailable("the database's answer was lost")
 
     def check_of(self, job: Job) -> Check:
-        """Return the fetch that a job belongs to."""
+        """Return the check that a job belongs to."""
         return self.checks[CheckTask.from_json(job.task).check_id]
 
     def job_of(self, check: Check) -> JobRow | None:
-        """Return the job of a fetch, None when it was deleted."""
+        """Return the job of a check, None when it was deleted."""
         return self.jobs.get(check.job_id or 0)
 
     def close(self, job_ids: Collection[int], *, saw_all: bool = False) -> int:
-        """End the active fetches whose jobs have ended; return how many."""
+        """End the active checks whose jobs have ended; return how many."""
         over = [
             check
             for check in self.checks.values()
@@ -186,7 +186,7 @@ class Tables:
         return len(over)
 
     def _note_end(self, fetch: Check, *, saw_all: bool) -> None:
-        """End a fetch. The fake compares it with no earlier check: only PostgreSQL does that."""
+        """End a check. The fake compares it with no earlier check: only PostgreSQL does that."""
         moment, row = self.moment(), self.job_of(fetch)
         reading = Checkpoint.from_json(row.job.checkpoint if row else {}).reading
         check = EndedCheck(

@@ -1,1 +1,1 @@
-"""The rules for acts, without a database."""
+"""The rules for volume changes, without a database."""

@@ -33,7 +33,7 @@ def listed_on(today, batches):
 
 
 def follow(batches, checks):
-    """Return the acts that hold after some checks, and the kinds of the withdrawn ones."""
+    """Return the volume changes that hold after some checks, and the kinds of withdrawn ones."""
     acts, denied, ids, previous = {}, [], count(), 0
     for today in checks:
         known = {key: act._replace(day=act.day - today + TODAY_INDEX) for key, act in acts.items()}

@@ -1,4 +1,4 @@
-"""What makes an act, and what does not. Day 0 is today, and a batch is (ads, first, last)."""
+"""What counts as a volume change. Day 0 is today, and a batch is (ads, first, last)."""
 
 import random
 
@@ -90,13 +90,13 @@ def test_a_few_ads_of_a_new_format_are_part_of_a_larger_launch():
     ],
     ids=["stop", "cutback", "launch"],
 )
-def test_ads_that_have_left_the_archive_make_no_act(listed, gone):
+def test_ads_that_have_left_the_archive_make_no_volume_change(listed, gone):
     assert acts(*listed)
     assert acts(*listed, gone=[gone]) == []
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_monthly_replacement_makes_no_act_even_in_a_stall(seed):
+def test_monthly_replacement_makes_no_volume_change_even_in_a_stall(seed):
     dice = random.Random(seed)
     batches = monthly(dice.randint(5, 60), until=dice.randint(0, 29), overlap=dice.randint(0, 5))
     lasting, held_from = (dice.choice([0, 3, 30]), -400, 0), -dice.randint(0, 21)

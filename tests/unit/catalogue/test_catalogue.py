@@ -1,4 +1,4 @@
-"""Page tokens of lists of ads, and sentences about fetches."""
+"""Page tokens of lists of ads, and sentences about checks."""
 
 import base64
 import json
@@ -86,5 +86,5 @@ def test_manipulated_tokens_are_ignored(parts: object) -> None:
         ),
     ],
 )
-def test_a_fetch_says_what_it_reads(words: str, changes: dict[str, Any]) -> None:
+def test_a_check_says_what_it_reads(words: str, changes: dict[str, Any]) -> None:
     assert describe_scope(a_fetch(**changes)) == words

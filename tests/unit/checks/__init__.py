@@ -1,1 +1,1 @@
-"""Walks through the archive."""
+"""Checks of a domain."""

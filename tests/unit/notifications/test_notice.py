@@ -77,7 +77,7 @@ def test_a_notice_without_news_says_what_was_checked(followed, values, beginning
     ("frequency", "period"),
     [(Frequency.WEEKLY, "week"), (Frequency.DAILY, "day"), (Frequency.AT_ONCE, "update")],
 )
-def test_a_neutral_subject_suits_the_rhythm(frequency, period):
+def test_a_neutral_subject_suits_the_frequency(frequency, period):
     checked = {"quiet_domains": 1, "quiet_advertisers": 1, "checked_with_news": 1}
 
     notice = SubscriptionCoverage(

@@ -204,7 +204,7 @@ def test_a_certificate_that_is_not_trusted_gets_the_safe_advice_first() -> None:
     assert re.search("ssl_ca_certs.*ssl_cert_reqs=none.*verifies nothing", str(redis))
 
 
-def test_every_chore_of_a_sweep_has_a_name_for_people() -> None:
+def test_every_maintenance_task_of_a_sweep_has_a_name_for_people() -> None:
     assert set(MAINTENANCE_TASK_LABELS) == {field.name for field in fields(SweepReport)}
 
 

@@ -58,7 +58,7 @@ def test_a_dead_sweeper_is_replaced_within_the_longest_gap() -> None:
     assert max_sweep_gap(every) == timedelta(seconds=46.5)
 
 
-def test_without_redis_the_other_chores_run_and_the_errors_are_stored() -> None:
+def test_without_redis_the_other_maintenance_tasks_run_and_the_errors_are_stored() -> None:
     stage = Stage()
     seat = stage.worker()
     stage.redis.down = True
@@ -74,7 +74,7 @@ def test_without_redis_the_other_chores_run_and_the_errors_are_stored() -> None:
     assert stage.database.errors == {}
 
 
-def test_an_unexpected_error_ends_only_its_chore() -> None:
+def test_an_unexpected_error_ends_only_its_maintenance_task() -> None:
     stage = Stage()
     seat = stage.worker()
     stage.request()

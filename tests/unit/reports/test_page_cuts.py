@@ -1,4 +1,4 @@
-"""The links of 0.9.0 and 0.10.0 have grounds only for whole rows, and are still corrected."""
+"""Links of 0.9.0 and 0.10.0 have dependencies only for whole rows, and are still corrected."""
 
 from datetime import date
 

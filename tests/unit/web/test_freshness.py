@@ -34,7 +34,7 @@ def bar(
     tried: timedelta | None = None,
     **page: Any,
 ) -> FreshnessBar:
-    """Return the bar of a domain with these fetches, newest first."""
+    """Return the bar of a domain with these checks, newest first."""
     complete = next((check for check in checks if check.state is CheckState.DONE), None)
     checked = complete.finished_at if complete else None
     facts: dict[str, Any] = {
@@ -193,7 +193,7 @@ def test_a_page_does_not_request_again_what_was_tried_recently(
         (OPERATOR, False, BarAction.END, "Stop for everyone"),
     ],
 )
-def test_an_active_fetch_can_be_requested_as_well_or_stopped(
+def test_an_active_check_can_be_requested_as_well_or_stopped(
     user: User | None, action: BarAction, label: str, *, requested: bool
 ) -> None:
     shown = bar(a_fetch(ACTIVE), done(HOUR), user=user, requested=requested)
@@ -240,7 +240,7 @@ PAUSE = Pause(Pool.INTERACTIVE, NOW - HOUR, "root@host", "maintenance until 7")
         ),
     ],
 )
-def test_a_waiting_fetch_says_what_it_waits_for(waiting: WaitStatus, sentence: str) -> None:
+def test_a_waiting_check_says_what_it_waits_for(waiting: WaitStatus, sentence: str) -> None:
     shown = bar(a_fetch(ACTIVE, pages=0, found=0), waiting=waiting)
 
     assert (shown.spoken, shown.is_live) == (sentence, True)

@@ -20,7 +20,7 @@ RESUME = OperatorAction("ann", AuditAction.RESUME)
 
 @pytest.fixture
 def stage() -> Stage:
-    """A stage with one requested fetch."""
+    """A stage with one requested check."""
     made = Stage(pages=3)
     made.request()
     return made

@@ -18,7 +18,7 @@ SHORT = RunBudget(pages=2, time=timedelta(hours=1))
 
 
 def ask(stage: Stage, domain: str, reason: CheckReason = CheckReason.IMPORT) -> int:
-    """Request a domain; return the fetch."""
+    """Request a domain; return the check."""
     request = CheckRequest(DomainName(domain), reason, force=True)
     asked = request_check(request, checks=stage.database, publisher=stage.redis)
     return asked.check.id

@@ -1,1 +1,1 @@
-"""Fetches."""
+"""Checks."""

@@ -62,7 +62,7 @@ def test_a_dry_run_counts_the_same_and_stores_nothing(postgres: RealRig) -> None
 
 
 @pytest.mark.parametrize("reason", [CheckReason.IMPORT, CheckReason.SCHEDULE])
-def test_each_requested_domain_gets_a_fetch_with_a_bulk_job(
+def test_each_requested_domain_gets_a_check_with_a_bulk_job(
     postgres: RealRig, reason: CheckReason
 ) -> None:
     answer = postgres.imports.ask([NEW, STALE], an_import(reason))
@@ -76,7 +76,7 @@ def test_each_requested_domain_gets_a_fetch_with_a_bulk_job(
     }
 
 
-def test_a_repeated_import_finds_its_own_fetches_and_adds_none(postgres: RealRig) -> None:
+def test_a_repeated_import_finds_its_own_checks_and_adds_none(postgres: RealRig) -> None:
     first = postgres.imports.ask([NEW, STALE], an_import())
 
     again = postgres.imports.ask([NEW, STALE], an_import())

@@ -1,4 +1,4 @@
-"""The people who request a fetch, and what happens when one of them withdraws."""
+"""The people who request a check, and what happens when one of them withdraws."""
 
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -48,7 +48,7 @@ def ask_as(
         ([ANN, BEN], [BEN, ANN], [True, False]),
     ],
 )
-def test_a_fetch_ends_with_its_last_request(
+def test_a_check_ends_with_its_last_request(
     postgres: RealRig, requested: Sequence[int], withdrawn: Sequence[int], continues: Sequence[bool]
 ) -> None:
     [check] = {ask_as(postgres, user).check.id for user in requested}
@@ -111,7 +111,7 @@ def test_a_domain_that_is_pruned_while_it_is_requested_is_added_again(
     assert (check.domain, check.state) == (SHOP, "active")
 
 
-def test_withdrawing_makes_room_for_another_fetch_but_not_for_more_pages(
+def test_withdrawing_makes_room_for_another_check_but_not_for_more_pages(
     postgres: RealRig,
 ) -> None:
     check = ask_as(postgres, ANN).check.id
@@ -135,7 +135,7 @@ def test_a_person_who_requested_nothing_ends_nothing(postgres: RealRig) -> None:
     assert postgres.checks.get(check).state is CheckState.ACTIVE
 
 
-def test_a_fetch_that_has_ended_stays_as_it_is(postgres: RealRig) -> None:
+def test_a_check_that_has_ended_stays_as_it_is(postgres: RealRig) -> None:
     asked = ask_as(postgres, ANN)
     postgres.jobs.settle([(postgres.lease(asked.jobs[0][0]), Done())])
 
@@ -143,7 +143,7 @@ def test_a_fetch_that_has_ended_stays_as_it_is(postgres: RealRig) -> None:
     assert postgres.checks.get(asked.check.id).state is CheckState.DONE
 
 
-def test_the_worker_loses_its_lease_only_if_the_fetch_ends(postgres: RealRig) -> None:
+def test_the_worker_loses_its_lease_only_if_the_check_ends(postgres: RealRig) -> None:
     asked = ask_as(postgres, ANN)
     ask_as(postgres, BEN)
     lease = postgres.lease(asked.jobs[0][0])

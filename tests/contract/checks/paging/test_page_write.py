@@ -118,8 +118,8 @@ def test_a_write_whose_answer_was_lost_stores_nothing_twice(engine: Engine) -> N
     assert drift(engine) == {}
 
 
-def test_pages_without_an_ad_that_is_new_to_the_fetch_are_counted(engine: Engine) -> None:
-    """Ads that an earlier fetch has stored are new to this one."""
+def test_pages_without_an_ad_that_is_new_to_the_check_are_counted(engine: Engine) -> None:
+    """Ads that an earlier check has stored are new to this one."""
     fetched(engine, ad(1), ad(2))
     lease = lease_of(engine)
     pages = PostgresPages(engine)
@@ -134,7 +134,7 @@ def test_pages_without_an_ad_that_is_new_to_the_fetch_are_counted(engine: Engine
     assert barren == [0, 1, 2, 0, 1]
 
 
-def test_a_repeated_last_page_ends_the_walk_as_well(engine: Engine) -> None:
+def test_a_repeated_last_page_ends_the_check_as_well(engine: Engine) -> None:
     lease = lease_of(engine)
     pages = PostgresPages(engine)
     first = write(pages, lease, page(ad(1), cursor=None))
@@ -159,7 +159,7 @@ def test_a_disk_that_is_full_is_named_and_nothing_is_saved(engine: Engine, table
     assert row(engine, "SELECT pages FROM jobs")["pages"] == 0
 
 
-def test_the_last_page_ends_the_job_and_its_fetch(engine: Engine) -> None:
+def test_the_last_page_ends_the_job_and_its_check(engine: Engine) -> None:
     lease = lease_of(engine)
 
     walk(engine, lease, [page(ad(1)), page(ad(2), cursor=None)])
@@ -205,7 +205,7 @@ def test_every_field_of_an_ad_can_change(engine: Engine) -> None:
     assert drift(engine) == {}
 
 
-def test_an_ad_that_appears_twice_in_a_fetch_is_counted_once(engine: Engine) -> None:
+def test_an_ad_that_appears_twice_in_a_check_is_counted_once(engine: Engine) -> None:
     lease = lease_of(engine)
 
     walk(engine, lease, [page(ad(1), ad(2)), page(ad(2, format=AdFormat.IMAGE), ad(3))])

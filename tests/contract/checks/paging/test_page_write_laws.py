@@ -43,7 +43,7 @@ def any_ad(draw: random.Random, ads: int) -> Ad:
 
 
 def any_pages(draw: random.Random, *, count: int, ads: int) -> list[ArchivePage]:
-    """Return the pages of a walk; ads can appear more than once."""
+    """Return the pages of a check; ads can appear more than once."""
     made = [page(*(any_ad(draw, ads) for _ in range(draw.randrange(12)))) for _ in range(count)]
     return [*made[:-1], replace(made[-1], next_cursor=None)]
 

@@ -38,7 +38,7 @@ def plain(databases: Databases) -> Iterator[Engine]:
 
 
 def store(seed: int, *engines: Engine) -> None:
-    """Fetch each domain once; known ads come again, some of them changed."""
+    """Check each domain once; known ads come again, some of them changed."""
     for engine in engines:
         draw = random.Random(seed)
         for domain in DOMAINS:
@@ -93,7 +93,7 @@ def test_the_same_is_stored_with_and_without_partitions(
     assert len(rows(engine, "SELECT FROM pg_inherits WHERE inhparent = 'ads'::regclass")) == 16
 
 
-def test_a_walk_continues_through_every_step(engine: Engine, database_url: str) -> None:
+def test_a_check_continues_through_every_step(engine: Engine, database_url: str) -> None:
     fetched(engine, *(ad(n) for n in range(500)), domain=DOMAINS[0])
     stop, saved = Event(), [0]
 

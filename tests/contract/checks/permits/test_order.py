@@ -215,7 +215,7 @@ def test_jobs_in_line_go_on_when_the_rate_limit_is_taken_away(open_site):
     assert site.now - began < 5
 
 
-def test_a_walk_that_starts_again_remembers_it_while_it_waits(open_site):
+def test_a_check_that_starts_again_remembers_it_while_it_waits(open_site):
     look_up = Ask(0, 2, "look-up", "long.example", 950)
     site = open_site(Mix([look_up]))
     page, refused = site.page, []

@@ -116,7 +116,7 @@ def upgraded(empty_database_url: str) -> Iterator[RealRig]:
     rig.close()
 
 
-def test_every_fetch_continues_with_one_job_to_its_end(upgraded: RealRig) -> None:
+def test_every_check_continues_with_one_job_to_its_end(upgraded: RealRig) -> None:
     ads = [replace(an_ad(n), last_shown=NOON - 5 * n * HOUR) for n in (1, 2, 3)]
     for fetch_id, checkpoint in enumerate(CONTINUES.values(), 1):
         [unfinished] = upgraded.run(

@@ -43,7 +43,7 @@ Call = Callable[[Rig], object]
 
 @dataclass(slots=True)
 class Story:
-    """Draws random calls about the jobs, fetches and leases seen so far."""
+    """Draws random calls about the jobs, checks and leases seen so far."""
 
     dice: random.Random
     checks: set[int] = field(default_factory=set)

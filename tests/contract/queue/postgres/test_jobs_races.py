@@ -104,7 +104,7 @@ def test_a_locked_row_does_not_delay_the_heartbeats_of_other_jobs(postgres: Real
     assert afterwards == postgres.jobs.actively_held([other.job.id]) == {other.job.id}
 
 
-def test_concurrent_requests_make_one_fetch(postgres: RealRig, threads: ThreadPoolExecutor) -> None:
+def test_concurrent_requests_make_one_check(postgres: RealRig, threads: ThreadPoolExecutor) -> None:
     for number in range(ROUNDS):
         domain = f"shop-{number}.example"
 
@@ -137,7 +137,7 @@ def test_concurrent_requests_cannot_exceed_the_limit(
     assert len(refused) == 4, answers
 
 
-def test_a_retry_that_waited_for_a_newer_fetch_is_refused(
+def test_a_retry_that_waited_for_a_newer_check_is_refused(
     postgres: RealRig, threads: ThreadPoolExecutor
 ) -> None:
     job_id = postgres.queued()

@@ -122,7 +122,7 @@ def test_a_job_that_its_last_page_has_ended_can_still_be_settled_as_done(databas
     ("outcome", "state", "error"),
     [(Dead("wrong shape"), CheckState.FAILED, "wrong shape"), (Done(), CheckState.DONE, None)],
 )
-def test_the_end_of_the_last_job_ends_the_fetch(
+def test_the_end_of_the_last_job_ends_the_check(
     database: Rig, outcome: Outcome, state: CheckState, error: str | None
 ) -> None:
     asked = database.ask()

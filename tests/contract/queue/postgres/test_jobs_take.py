@@ -23,7 +23,7 @@ def test_a_lease_raises_the_fence_and_counts_a_start(database: Rig) -> None:
     assert database.row(job_id) == lease.job
 
 
-def test_a_fetch_has_started_since_the_lease_that_stored_its_first_page(database: Rig) -> None:
+def test_a_check_has_started_since_the_lease_that_stored_its_first_page(database: Rig) -> None:
     asked = database.ask()
     [(job_id, _)] = asked.jobs
     lease = database.lease(job_id)

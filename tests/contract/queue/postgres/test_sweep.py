@@ -86,7 +86,7 @@ def test_a_running_job_without_heartbeat_for_a_lease_is_published(
     assert database.due.list_due_jobs(None, 10) == [(job_id, pool)]
 
 
-def test_an_error_is_stored_until_its_chore_succeeds(postgres: RealRig) -> None:
+def test_an_error_is_stored_until_its_maintenance_task_succeeds(postgres: RealRig) -> None:
     def stored() -> list[tuple[str, str]]:
         rows = postgres.run("SELECT chore, error FROM failed_chores ORDER BY chore")
         return [(row.chore, row.error) for row in rows]

@@ -1,1 +1,1 @@
-"""A job's walk through the archive."""
+"""A job that pages through the archive."""

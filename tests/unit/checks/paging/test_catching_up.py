@@ -1,4 +1,4 @@
-"""A walk follows the ads that move to the top of the list, unless it cannot catch up with them."""
+"""A check follows the ads that move to the top of the list, unless it cannot catch up with them."""
 
 from datetime import timedelta
 from math import ceil
@@ -41,7 +41,7 @@ def check(stage):
 
 
 @pytest.mark.proof
-def test_a_hopeless_walk_ends_early_and_the_next_check_finds_what_it_missed():
+def test_a_hopeless_check_ends_early_and_the_next_check_finds_what_it_missed():
     stage = Stage()
     stage.walked = BusyArchive(2_600, running=2_500, moved=2_400)
 
@@ -69,7 +69,7 @@ def test_a_hopeless_short_check_is_measured_by_the_running_ads():
     assert refresh.pages < 5 * 16
 
 
-def test_a_walk_that_catches_up_finds_every_ad():
+def test_a_check_that_catches_up_finds_every_ad():
     stage = Stage()
     stage.walked = BusyArchive(5_000, running=5_000, moved=800)
 
@@ -80,7 +80,7 @@ def test_a_walk_that_catches_up_finds_every_ad():
 
 
 def end_of_walk(ads, lap_lengths):
-    """Return the checkpoint after laps of so many pages, or the earlier one that ends the walk."""
+    """Return the checkpoint after laps of so many pages, or the earlier one that ends the check."""
     for lap, length in enumerate(lap_lengths):
         top = NOON + timedelta(days=lap)
         until = top - timedelta(days=1) if lap else None
@@ -93,7 +93,7 @@ def end_of_walk(ads, lap_lengths):
 
 
 @pytest.mark.parametrize("ads", [1_500, 10_000, 100_000, 2_000_000])
-def test_every_steady_walk_that_catches_up_within_the_laps_sees_all_ads(ads):
+def test_every_steady_check_that_catches_up_within_the_laps_sees_all_ads(ads):
     """Each lap is a fixed share of the lap before: 42 % if 1.5 % of two million move an hour."""
     for percent in range(1, 81):
         lengths = [ceil(ads / 100 * (percent / 100) ** lap) for lap in range(MAX_EXTRA_PASSES + 1)]
@@ -101,7 +101,7 @@ def test_every_steady_walk_that_catches_up_within_the_laps_sees_all_ads(ads):
         assert end_of_walk(ads, lengths).saw_all is (lengths[-1] == 1), percent
 
 
-def test_a_walk_of_two_million_ads_catches_up_again_after_a_long_block():
+def test_a_check_of_two_million_ads_catches_up_again_after_a_long_block():
     lengths = [ceil(20_000 * 0.42**lap) for lap in range(13)]
 
     assert end_of_walk(2_000_000, lengths[:6] + lengths).saw_all
@@ -123,7 +123,7 @@ def test_a_walk_of_two_million_ads_catches_up_again_after_a_long_block():
         (0, [15, 15, 15, 15], False),
     ],
 )
-def test_the_limits_of_a_hopeless_walk(ads, lap_lengths, gives_up):
+def test_the_limits_of_a_hopeless_check(ads, lap_lengths, gives_up):
     after = end_of_walk(ads, lap_lengths)
 
     assert (after.ended, after.saw_all) == (gives_up, False)

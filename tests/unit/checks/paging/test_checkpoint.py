@@ -1,4 +1,4 @@
-"""Where a walk ends, whether the archive kept its order, and laps: laws over invented pages."""
+"""Where a check ends, whether the archive kept its order, and laps: laws over invented pages."""
 
 import json
 from datetime import datetime, timedelta
@@ -56,13 +56,13 @@ def in_order(hours_ago: Hours) -> Hours:
 
 
 @given(hours)
-def test_a_walk_without_a_mark_ends_where_the_archive_ends(ages: Hours) -> None:
+def test_a_check_without_a_mark_ends_where_the_archive_ends(ages: Hours) -> None:
     assert not after(page(ages)).ended
     assert after(page(ages, more=False)).ended
 
 
 @given(hours, ages, laps)
-def test_a_walk_in_order_ends_at_the_first_ad_strictly_older_than_its_mark(
+def test_a_check_in_order_ends_at_the_first_ad_strictly_older_than_its_mark(
     shown: Hours, until: int, lap: int
 ) -> None:
     checkpoint = after(page(in_order(shown)), start=down_to(until, lap))
@@ -142,12 +142,12 @@ def test_order_is_newest_first_across_pages(
 # Laps
 
 
-def test_a_walk_of_one_page_has_no_further_lap() -> None:
+def test_a_check_of_one_page_has_no_further_lap() -> None:
     assert after(page([1, 2], more=False)).ended
     assert after(page([1, 2], more=False)).saw_all
 
 
-def test_a_longer_walk_starts_again_from_the_top_down_to_where_it_began() -> None:
+def test_a_longer_check_starts_again_from_the_top_down_to_where_it_began() -> None:
     checkpoint = after(page([1, 2]), page([3], more=False))
 
     assert checkpoint == Checkpoint(until=at(1), lap=1, whole=True, reading=checkpoint.reading)
@@ -200,7 +200,7 @@ def test_a_lap_of_several_pages_is_the_last_when_nothing_newer_was_shown() -> No
     assert (ended.lap, ended.ended, ended.saw_all) == (1, True, False)
 
 
-def test_an_archive_that_never_rests_is_left_to_the_next_fetch() -> None:
+def test_an_archive_that_never_rests_is_left_to_the_next_check() -> None:
     checkpoint, age = after(page([1000]), page([1001], more=False)), 1000
     while not checkpoint.ended:
         age -= 1
@@ -214,7 +214,7 @@ def test_an_archive_that_never_rests_is_left_to_the_next_fetch() -> None:
 
 
 @pytest.mark.parametrize(("length", "before"), [(1, 0), (2, 5), (7, 40), (64, 100)])
-def test_a_walk_that_goes_in_circles_is_noticed(length: int, before: int) -> None:
+def test_a_check_that_goes_in_circles_is_noticed(length: int, before: int) -> None:
     """Any circle meets the mark within two rounds after the next power of two."""
     checkpoint = Checkpoint()
     limit = 4 * (before + length) + 4
@@ -231,7 +231,7 @@ def test_a_walk_that_goes_in_circles_is_noticed(length: int, before: int) -> Non
     assert number > before
 
 
-def test_a_straight_walk_is_never_called_a_circle() -> None:
+def test_a_straight_check_is_never_called_a_circle() -> None:
     checkpoint = Checkpoint()
 
     for number in range(1, 500):
@@ -258,7 +258,7 @@ def test_a_checkpoint_survives_being_stored(pages: list[Hours], until: int | Non
     assert Checkpoint.from_json(json.loads(json.dumps(checkpoint.to_json()))) == checkpoint
 
 
-def test_a_walk_that_has_not_begun_is_stored_as_nothing() -> None:
+def test_a_check_that_has_not_begun_is_stored_as_nothing() -> None:
     assert Checkpoint().to_json() == {}
     assert Checkpoint.from_json({}) == Checkpoint()
 

@@ -1,4 +1,4 @@
-"""What follows each reply of the archive, wherever a walk stands."""
+"""What follows each reply of the archive, wherever a check stands."""
 
 from dataclasses import replace
 from datetime import timedelta

@@ -1,4 +1,4 @@
-"""A delayed walk misses no running ad only if each later pass catches up with the one before."""
+"""A delayed check misses no running ad only if each later pass catches up with the one before."""
 
 from dataclasses import replace
 from datetime import timedelta

@@ -16,7 +16,7 @@ from tests.unit.checks.paging.test_checkpoint import after, at, down_to, page
 
 
 def walk(until=None, fault=None):
-    """Return when each ad that a walk finds was last shown, and its number of requests."""
+    """Return when each ad that a check finds was last shown, and its number of requests."""
     emulator, found, checkpoint = InProcess(), {}, Checkpoint(until=until)
     emulator.calls.behave("searches", Behaviour(fault=fault))
     client = ArchiveClient("http://127.0.0.1", connect=emulator.connect, now=lambda: NOW)

@@ -101,7 +101,7 @@ def test_an_ad_counts_as_changed_when_it_looks_different(
     assert page.ads[0].changed_check_id == (FETCH if changed else None)
 
 
-def test_a_fetch_counts_an_ad_once_however_often_it_sees_it() -> None:
+def test_a_check_counts_an_ad_once_however_often_it_sees_it() -> None:
     other = replace(KNOWN, format=AdFormat.VIDEO)
 
     assert counts(compute_changes([KNOWN, other], StoredPageData(), FETCH)) == (1, 1, 0)

@@ -1,4 +1,4 @@
-"""A walk through the archive: what happens to it on the way."""
+"""Paging through the archive: what happens to it on the way."""
 
 from dataclasses import replace
 from datetime import timedelta
@@ -41,7 +41,7 @@ def test_an_error_of_the_archive_is_tried_again_from_the_checkpoint() -> None:
 
 
 def test_attempts_are_used_up_only_without_progress() -> None:
-    """Eight reported errors in a row make a job dead, and its fetch failed."""
+    """Eight reported errors in a row make a job dead, and its check failed."""
     stage = Stage(pages=1)
     asked = stage.request()
     worker = stage.worker()
@@ -131,7 +131,7 @@ def test_a_full_disk_rests_the_job_and_counts_nothing() -> None:
     assert worker.work() == [Done()]
 
 
-def test_a_walk_that_only_a_newer_release_can_read_waits_and_counts_nothing() -> None:
+def test_a_check_that_only_a_newer_release_can_read_waits_and_counts_nothing() -> None:
     stage = Stage(pages=1)
     stage.request()
     row = stage.database.jobs[1]
@@ -244,7 +244,7 @@ def test_nothing_behind_a_cursor_is_a_gap_when_it_is_said_three_times() -> None:
     assert stage.archive.asked == [None, "1", "1", "1", "1", None]
 
 
-def test_a_walk_in_a_circle_ends_with_a_gap_and_keeps_what_the_last_page_brought() -> None:
+def test_a_check_in_a_circle_ends_with_a_gap_and_keeps_what_the_last_page_brought() -> None:
     """An archive whose cursors repeat would be walked for ever."""
     stage = Stage()
     asked = stage.request()
@@ -261,7 +261,7 @@ def test_a_walk_in_a_circle_ends_with_a_gap_and_keeps_what_the_last_page_brought
 
 
 def test_a_page_out_of_order_is_stored_and_counted_as_a_warning() -> None:
-    """Ads may jump ahead of the cursor while we walk; that is worth knowing, and no error."""
+    """Ads may jump ahead of the cursor while we page; that is worth knowing, and no error."""
     stage = Stage()
     asked = stage.request()
     stage.archive.answers = [a_page(an_ad(5), next_cursor="1"), a_page(an_ad(1))]
@@ -332,7 +332,7 @@ def test_an_unknown_exception_is_tried_again_and_told_whole() -> None:
     assert outcome.error == "unexpected ZeroDivisionError: a fault of ours"
 
 
-def test_a_rejected_cursor_restarts_the_walk_from_its_beginning_once() -> None:
+def test_a_rejected_cursor_restarts_the_check_from_its_beginning_once() -> None:
     """The archive may forget its cursors; the second time something else is wrong."""
     stage = Stage(pages=3)
     stage.request()

@@ -1,4 +1,4 @@
-"""How far a fetch reads, and what is concluded from where it ended."""
+"""How far a check reads, and what is concluded from where it ended."""
 
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
@@ -79,7 +79,7 @@ def test_a_refresh_ends_at_the_first_ad_older_than_its_mark(database: Rig) -> No
     assert check_of(database, begin(database)).until == NOON - DAY
 
 
-def test_ads_out_of_order_turn_a_refresh_into_a_full_walk(database: Rig) -> None:
+def test_ads_out_of_order_turn_a_short_check_into_a_full_one(database: Rig) -> None:
     read_whole(database, shown(1, 1), shown(2, 2))
     refresh = begin(database)
 
@@ -119,7 +119,7 @@ def refresh(database: Rig, *pages: ArchivePage) -> Check:
     return check_of(database, lease)
 
 
-def test_a_refresh_that_reaches_the_end_counts_as_a_full_walk(
+def test_a_short_check_that_reaches_the_end_counts_as_a_full_one(
     database: Rig,
 ) -> None:
     read_whole(database, *(shown(n, n) for n in range(1, MANY)))
@@ -175,7 +175,7 @@ def test_after_several_pages_a_refresh_reads_the_top_again(
     assert check_of(database, begin(database, depth=CLOSE)).until == NOON - 1.1 * HOUR
 
 
-def test_a_failed_fetch_does_not_move_the_mark(database: Rig) -> None:
+def test_a_failed_check_does_not_move_the_mark(database: Rig) -> None:
     read_whole(database, *(shown(n, n) for n in range(1, MANY)))
     walk = begin(database, depth=CLOSE)
     walk = database.step(walk, page(shown(4, 0.1), more=True))
@@ -219,7 +219,7 @@ def test_a_short_check_that_misses_the_running_ads_begins_a_takedown(postgres: R
     assert (later.shrunk, later.lost) == (False, 0)
 
 
-def test_one_running_ad_that_goes_costs_one_full_walk_and_is_no_takedown(postgres: Rig) -> None:
+def test_one_running_ad_that_goes_costs_one_full_check_and_is_no_takedown(postgres: Rig) -> None:
     staying = [shown(2, 500), shown(3, 900)]
     read_whole(postgres, shown(1, 1), *staying)
 

@@ -1,4 +1,4 @@
-"""Pure decisions about jobs and fetches."""
+"""Pure decisions about jobs and checks."""
 
 from datetime import timedelta
 
@@ -30,7 +30,7 @@ def test_progress_forgives_starts_and_attempts() -> None:
         (JobState.CANCELLED, 2, CheckState.CANCELLED),
     ],
 )
-def test_the_job_decides_how_its_fetch_ends(job: JobState, pages: int, state: CheckState) -> None:
+def test_the_job_decides_how_its_check_ends(job: JobState, pages: int, state: CheckState) -> None:
     assert outcome_of(job, pages) is state
 
 
@@ -46,7 +46,7 @@ def test_the_job_decides_how_its_fetch_ends(job: JobState, pages: int, state: Ch
         (NOON - 2 * DAY, NOON - DAY, True, True),
     ],
 )
-def test_a_page_requests_a_fetch_once_a_window(
+def test_a_page_requests_a_check_once_a_window(
     checked: object, attempted: object, *, stale: bool, asks: bool
 ) -> None:
     """Stale is not enough: nobody may have tried within the window."""

@@ -1,4 +1,4 @@
-"""A request creates a fetch, joins one or is refused."""
+"""A request creates a check, joins one or is refused."""
 
 from datetime import timedelta
 
@@ -27,7 +27,7 @@ DAY = timedelta(days=1)
 
 
 def read_to_its_end(database: Rig) -> int:
-    """Return the ID of a complete fetch of the shop."""
+    """Return the ID of a complete check of the shop."""
     asked = database.ask()
     database.jobs.settle([(database.lease(asked.jobs[0][0]), Done())])
     return asked.check.id
@@ -42,7 +42,7 @@ def read_to_its_end(database: Rig) -> int:
         (CheckReason.SCHEDULE, Pool.BULK),
     ],
 )
-def test_a_request_creates_a_fetch_with_a_job_in_the_pool_for_its_reason(
+def test_a_request_creates_a_check_with_a_job_in_the_pool_for_its_reason(
     database: Rig, reason: CheckReason, pool: Pool
 ) -> None:
     asked = database.checks.request(CheckRequest(SHOP, reason, asked_by=7))
@@ -61,7 +61,7 @@ def test_a_request_creates_a_fetch_with_a_job_in_the_pool_for_its_reason(
     assert database.checks.get(check.id) == check
 
 
-def test_a_second_request_joins_the_active_fetch(database: Rig) -> None:
+def test_a_second_request_joins_the_active_check(database: Rig) -> None:
     first = database.ask()
 
     second = database.ask()
@@ -69,7 +69,7 @@ def test_a_second_request_joins_the_active_fetch(database: Rig) -> None:
     assert second == RequestedCheck(first.check, first.jobs, joined=True)
 
 
-def test_a_waiting_bulk_fetch_becomes_interactive_when_a_person_joins_it(
+def test_a_waiting_bulk_check_becomes_interactive_when_a_person_joins_it(
     database: Rig,
 ) -> None:
     [(job_id, _)] = database.ask(reason=CheckReason.SCHEDULE).jobs
@@ -81,7 +81,7 @@ def test_a_waiting_bulk_fetch_becomes_interactive_when_a_person_joins_it(
 
 
 @pytest.mark.parametrize("reason", [CheckReason.PERSON, CheckReason.SCHEDULE])
-def test_a_fetch_that_rests_is_due_at_once_when_a_person_joins_it(
+def test_a_check_that_rests_is_due_at_once_when_a_person_joins_it(
     database: Rig, reason: CheckReason
 ) -> None:
     """Another schedule or import changes nothing."""
@@ -110,7 +110,7 @@ def test_a_fresh_domain_is_refused_until_the_window_is_over(database: Rig) -> No
     ).joined
 
 
-def test_a_failed_fetch_does_not_make_a_domain_fresh(database: Rig) -> None:
+def test_a_failed_check_does_not_make_a_domain_fresh(database: Rig) -> None:
     asked = database.ask()
     database.jobs.settle([(database.lease(asked.jobs[0][0]), Dead("no use"))])
 
@@ -121,7 +121,7 @@ def test_a_failed_fetch_does_not_make_a_domain_fresh(database: Rig) -> None:
     assert again.check.id != asked.check.id
 
 
-def test_nobody_can_have_more_active_fetches_than_the_limit(database: Rig) -> None:
+def test_nobody_can_have_more_active_checks_than_the_limit(database: Rig) -> None:
     database.person(7)
     database.ask("one.example", who=7, limit=2)
     database.ask("two.example", who=7, limit=2)
@@ -132,7 +132,7 @@ def test_nobody_can_have_more_active_fetches_than_the_limit(database: Rig) -> No
     assert not database.ask("three.example", who=8, limit=2).joined
 
 
-def test_joining_and_ended_fetches_do_not_count_towards_the_limit(database: Rig) -> None:
+def test_joining_and_ended_checks_do_not_count_towards_the_limit(database: Rig) -> None:
     database.person(7)
     first = database.ask("one.example", who=7, limit=2)
     database.ask("two.example", who=7, limit=2)

@@ -1,4 +1,4 @@
-"""How fetches end, what the domain remembers of it, and how a retry reopens them."""
+"""How checks end, what the domain remembers of it, and how a retry reopens them."""
 
 from dataclasses import replace
 
@@ -15,7 +15,7 @@ from tests.support.builders import NOON
 
 
 def died(database: Rig, domain: str = "shop.example") -> tuple[int, int]:
-    """Return a failed fetch and its dead job, which was tried twice."""
+    """Return a failed check and its dead job, which was tried twice."""
     asked = database.ask(domain)
     [(job_id, _)] = asked.jobs
     database.jobs.settle([(database.lease(job_id), RetryLater(LEASE, "cut body"))])
@@ -24,7 +24,7 @@ def died(database: Rig, domain: str = "shop.example") -> tuple[int, int]:
     return asked.check.id, job_id
 
 
-def test_cancelling_ends_the_job_under_a_new_fence_and_then_the_fetch(database: Rig) -> None:
+def test_cancelling_ends_the_job_under_a_new_fence_and_then_the_check(database: Rig) -> None:
     asked = database.ask()
     lease = database.lease(asked.jobs[0][0])
 
@@ -46,7 +46,7 @@ def test_the_holder_of_a_cancelled_job_can_write_no_more(database: Rig) -> None:
         database.write(lease, [an_ad(1)])
 
 
-def test_after_a_complete_fetch_the_domain_is_checked(database: Rig) -> None:
+def test_after_a_complete_check_the_domain_is_checked(database: Rig) -> None:
     asked = database.ask()
     database.write(database.lease(asked.jobs[0][0]), last=True)
 
@@ -55,7 +55,7 @@ def test_after_a_complete_fetch_the_domain_is_checked(database: Rig) -> None:
     assert database.freshness("shop.example") == Freshness(check.finished_at, check.finished_at)
 
 
-def test_failed_and_cancelled_fetches_only_count_as_attempts(database: Rig) -> None:
+def test_failed_and_cancelled_checks_only_count_as_attempts(database: Rig) -> None:
     died(database, "failed.example")
     database.checks.cancel(database.ask("cancelled.example").check.id)
 
@@ -79,7 +79,7 @@ def test_an_attempt_does_not_change_the_time_of_the_last_check(database: Rig) ->
     assert now.attempted_at >= checked
 
 
-def test_unseen_counts_stored_ads_that_a_complete_fetch_did_not_find(database: Rig) -> None:
+def test_unseen_counts_stored_ads_that_a_complete_check_did_not_find(database: Rig) -> None:
     first = database.ask()
     ads = [replace(an_ad(number), last_shown=NOON) for number in range(5)]
     database.write(database.lease(first.jobs[0][0]), ads, last=True)
@@ -93,7 +93,7 @@ def test_unseen_counts_stored_ads_that_a_complete_fetch_did_not_find(database: R
     assert (check.found, check.new, check.unseen) == (3, 1, 3)
 
 
-def test_a_retried_job_continues_at_its_checkpoint_and_reopens_its_fetch(database: Rig) -> None:
+def test_a_retried_job_continues_at_its_checkpoint_and_reopens_its_check(database: Rig) -> None:
     fetch_id, job_id = died(database)
 
     retried = database.dead.retry(job_id)
@@ -106,7 +106,7 @@ def test_a_retried_job_continues_at_its_checkpoint_and_reopens_its_fetch(databas
     assert database.checks.get(fetch_id).state is CheckState.DONE
 
 
-def test_a_retry_is_refused_when_a_newer_fetch_is_active(database: Rig) -> None:
+def test_a_retry_is_refused_when_a_newer_check_is_active(database: Rig) -> None:
     _, job_id = died(database)
     newer = database.ask(reason=CheckReason.SCHEDULE)
     before = database.row(job_id)
@@ -117,8 +117,8 @@ def test_a_retry_is_refused_when_a_newer_fetch_is_active(database: Rig) -> None:
     assert database.row(job_id) == before
 
 
-def test_a_retry_is_refused_when_a_newer_fetch_has_read_the_domain(database: Rig) -> None:
-    """Otherwise both fetches would count the same ads as new."""
+def test_a_retry_is_refused_when_a_newer_check_has_read_the_domain(database: Rig) -> None:
+    """Otherwise both checks would count the same ads as new."""
     _, job_id = died(database)
     newer = database.ask(reason=CheckReason.SCHEDULE)
     database.write(database.lease(newer.jobs[0][0], pool=Pool.BULK), last=True)
@@ -129,7 +129,7 @@ def test_a_retry_is_refused_when_a_newer_fetch_has_read_the_domain(database: Rig
     assert database.row(job_id).state is JobState.DEAD
 
 
-def test_a_newer_fetch_that_read_nothing_does_not_prevent_a_retry(database: Rig) -> None:
+def test_a_newer_check_that_read_nothing_does_not_prevent_a_retry(database: Rig) -> None:
     fetch_id, job_id = died(database)
     newer = database.ask(reason=CheckReason.SCHEDULE)
     database.checks.cancel(newer.check.id)

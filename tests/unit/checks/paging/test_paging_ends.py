@@ -1,4 +1,4 @@
-"""Every walk ends, whatever the archive answers, and says how complete it is."""
+"""Every check ends, whatever the archive answers, and says how complete it is."""
 
 from datetime import timedelta
 from itertools import count
@@ -86,7 +86,7 @@ class ScriptedArchive:
 
 
 @given(script=STEPS, dated=st.booleans(), pages_a_run=st.integers(1, 12))
-def test_a_walk_ends_soon_after_the_last_new_ad(
+def test_a_check_ends_soon_after_the_last_new_ad(
     script: list[Step],
     dated: bool,  # noqa: FBT001 - drawn
     pages_a_run: int,
@@ -118,7 +118,7 @@ def test_a_walk_ends_soon_after_the_last_new_ad(
     for number, ads in enumerate(brought, start=1):
         last = number if ads - seen else last
         seen |= ads
-    # Each time that it starts from the top, a walk sees again what it had found before.
+    # Each time that it starts from the top, a check sees again what it had found before.
     tops = sum(cursor is None for cursor in archive.cursors)
     assert len(brought) - last <= (last + MAX_BARREN_PAGES) * tops
     assert {creative for _, _, creative in stage.database.ads} == seen

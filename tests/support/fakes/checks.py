@@ -1,4 +1,4 @@
-"""Fetch rows in memory, and what a sweeper asks (ports `Checks` and `SweepStore`)."""
+"""Check rows in memory, and what a sweeper asks (ports `Checks` and `SweepStore`)."""
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
@@ -252,7 +252,7 @@ class FakeDue(FakeFetches):
 
 
 def _supersedes(other: Check, check: Check) -> bool:
-    """Return whether another fetch of the domain is active, or has read it since."""
+    """Return whether another check of the domain is active, or has read it since."""
     if other.domain != check.domain or other.id == check.id:
         return False
     return other.state is CheckState.ACTIVE or (other.id > check.id and other.pages > 0)

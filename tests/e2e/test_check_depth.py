@@ -1,4 +1,4 @@
-"""How far fetches read, with real processes."""
+"""How far checks read, with real processes."""
 
 from itertools import count
 from typing import Any
@@ -18,7 +18,7 @@ LAP = 1
 
 @pytest.fixture
 def complete(deployment: Deployment) -> Deployment:
-    """Fetch the domain once; later fetches have no overlap."""
+    """Check the domain once; later checks have no overlap."""
     deployment.settings["PPCFETCH_OVERLAP_HOURS"] = "0"
     deployment.start_worker()
     fetch(deployment)
@@ -27,7 +27,7 @@ def complete(deployment: Deployment) -> Deployment:
 
 
 def fetch(deployment: Deployment, *options: str) -> dict[str, Any]:
-    """Fetch the domain; return the row of the fetch."""
+    """Check the domain; return the row of the check."""
     code, output = deployment.run("fetch", DOMAIN, "--wait", *options)
     row = deployment.wait_for_end(DOMAIN)
     assert code == 0, output
@@ -71,7 +71,7 @@ def test_a_refresh_requests_only_pages_with_changes(complete: Deployment) -> Non
 
 
 @pytest.mark.proof
-def test_ads_that_appear_during_a_walk_are_stored_as_well(deployment: Deployment) -> None:
+def test_ads_that_appear_during_a_check_are_stored_as_well(deployment: Deployment) -> None:
     """Every field is right if the archive stops changing before the first page is read again."""
     deployment.behave(churn_per_page=15, churn_pages=WALK + LAP)
     deployment.start_worker()
@@ -86,7 +86,7 @@ def test_ads_that_appear_during_a_walk_are_stored_as_well(deployment: Deployment
 
 
 @pytest.mark.proof
-def test_if_ads_never_stop_changing_none_is_missing_after_any_fetch(deployment: Deployment) -> None:
+def test_if_ads_never_stop_changing_none_is_missing_after_any_check(deployment: Deployment) -> None:
     deployment.settings["PPCFETCH_OVERLAP_HOURS"] = "0"
     deployment.behave(churn_per_page=20)
     deployment.start_worker()
@@ -98,7 +98,7 @@ def test_if_ads_never_stop_changing_none_is_missing_after_any_fetch(deployment: 
 
 
 @pytest.mark.proof
-def test_a_walk_that_cannot_catch_up_leaves_the_rest_to_the_next_check(
+def test_a_check_that_cannot_catch_up_leaves_the_rest_to_the_next_check(
     deployment: Deployment,
 ) -> None:
     deployment.settings["PPCFETCH_OVERLAP_HOURS"] = "0"
@@ -142,7 +142,7 @@ def test_an_endless_archive_is_left_and_its_ads_are_kept(
 
 
 @pytest.mark.proof
-def test_a_walk_whose_cursor_is_refused_starts_again_from_the_top(deployment: Deployment) -> None:
+def test_a_check_whose_cursor_is_refused_starts_again_from_the_top(deployment: Deployment) -> None:
     deployment.behave(fault="refused_cursor", after_calls=3, for_calls=1, domain=DOMAIN)
     deployment.start_worker()
 

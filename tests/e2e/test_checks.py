@@ -1,4 +1,4 @@
-"""Fetches with real processes store exactly what the archive has."""
+"""Checks with real processes store exactly what the archive has."""
 
 import signal
 

@@ -156,7 +156,7 @@ def test_read_all_reads_everything_after_checks_of_the_newest_ads_and_after_rete
     assert site.billed - before <= shown
 
 
-def test_the_rhythm_stays_stretched_while_the_newest_ads_are_checked(start):
+def test_the_frequency_stays_stretched_while_the_newest_ads_are_checked(start):
     site = start("serpapi", ASKS_AT_3, per_month=25, per_hour=3000)
     site.shops[SHOP] = [Account(850, 700)]
     in_the_inbox(site)

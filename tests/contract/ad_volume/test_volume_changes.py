@@ -1,4 +1,4 @@
-"""Which acts a check stores, which of them are news, and whose they are."""
+"""Which volume changes a check stores, which of them are news, and whose they are."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Requesting a fetch and stopping it: who may, and what it changes."""
+"""Requesting a check and stopping it: who may, and what it changes."""
 
 import re
 
@@ -14,7 +14,7 @@ pytestmark = pytest.mark.proof
 
 
 def active(site: Site) -> list[int | None]:
-    """Return who requested each active fetch."""
+    """Return who requested each active check."""
     return [row.asked_by for row in site.run("SELECT asked_by FROM fetches WHERE state = 'active'")]
 
 
@@ -59,7 +59,7 @@ def test_a_refusal_gives_the_reason_and_a_link_back(site: Site) -> None:
     assert f'href="{ADDRESS}">Back to the page' in answer.text
 
 
-def test_the_button_stops_a_fetch_when_nobody_else_requested_it(site: Site) -> None:
+def test_the_button_stops_a_check_when_nobody_else_requested_it(site: Site) -> None:
     seen = [press(site, ADA), site.signed_in(BOB).get(ADDRESS).text, press(site, BOB)]
     assert "Next in the queue" in site.visitor().get(ADDRESS).text
     assert active(site) == [ADA.id]
@@ -82,7 +82,7 @@ def test_the_button_stops_a_fetch_when_nobody_else_requested_it(site: Site) -> N
 
 
 @pytest.mark.parametrize("reason", ["import", "schedule", "command"])
-def test_a_fetch_that_no_person_requested_can_be_requested_as_well(site: Site, reason: str) -> None:
+def test_a_check_that_no_person_requested_can_be_requested_as_well(site: Site, reason: str) -> None:
     site.store(a_fetch(CheckState.ACTIVE, reason=CheckReason(reason), asked_by=None, pages=0))
     before = site.signed_in().get(ADDRESS).text
 
@@ -95,7 +95,7 @@ def test_a_fetch_that_no_person_requested_can_be_requested_as_well(site: Site, r
     assert active(site) == [None]
 
 
-def test_operators_stop_a_fetch_for_everyone(site: Site) -> None:
+def test_operators_stop_a_check_for_everyone(site: Site) -> None:
     """First they withdraw their own request, if they have one; a second click ends nothing."""
     press(site, ADA)
 
@@ -113,13 +113,13 @@ def test_operators_stop_a_fetch_for_everyone(site: Site) -> None:
     assert active(site) == []
 
 
-def test_the_page_shows_a_retried_fetch_although_a_newer_one_has_failed(site: Site) -> None:
+def test_the_page_shows_a_retried_check_although_a_newer_one_has_failed(site: Site) -> None:
     site.store(a_fetch(CheckState.FAILED, id=42), a_fetch(CheckState.ACTIVE))
 
     assert button(press(site, ADA)) == "Stop and keep results"
 
 
-def test_without_a_fetch_there_is_nothing_to_stop(site: Site) -> None:
+def test_without_a_check_there_is_nothing_to_stop(site: Site) -> None:
     assert send(site.signed_in(), f"{ADDRESS}/stop", "/account").status_code == 404
     site.store(a_fetch())
 

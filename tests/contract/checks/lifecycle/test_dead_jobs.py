@@ -13,7 +13,7 @@ DISCARD = OperatorAction("ann", AuditAction.DISCARD, "nobody wants it")
 
 
 def dead_job(postgres: RealRig) -> int:
-    """Return a dead job, whose fetch has failed."""
+    """Return a dead job, whose check has failed."""
     job_id = postgres.queued()
     postgres.jobs.settle([(postgres.lease(job_id), Dead("wrong shape"))])
     return job_id
@@ -42,7 +42,7 @@ def test_a_refused_retry_is_not_recorded(postgres: RealRig) -> None:
     assert actions(postgres, job_id) == []
 
 
-def test_a_discarded_job_stays_dead_and_its_fetch_failed(postgres: RealRig) -> None:
+def test_a_discarded_job_stays_dead_and_its_check_failed(postgres: RealRig) -> None:
     job_id = dead_job(postgres)
     before = postgres.row(job_id)
 
