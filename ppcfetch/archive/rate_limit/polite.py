@@ -14,7 +14,6 @@ from datetime import timedelta
 from math import inf
 
 import structlog
-from sqlalchemy import Connection
 
 from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.pace import PaceLimits, RequestKind
@@ -35,7 +34,7 @@ from ppcfetch.archive.rate_limit.shared import (
 )
 from ppcfetch.errors import ArchiveBlocked, ArchiveUnreadable, DatabaseUnavailable, Retryable
 from ppcfetch.infrastructure.clock import Clock
-from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
+from ppcfetch.infrastructure.database.engine import Connection, Engine, translate_db_errors
 from ppcfetch.pool import Pool
 
 DATABASE_DOWN_DELAY = timedelta(seconds=2)

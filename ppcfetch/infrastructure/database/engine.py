@@ -29,6 +29,7 @@ from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS, ElasticP
 from ppcfetch.infrastructure.database.read_only_spells import replace_read_only_sessions
 
 __all__ = [
+    "Connection",
     "Engine",
     "is_read_only",
     "maintenance_engine",
