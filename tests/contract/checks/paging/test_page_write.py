@@ -95,7 +95,7 @@ def test_after_a_lost_lease_the_connection_can_save_other_pages(engine: Engine) 
     lost, held = lease_of(engine), lease_of(engine, "hats.example")
     pages = PostgresPages(engine)
     with pytest.raises(LeaseLost):
-        write(pages, replace(lost, request="older"), page(ad(1)))
+        write(pages, replace(lost, lease_id="older"), page(ad(1)))
 
     assert write(pages, held, page(ad(1))).new == 1
     assert write(pages, lost, page(ad(1))).new == 1
