@@ -25,10 +25,12 @@ TIMES = {
 """Days since each ad was first shown, at midnight, and last shown, just before midnight."""
 PLATFORMS = {1: ["search"], 2: ["search", "youtube"], 5: ["youtube"], 7: ["search"], 8: []}
 """Looked up on these two platforms. Ad 6 is only known to have been on Search."""
+TODAY = archive_today()
+"""Read once, so that the cases and the stored ads agree even if midnight passes between them."""
 
 
 def ago(days):
-    return archive_today() - timedelta(days=days)
+    return TODAY - timedelta(days=days)
 
 
 CASES = [
