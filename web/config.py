@@ -78,7 +78,8 @@ class SiteConfig:
     source: Source = GOOGLE
     """How the archive is read (directly or through a provider), and the features available."""
     ask_above_pages: int | None = None
-    """After this many pages, a domain's first check waits for agreement; None if it never does."""
+    """After this many pages, a domain's first check waits for somebody to agree to its cost; None
+    if it never does."""
     access_to_real_ads: SiteAccess | None = None
     """Replaces the demo's open access if the database holds real ads; None changes nothing."""
     source_problem: str = ""

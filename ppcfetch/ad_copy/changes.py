@@ -49,10 +49,8 @@ def classify_change(old: Terms, new: Terms) -> tuple[CopyChangeKind, float]:
     if not is_paired or not old_value or is_other_dollar or is_implausible:
         return CopyChangeKind.OFFER_CHANGED, 0
     if after.role is AmountRole.PRICE and len(new.amounts) == 1 and (old.is_up_to or new.is_up_to):
-        return (
-            CopyChangeKind.OFFER_CHANGED,
-            0,
-        )  # "Gifts Under $50" is a ceiling, not a product's price.
+        # "Gifts Under $50" is a ceiling, not a product's price.
+        return CopyChangeKind.OFFER_CHANGED, 0
     if after.role is AmountRole.PRICE and after.amount.unit == PERCENT:
         return CopyChangeKind.OFFER_CHANGED, 0  # A percentage of a percentage would only confuse.
     # Percentages change by points: from 20% off to 30% off has the size 0.1.

@@ -11,8 +11,8 @@ series of levels in `Series` includes different ads:
 - `drawn`: `regular`, and the running ads that skip days.
 
 A launch or a *fall* (cutback or stop) must show in both `regular` and `stored`, so that rare ads, a
-removed advertiser or a truncated listing cannot cause one. A volume change's figures are
-levels until `recount` replaces them with the counts that users see.
+removed advertiser or a truncated listing cannot cause one. A volume change's figures are levels
+until `recount` replaces them with the counts that users see.
 """
 
 from collections.abc import Iterable, Mapping, Sequence

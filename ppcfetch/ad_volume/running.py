@@ -65,7 +65,8 @@ class RunningAds:
     """The number of ads, by advertiser ID and format."""
     listing: ListedAdsFilter = ListedAdsFilter()
     fetch_id: int | None = None
-    """The counted check, under its stored key. None if these are only the ads found so far."""
+    """The check that was counted; None if these are only the recent ads found so far. The field's
+    name is a stored JSON key."""
 
     @cached_property
     def by_format(self) -> Mapping[AdFormat, int]:

@@ -77,7 +77,7 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     `is_known` and rank lower, since the user presumably knows of them. `is_known` applies only to a
     client that is listed with rivals, and is nowhere a rival itself.
     """
-    # Look up roles only where they matter. An event's `move` is a change of ad copy.
+    # Look up roles only where they matter.
     notable = {event.domain for event in events if event.copy_change or not is_routine(event)}
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
     with_planned_events = {event.domain for event in events if _is_planned(event)}

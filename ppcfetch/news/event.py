@@ -112,7 +112,7 @@ class Event:
 
     steps: Sequence["Event"] = ()
     has_rough_day: bool = False
-    """Whether it is an edit that was made at some time between two checks days apart."""
+    """Whether the copy change is an edit, made at some time between two checks days apart."""
     unread: int = 0
     """In a summary of many price changes, how many more were counted but not loaded."""
 
@@ -143,7 +143,7 @@ class Event:
     message_quote: str = ""
     """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
     is_only_listed: bool = False
-    """Whether it must not be the top story: a stop confirmed in June cannot lead in May."""
+    """Whether the volume change must not lead: a stop confirmed in June is no top story in May."""
     later_ads: int = 0
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""

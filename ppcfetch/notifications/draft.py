@@ -1,7 +1,7 @@
 """Collect a subscription's unreported news, and build the content of its next notification.
 
-`delivery` calls `prepare_notification`, which reads the events after `told_position`. Ad text that
-is read too late for this notification (`due_rule` waits up to ten minutes) is reported in the next.
+`delivery` calls `prepare_notification`, which reads the events after `notified_position`. Ad text
+that is read too late for a notification (`due_rule` waits up to ten minutes) goes into the next.
 
 When a domain is new to a subscription, its existing third-party advertisers are *introduced* once.
 The webhook's JSON lists them under the key `standing`.

@@ -115,7 +115,7 @@ def _decide_digest(candidate: Candidate, facts: SubscriptionFacts) -> DueAction:
 
 
 def is_quiet(candidate: Candidate, facts: SubscriptionFacts) -> bool:
-    """Return whether to advance an idle candidate's `told_until` without sending any news.
+    """Return whether to advance an idle candidate's `notified_until` without sending any news.
 
     Otherwise, a domain added after months without news would bring the news of all those months.
     """

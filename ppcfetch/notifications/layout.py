@@ -2,8 +2,8 @@
 
 `prepare_notification` uses `select_items`, `with_item_text` and `lay_out`, in that order. The
 *lead* is the item that the notification opens with. An event is an *update* unless it is minor or
-*routine* (merely new ads). It may carry a copy change (`event.move`), a volume change such as a
-launch (`event.act`), or a use of the user's brand (`event.finding`).
+*routine* (merely new ads). It may carry a copy change, a volume change such as a launch, or a use
+of the user's brand (`event.finding`).
 """
 
 import re

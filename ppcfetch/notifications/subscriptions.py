@@ -75,7 +75,7 @@ class Subscription:
     secret: str | None = field(repr=False)
     stop_token: str = field(repr=False)
     notified_until: datetime
-    """When news was last collected. `told_position` determines which events were reported."""
+    """When news was last collected. `notified_position` determines which events were reported."""
     next_at: datetime | None
     """The earliest time of the next notification; None while paused."""
     sent_at: datetime | None

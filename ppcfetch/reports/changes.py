@@ -1,8 +1,8 @@
 """Turn the news about a client's rivals into report rows, such as "Elm cut $80 to $60".
 
-The input is `Event`s. An event is a volume change (`act`), such as a launch or stop, or a copy
-change (`move`), such as a new offer. A copy change with `away_since` is an ending. Related events
-arrive merged into one, which lists them in `parts`, `steps` and `members`. A topic is an offer ID.
+The input is `Event`s. An event is a volume change, such as a launch or stop, or a copy change, such
+as a new offer. A copy change with `away_since` is an ending. Related events arrive merged into one,
+which lists them in `parts`, `steps` and `members`. A topic is an offer ID.
 
 Each output row has a key, such as `oak.example/event12`, by which the report's author can untick it
 to leave it out. An unconfirmed row (`is_doubted`) has an amount that OCR may have misread.
@@ -329,9 +329,8 @@ def _former_keys(event: Event) -> list[str]:
     kinds = [event.kind] if event.away_since else _OFFER_KEY_KINDS
     topics = sorted(event.former_topics)
     keys = [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
-    if (
-        event.copy_change and not event.away_since
-    ):  # A launch becomes a cut when the old price ends.
+    # A launch becomes a cut when the old price ends.
+    if event.copy_change and not event.away_since:
         current_ids = dict.fromkeys(
             (event.copy_change.topic, event.copy_change.family or event.copy_change.topic)
         )

@@ -263,9 +263,8 @@ def _read_facts(
         by_domain,
         key=lambda domain: (domain != options.client, -(by_domain[domain].numbers.ads or 0)),
     )
-    if (
-        not options.with_volume_changes
-    ):  # The author of this legacy link saw no chart markers or ads.
+    if not options.with_volume_changes:
+        # The author of this legacy link saw no chart markers or ads.
         return {domain: replace(by_domain[domain], volume_changes=()) for domain in ranked}
     if options.listed_by:  # No legacy link showed the volume changes of third parties.
         by_domain = {

@@ -153,7 +153,8 @@ def read_shops_of_report(connection: Connection, base: Report) -> Sequence[Shop]
     selection = OfferSelection(
         connection, domains, options.period, options.user_id, clients=[options.client]
     )
-    # Links without volume changes keep the lowest prices: their authors could untick no others.
+    # Legacy links, which lack volume changes, keep the lowest prices: their authors could untick
+    # no others.
     select = selection.current if options.with_volume_changes else selection.best
     # Both are keyed by (domain, topic). Pinned offers are added first, so that they lead.
     pins, rows = {}, {}

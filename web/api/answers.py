@@ -458,7 +458,7 @@ def serialise_check(
     is_political: bool = False,
     remaining_cost: CheckCost | None = None,
 ) -> Check:
-    """Describe a check. While it `is_asking` for agreement, include the cost of finishing it."""
+    """Describe a check. If it `is_asking`, include the cost of finishing it."""
     searches_needed = searches_at_most = None
     if is_asking:
         cost = remaining_cost or price_check(DomainSize(check.asked_at), CheckDepth(), check)

@@ -1,7 +1,7 @@
 """Stores outages of the ad archive, so that web pages can explain why work is waiting.
 
-In an outage, every egress (proxy or direct connection) for one kind of request is cooling down
-after failures. Circuit breakers in Redis decide when to retry, but pages read only PostgreSQL, so
+In an outage, every egress (proxy or direct connection) is cooling down after failures of one kind
+of request. Circuit breakers in Redis decide when to retry, but pages read only PostgreSQL, so
 workers copy the state here. An outage ends at the next success, or expires if nothing is retried.
 """
 

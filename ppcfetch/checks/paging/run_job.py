@@ -171,7 +171,7 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
 
 
 def _page_limit(task: CheckTask, first_check_limit: int | None, *, is_billed: bool) -> int | None:
-    """Return after how many pages a check stops for agreement; None for no limit."""
+    """Return after how many pages a check needs somebody to agree to its cost, if ever."""
     if task.is_newest_page:
         return 1
     if is_billed:  # The meter enforces the ceiling instead.

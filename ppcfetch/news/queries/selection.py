@@ -348,9 +348,8 @@ def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Ev
     if event.copy_change is None:
         return event
     current = [phrases[key] for key in _phrase_keys(event)]
-    old = (
-        [current.pop()] if event.copy_change.old_phrase_id else []
-    )  # The old phrase's key is last.
+    # The old phrase's key is last.
+    old = [current.pop()] if event.copy_change.old_phrase_id else []
     return replace(
         event,
         phrase=current[0].excerpt,

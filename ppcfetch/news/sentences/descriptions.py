@@ -164,7 +164,7 @@ def date_if_late(event: Event, today: date | None) -> str:
 
 
 def _wording_line(event: Event, prefix: str, suffix: str) -> EventText:
-    """Describe a stored event that is about an ad's whole headline, and has no `move`."""
+    """Describe a stored event that is about an ad's whole headline, and has no `copy_change`."""
     suffix += f" ({_coverage_caveat(event)})" if event.read_ads is not None else ""
     quotation = quote(next(iter(event.shown), None)) or _("(its words are not stored)")
     return EventText(prefix, quotation, suffix, path=_path_of_ad(event))

@@ -129,8 +129,8 @@ class Alarms:
     ) -> None:
         """Monitor `causes`, which maps each alarm's name to the function that detects its problem.
 
-        `post` sends a notification. `skippable` returns the
-        causes that `watch` can skip, and must return none while any problem is stored.
+        `post` sends a notification. `skippable` returns the causes that `watch` can skip, and must
+        return none while any problem is stored.
         """
         self._skippable_causes = skippable
         self._engine = engine

@@ -1,8 +1,8 @@
 """Track, for the scheduler, the large first checks that watchers have agreed to pay for.
 
 A first check downloads all of a domain's ads, and a provider bills each request (a *search*). An
-agreement buys one attempt, up to a maximum number of searches. Each time the check
-is continued, it may spend at most what remains of that maximum.
+agreement (see `agreements`) buys one attempt, up to a maximum number of searches. Each time the
+check is continued, it may spend at most what remains of that maximum.
 
 If the check fails permanently or cannot finish within the maximum, the agreement is deleted and the
 watcher is asked again. A waiting check keeps its agreement, but if a newer check replaces it, the
@@ -34,7 +34,7 @@ SELECT user_id, agreed.domain,
     EXISTS (
         SELECT FROM fetches stopped JOIN jobs read_all ON read_all.id = stopped.job_id
         WHERE stopped.domain = agreed.domain AND (
-            -- Since agreeing, the user has withdrawn agreement from a check,
+            -- Since agreeing, the user has withdrawn their agreement to a check,
             CAST(read_all.task -> 'withdrawn_at' ->> CAST(user_id AS text) AS timestamptz)
                 > agreed_at
             -- or has paid for a "Read all" that was cancelled, or stopped with no agreement left.

@@ -93,8 +93,8 @@ class PacedWorker(StageClock):
     def sleep(self, seconds):
         self.now += seconds
         keys = [
-            request_kind.pace(egress)
-            for request_kind in (Keys(), PICTURE_KEYS, SCRIPT_KEYS)
+            kind_keys.pace(egress)
+            for kind_keys in (Keys(), PICTURE_KEYS, SCRIPT_KEYS)
             for egress in self.settings.egresses
         ]
         self.redis.general.eval(MOVE, len(keys), *keys, f"{-seconds * 1000:.3f}")

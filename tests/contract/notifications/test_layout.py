@@ -163,7 +163,7 @@ def test_what_does_not_fit_is_counted_and_linked_and_warnings_stay(reader):
         counted = re.findall(r"(\d+) more (?:updates|lines)", text)
         assert text.count("Stranger") + sum(map(int, counted)) == 60, channel
         assert ("Stranger 00" in text, "Stranger 59" in text) == (True, True), channel
-        assert f"/watch?after={subscription.told_position}&" in text, channel
+        assert f"/watch?after={subscription.notified_position}&" in text, channel
     assert notice.subject.endswith("plus 59 more updates")
     data = json.loads(write_json(notice, PLACES, "program.example"))
     assert (len(data["domains"]), data["more"]["domains"]) == (50, 10)

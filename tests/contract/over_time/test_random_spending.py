@@ -334,9 +334,9 @@ class Months:
 
     def has_searches(self, name):
         """Return whether a watcher's share and allowance would pay for another check today."""
-        frequency, since = self.site.next_check(self.watchers[name]), self.site.now - DAY
+        next_check, since = self.site.next_check(self.watchers[name]), self.site.now - DAY
         used = sum(bill[3] for bill in self.bills if bill[0] == name and bill[1] > since)
-        return not (frequency.held or frequency.is_stretched) and used < (
+        return not (next_check.held or next_check.is_stretched) and used < (
             self.per_day or self.plan / 150
         )
 

@@ -108,7 +108,7 @@ class Check:
     ads: dict[int, Ad]
     lost: int
     """The ads of a takedown."""
-    fetch_id: int
+    check_id: int
     paying: set[str]
     came: set[str]
     gone: set[str]
@@ -127,7 +127,7 @@ class Check:
 class Walk:
     """A check that has reached its end."""
 
-    fetch_id: int
+    check_id: int
     asked: int
     found: set[int]
     stored: set[int]
