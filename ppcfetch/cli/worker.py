@@ -61,7 +61,7 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
 
     settings = load_settings()
     startup_scan = run_startup_scan(settings, Pool(pool))
-    # A death is confirmed a second after the first look. The other imports use that second.
+    # Only a second scan, one second later, proves a worker dead. Import the rest meanwhile.
     from ppcfetch.cli.terminal import log_unknown_settings
     from ppcfetch.infrastructure import logs
     from workers.main import run_worker

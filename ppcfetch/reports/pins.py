@@ -46,24 +46,30 @@ def select_pinned(
     selection: OfferSelection, domain: DomainName, pins: Collection[str]
 ) -> Mapping[str, Row[Any]]:
     """Return the current offer for each pin of a domain, unless that offer has ended."""
-    keys = {topic: key for (name, topic), key in _parse_pins(pins).items() if name == domain.name}
-    if not keys:
+    by_topic = {
+        topic: pin for (name, topic), pin in _parse_pins(pins).items() if name == domain.name
+    }
+    if not by_topic:
         return {}
-    parameters = {"domain": domain.name, "topics": list(keys), "last": selection.period.last}
+    parameters = {"domain": domain.name, "topics": list(by_topic), "last": selection.period.last}
     successors = selection.connection.execute(_SELECT_SUCCESSORS, parameters).all()
     current = selection.find(domain, topics=[row.topic for row in successors])
-    rows = {row.topic: row for row in current}
-    return {keys[pin]: rows[topic] for pin, topic in reversed(successors) if topic in rows}
+    offers = {row.topic: row for row in current}
+    # In reverse, so that the first successor of a pin overwrites its other successors.
+    return {
+        by_topic[pinned]: offers[topic] for pinned, topic in reversed(successors) if topic in offers
+    }
 
 
 def quote_pins(connection: Connection, pins: Collection[str]) -> Mapping[str, str]:
     """Return the original text of each pinned offer, by pin, if it is still stored."""
-    keys = _parse_pins(pins)
-    phrases = read_phrases_by_key(connection, keys)
-    return {keys[key]: phrase.excerpt for key, phrase in phrases.items()}
+    pins_by_key = _parse_pins(pins)
+    phrases = read_phrases_by_key(connection, pins_by_key)
+    return {pins_by_key[key]: phrase.excerpt for key, phrase in phrases.items()}
 
 
 def _parse_pins(pins: Collection[str]) -> dict[tuple[str, int], str]:
+    """Return the valid pins by their domain and topic."""
     return {
         (match[1], int(match[2])): match[0] for match in map(PIN_PATTERN.fullmatch, pins) if match
     }
