@@ -62,12 +62,13 @@ def match_and_report(rig, first):
         key: EventFilter(known_after=now)
         for key, now in rig.run("SELECT id, now() FROM brand_alerts")
     }
+    [(user_id,)] = rig.run("SELECT DISTINCT user_id FROM brand_alerts")
     rig.run(_ADS, first=first, count=NEW)
     rig.run(_CHECKS, first=first)
     start = perf_counter()
     update_alerts(rig.engine, UNLIMITED)
     with rig.engine.connect() as connection:
-        news = [one.finding for one in read_alert_events(connection, spans)]
+        news = [one.finding for one in read_alert_events(connection, user_id, spans)]
     seconds = perf_counter() - start
     assert sum(one.new_ads for one in news) == sum(n % 101 == 0 for n in range(first, first + NEW))
     return seconds
