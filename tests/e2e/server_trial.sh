@@ -369,6 +369,9 @@ if [ -n "${FROM:-}" ]; then
         wait_for_unfinished_checks
     fi
     inside timeout 200 ppcfetch fetch --wait ads-5.example || fail "the old release checks nothing"
+    # Only releases from 0.17.0 close a restored site.
+    [ "$(status_of "$report_link")" != 503 ] || inside ppcfetch db dismiss-restore
+    wait_for opens_reports
     check_settings
     check_user_data
     run_nightly_backup
