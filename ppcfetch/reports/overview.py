@@ -12,6 +12,7 @@ from math import ceil
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.brand_alerts.news import read_brand_events
 from ppcfetch.catalogue.extent import read_extents
 from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
@@ -46,11 +47,18 @@ SELECT EXISTS (SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[
 # One row: the ads of the domains that ran in a period, and those among them whose words were read.
 _COUNT_READ_ADS = text(f"""
 SELECT (
-    SELECT count(*) FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
-    WHERE domain = ANY(CAST(:domains AS text[]))
-        AND last_shown >= :start AND (first_shown > :end) IS NOT true
-        -- The state 'none' means that the ad has nothing to read. A picture also needs OCR.
-        AND state IN ('read', 'none') AND NOT to_transcribe AND unread IS NULL
+    SELECT count(*) FROM (
+        SELECT domain, advertiser_id, creative_id FROM ads
+        -- Listing all formats lets the planner use the index `ads_by_last_shown`.
+        WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = ANY(CAST(:domains AS text[]))
+            AND last_shown >= :start AND (first_shown > :end) IS NOT true
+        -- With a join instead, the planner scans the ads of the whole site.
+        INTERSECT
+        SELECT domain, advertiser_id, creative_id FROM ad_content
+        WHERE domain = ANY(CAST(:domains AS text[]))
+            -- The state 'none' means that the ad has nothing to read. A picture also needs OCR.
+            AND state IN ('read', 'none') AND NOT to_transcribe AND unread IS NULL
+    ) with_words
 ) AS read_ads, active AS ads
 FROM (
     SELECT {RECENT_COUNTS_SQL} FROM ad_days
@@ -123,6 +131,7 @@ def read_list_offers(
     shops = fill_shops(connection, domains, period, current=current, offers=offers)
     parameters = {
         "domains": list(map(str, domains)),
+        "formats": sorted(FORMATS_BY_CODE),
         "start": period.start,
         "end": end_of(period.last),
     }
