@@ -36,6 +36,8 @@ RUN apt-get update && \
     rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/ppcfetch /opt/ppcfetch
 ENV PATH=/opt/ppcfetch/bin:$PATH PPCFETCH_HOST=0.0.0.0 PPCFETCH_DATA_DIR=/data
+# With this mark, commands refuse to write a file that would vanish with the container.
+ENV PPCFETCH_IN_IMAGE=1
 USER ppcfetch
 WORKDIR /data
 EXPOSE 8000

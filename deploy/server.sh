@@ -355,7 +355,7 @@ END
     [ -z "$upgrade_backup" ] || echo "  The way back      $upgrade_backup; see docs/upgrade.md"
     [ -z "$backup" ] || cat <<END
 
-After a restore, only operators get in and notifications wait. Repeat the changes that
-'ppcfetch doctor' lists, and then run: ppcfetch db dismiss-restore
+After a restore, nobody gets in and no job runs. Repeat the changes that 'ppcfetch doctor' lists,
+and then open the site with: ppcfetch db dismiss-restore
 END
 }

@@ -1527,7 +1527,8 @@ CREATE TABLE domains (
     is_early_count_exact boolean DEFAULT false NOT NULL,
     stays_short boolean DEFAULT false NOT NULL,
     gap_before timestamp with time zone,
-    gap_after timestamp with time zone
+    gap_after timestamp with time zone,
+    may_be_cut_since timestamp with time zone
 );
 
 COMMENT ON TABLE domains IS 'One row is a domain whose ads somebody has asked ppcfetch to fetch, with its totals and the times of its latest checks. A check is one update of its ads from Google''s ad archive. An advertiser that is looked up directly also has a row here, under its ID.';
@@ -1580,11 +1581,13 @@ COMMENT ON COLUMN domains.early_count_day IS 'The day, in US Pacific time, for w
 
 COMMENT ON COLUMN domains.is_early_count_exact IS 'True if the provisional count in early_count includes all running ads of the domain. False if it is only a lower bound, or if there is no count.';
 
-COMMENT ON COLUMN domains.stays_short IS 'True if Google''s list of the domain''s ads keeps breaking off, so that counts of its ads are lower bounds. A check that reads the whole list resets it.';
+COMMENT ON COLUMN domains.stays_short IS 'True if Google''s list of the domain''s ads keeps breaking off, or may have been cut (see may_be_cut_since), so that counts of its ads are lower bounds. A check that reads the whole list resets it.';
 
 COMMENT ON COLUMN domains.gap_before IS 'Ads that were last shown before this time may be missing, because no check has got all of Google''s list. Null if a check has read the older ads.';
 
 COMMENT ON COLUMN domains.gap_after IS 'If not null, the last complete check may have missed running ads, so that counts are lower bounds, and the ads'' last-shown dates are reliable only up to this time.';
+
+COMMENT ON COLUMN domains.may_be_cut_since IS 'The time of the domain''s first complete check, if Google''s list ended on a full page, such as after 200 of "200 to 300" ads, and no later check has shown whether more ads follow. Otherwise null. It has no meaning unless stays_short is true.';
 
 CREATE VIEW check_sizes AS
  SELECT domains.domain,
@@ -1658,7 +1661,8 @@ CREATE TABLE domain_activity (
     last_shown_on date,
     series json NOT NULL,
     running json,
-    rules smallint DEFAULT 0 NOT NULL
+    rules smallint DEFAULT 0 NOT NULL,
+    is_minimum boolean
 );
 
 COMMENT ON TABLE domain_activity IS 'One row holds a domain''s number of running ads and a year of daily counts for its charts. The row is normally recalculated after each complete check of the domain''s ads.';
@@ -1678,6 +1682,8 @@ COMMENT ON COLUMN domain_activity.series IS 'The daily numbers of running, start
 COMMENT ON COLUMN domain_activity.running IS 'The number of the domain''s running ads for each advertiser and format, as JSON, with the search conditions that pages use to list those ads. docs/database.md says where the keys are explained. Null or out of date if an older release made the latest count.';
 
 COMMENT ON COLUMN domain_activity.rules IS 'The version of the counting code that produced this row. Workers recalculate rows that have an older version.';
+
+COMMENT ON COLUMN domain_activity.is_minimum IS 'True if the site shows running_ads as "at least": checks may have missed ads, or the count has just fallen and Google may still list ads late. Null or out of date if rules is below 2.';
 
 CREATE TABLE domain_advertisers (
     domain text NOT NULL COLLATE "C",
@@ -2609,6 +2615,13 @@ CREATE VIEW removals AS
 
 COMMENT ON VIEW removals IS 'One row is a domain''s latest mass removal of ads from Google''s ad archive, ignoring removals that are marked as undone because the ads came back (events.is_undone). Unlike in the view takedowns, the row stays when the domain starts new ads.';
 
+CREATE TABLE removed_list_domains (
+    list_id bigint NOT NULL,
+    domain text NOT NULL COLLATE "C"
+);
+
+COMMENT ON TABLE removed_list_domains IS 'One row is a domain that was once removed from a list, and may have been added again. The list''s client reports hide its advertisers unless the domain is ticked as a rival.';
+
 CREATE TABLE report_choices (
     user_id bigint NOT NULL,
     list_id bigint NOT NULL,
@@ -3096,7 +3109,10 @@ CREATE TABLE users (
     time_zone text DEFAULT 'UTC'::text NOT NULL,
     colleague boolean DEFAULT false NOT NULL,
     invitation_error text,
-    invited_by bigint
+    invited_by bigint,
+    restored_at timestamp with time zone,
+    restored_to timestamp with time zone,
+    has_revoked_secrets boolean DEFAULT false NOT NULL
 );
 
 COMMENT ON TABLE users IS 'One row is a user''s account on the site.';
@@ -3116,6 +3132,12 @@ COMMENT ON COLUMN users.colleague IS 'True if the user has been added to the sit
 COMMENT ON COLUMN users.invitation_error IS 'Why an invitation could not be e-mailed to the user, for display to operators. Null if no invitation has failed, or the error has been cleared, for example because a later invitation was sent successfully.';
 
 COMMENT ON COLUMN users.invited_by IS 'The operator who last invited the user through the site (users.id), and who is named in the invitation e-mail. Null if no operator was recorded, or the operator''s account has been deleted.';
+
+COMMENT ON COLUMN users.restored_at IS 'When the site was last restored from older data. Null unless the user has yet to dismiss the notice of that restore.';
+
+COMMENT ON COLUMN users.restored_to IS 'When the backup was made that the user''s notice of a restore is about. Null if there is no notice, if the time is unknown, or if the notice covers several restores.';
+
+COMMENT ON COLUMN users.has_revoked_secrets IS 'True if the user''s notice of a restore says that all API keys, feed URLs and CSV links were revoked, and that webhooks were paused.';
 
 ALTER TABLE users ALTER COLUMN id ADD GENERATED BY DEFAULT AS IDENTITY;
 
@@ -3454,6 +3476,9 @@ ALTER TABLE ONLY quota
 
 ALTER TABLE ONLY recoveries
     ADD CONSTRAINT recoveries_pkey PRIMARY KEY (job_id, request);
+
+ALTER TABLE ONLY removed_list_domains
+    ADD CONSTRAINT removed_list_domains_pkey PRIMARY KEY (list_id, domain);
 
 ALTER TABLE ONLY report_choices
     ADD CONSTRAINT report_choices_pkey PRIMARY KEY (user_id, list_id, client);
@@ -3962,6 +3987,9 @@ ALTER TABLE ONLY phrase_rules
 
 ALTER TABLE ONLY picture_addresses
     ADD CONSTRAINT picture_addresses_picture_fkey FOREIGN KEY (picture) REFERENCES pictures(hash) ON DELETE CASCADE;
+
+ALTER TABLE ONLY removed_list_domains
+    ADD CONSTRAINT removed_list_domains_list_id_fkey FOREIGN KEY (list_id) REFERENCES lists(id) ON DELETE CASCADE;
 
 ALTER TABLE ONLY report_choices
     ADD CONSTRAINT report_choices_list_id_client_fkey FOREIGN KEY (list_id, client) REFERENCES list_domains(list_id, domain) ON DELETE CASCADE;

@@ -32,7 +32,7 @@ PpcFetchError
 │   └── DetailsFailed              perhaps temporary: record nothing
 ├── PreviewUnreadable           → the same, with the reason
 ├── Unavailable                 → change nothing; the site answers 503
-│   ├── ClosedAfterRestore         only operators get in until one of them has reviewed the site
+│   ├── ClosedAfterRestore         nobody gets in until an operator has opened the restored site
 │   ├── DatabaseUnavailable
 │   │   ├── DatabaseFull               the disk is full
 │   │   └── DatabaseUnfit              a privilege, table or column is missing
@@ -236,7 +236,7 @@ class Unavailable(PpcFetchError):
 
 
 class ClosedAfterRestore(Unavailable):
-    """The site admits only operators, until one of them dismisses the notice of a restore."""
+    """The site admits nobody, until an operator dismisses the notice of a restore."""
 
 
 class DatabaseUnavailable(Unavailable):

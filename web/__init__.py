@@ -66,9 +66,9 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     sends_hsts = site.https and not site.prefix
     responses.install(app, https=sends_hsts)
     outdated.install(app)
+    after_restore.install(app)
     double_clicks.install(app)
     permissions.install(app)
-    after_restore.install(app)
     forms.install(app)
     flash.install(app)
     health.install(app, services)

@@ -15,6 +15,7 @@ from ppcfetch.archive.sources.source import Source
 from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.checks.lifecycle.request import CheckLimits
 from ppcfetch.settings import Settings
+from ppcfetch.settings.access import default_access
 from ppcfetch.wiring.addresses import (
     EXAMPLE_DOMAINS,
     PUBLIC_ARCHIVE,
@@ -93,7 +94,7 @@ class SiteConfig:
     outdated: str = ""
     """Why this release is too old for the schema and serves no pages; normally empty."""
     is_closed: bool = False
-    """Whether only operators get in, after a restore; see `web.http.after_restore`."""
+    """Whether nobody gets in, after a restore; see `web.http.after_restore`."""
     only_country: str | None = None
     """The country that the database is restricted to; None for all countries."""
 
@@ -155,17 +156,12 @@ def build_site_config(settings: Settings, limiter_storage: str) -> SiteConfig:
 
 
 def decide_access(settings: Settings, *, is_demo: bool) -> SiteAccess:
-    """Return what visitors may do. Only the demo is open to them, unless a setting says otherwise.
-
-    PPCFETCH_PUBLIC=true invites visitors to browse, so by default it also lets them read.
-    """
-    registration = settings.registration or ("open" if is_demo else "closed")
-    default_readers = "everyone" if is_demo or settings.public else "signed-in"
-    readers = settings.readers or default_readers
+    """Return what visitors may do, according to the settings or else their defaults."""
+    defaults = default_access(is_demo=is_demo, public=settings.public)
     return SiteAccess(
-        registration=Registration.parse(registration),
-        signed_in_only=readers == "signed-in",
-        public=is_demo if settings.public is None else settings.public,
+        registration=Registration.parse(settings.registration or defaults.registration),
+        signed_in_only=(settings.readers or defaults.readers) == "signed-in",
+        public=defaults.public if settings.public is None else settings.public,
     )
 
 

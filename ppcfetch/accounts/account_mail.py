@@ -8,12 +8,12 @@ e-mail's link is still valid for its full lifetime.
 
 import re
 from collections.abc import Callable
-from datetime import timedelta
+from datetime import datetime, timedelta
 from typing import Any
 from urllib.parse import urlencode
 
 import structlog
-from sqlalchemy import Engine, Row, TextClause, text
+from sqlalchemy import Connection, Engine, Row, TextClause, text
 
 from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.links import LINK_TTL, PasswordLinks, invitation_ttl
@@ -26,7 +26,7 @@ from ppcfetch.followed import visible_lists_sql
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
-from ppcfetch.infrastructure.database.restored import is_drill
+from ppcfetch.infrastructure.database.restored import IS_CLOSED_SQL, is_drill
 from ppcfetch.infrastructure.mail import Mail, render
 
 FIRST_DELAY = timedelta(minutes=1)
@@ -79,22 +79,24 @@ ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new
     return_path = excluded.return_path, created_at = now(), due_at = now(), attempts = 0
 """)
 # Returns a due e-mail, and schedules its retry in advance: after 1, 2, 4, 8, then 15 minutes.
-_LEASE_NEXT_MAIL = text("""
+_LEASE_NEXT_MAIL = text(f"""
 UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
     + least(CAST(:first_delay AS interval) * 2 ^ least(attempts, 10), CAST(:max_delay AS interval))
 WHERE id = (
     SELECT id FROM account_mail
     WHERE due_at <= clock_timestamp() AND created_at >= now() - CAST(:age AS interval)
         AND NOT EXISTS (SELECT FROM facts WHERE name = 'drill')  -- A test restore sends nothing.
+        AND NOT {IS_CLOSED_SQL}  -- The e-mail's link would not work yet.
     ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
 )
 RETURNING id, email, is_new, is_invitation, attempts, change_id, created_at, return_path
-""").bindparams(first_delay=FIRST_DELAY, max_delay=MAX_DELAY, age=GIVE_UP_AFTER)
+""").bindparams(first_delay=FIRST_DELAY, max_delay=MAX_DELAY, age=GIVE_UP_AFTER)  # noqa: S608
 _DELETE_MAIL = text("DELETE FROM account_mail WHERE id = :id")
 _SET_ERROR = text("UPDATE account_mail SET error = :error WHERE id = :id")
-_DELETE_OLD_MAIL = text(
-    "DELETE FROM account_mail WHERE created_at < now() - CAST(:age AS interval)"
-)
+_DELETE_OLD_MAIL = text(f"""
+DELETE FROM account_mail WHERE created_at < now() - CAST(:age AS interval) AND NOT {IS_CLOSED_SQL}
+""")  # noqa: S608 -- our own text
+_RESTART_HELD_MAIL = text("UPDATE account_mail SET created_at = now() WHERE created_at >= :since")
 _SELECT_OLDEST_ERROR = text("""
 SELECT error FROM account_mail
 WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY created_at LIMIT 1
@@ -272,6 +274,11 @@ class AccountMail:
     def _execute(self, statement: TextClause, **parameters: object) -> None:
         with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(statement, parameters)
+
+
+def release_held_mail(connection: Connection, closed_since: datetime) -> None:
+    """Give the e-mails that were queued while the site was closed their full time to be sent."""
+    connection.execute(_RESTART_HELD_MAIL, {"since": closed_since})
 
 
 def read_mail_failure(engine: Engine) -> str | None:

@@ -11,15 +11,22 @@ from datetime import datetime
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.accounts.passwords import NO_PASSWORD, Passwords
-from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_user
+from ppcfetch.accounts.revocation import RevokedSecrets
+from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_user, store_password
 from ppcfetch.checks.lifecycle.postgres.requesters import withdraw_look_ups
-from ppcfetch.errors import NotAllowedNow, NotFound
+from ppcfetch.errors import NotAllowedNow, NotFound, UnacceptedLosses
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, PostgresAudit, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.lists.attached_alerts import detach_alerts_of
 from ppcfetch.lists.cancelling import cancel_orphans
-from ppcfetch.lists.team import hand_over_team_lists, is_member, revoke_member_access
+from ppcfetch.lists.losses import refusing_account_losses
+from ppcfetch.lists.team import (
+    hand_over_team_lists,
+    is_member,
+    keeping_team_verdicts,
+    revoke_member_access,
+)
 from ppcfetch.lists.user_data import LAST_VISITS, lock_alerts, transfer_shared_lists
 from ppcfetch.verdicts.store import share_verdicts_with_team
 
@@ -128,12 +135,15 @@ def create_account(
     return replace(user, operator=operator or user.operator, colleague=colleague or user.colleague)
 
 
-def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:
+def change_user(
+    engine: Engine, email: EmailAddress, action: OperatorAction, *, accepts_losses: bool = True
+) -> None:
     """Change a user's role, or disable or enable the account, as `action.action` says.
 
     Disabled users are signed out, their API keys stop working, and their look-ups and lists are no
     longer checked for ads. The team keeps its lists when their owner is disabled or leaves it.
-    Raises: NotFound; NotAllowedNow if a signed-in operator would lock themselves out.
+    Raises: NotFound; NotAllowedNow if a signed-in operator would lock themselves out;
+    UnacceptedLosses without `accepts_losses`, if leaving the team would delete links or the like.
     """
     is_disabling = action.action is AuditAction.DISABLE_USER
     removes_access = is_disabling or action.action is AuditAction.REMOVE_OPERATOR
@@ -147,22 +157,30 @@ def change_user(engine: Engine, email: EmailAddress, action: OperatorAction) -> 
         withdraw_look_ups(engine, user_id)  # A disabled account no longer counts as a requester.
     with translate_db_errors(), engine.begin() as connection:
         user_id = _lock_user_id(connection, email)
-        was_member = is_member(connection, user_id)
-        connection.execute(_UPDATE_BY_ACTION[action.action], {"id": user_id})
-        # Team members share their verdicts on who is behind each advertiser. A user who leaves the
-        # team passes the team's lists on, and loses access to them.
-        if is_member(connection, user_id):
-            share_verdicts_with_team(connection, user_id)
-        elif was_member:
-            hand_over_team_lists(connection, user_id)
-            revoke_member_access(connection, user_id)
-        if is_disabling:
-            connection.execute(SIGN_OUT, {"id": user_id})
-            hand_over_team_lists(connection, user_id)
-            detach_alerts_of(connection, user_id)
+        with (
+            refusing_account_losses(connection, user_id, accepts_losses=accepts_losses),
+            keeping_team_verdicts(connection),
+        ):
+            _apply_change(connection, user_id, action.action)
         record_audit(connection, action, user_target(user_id))
     if is_disabling:
         cancel_orphans(engine, user_id)
+
+
+def _apply_change(connection: Connection, user_id: int, action: AuditAction) -> None:
+    was_member = is_member(connection, user_id)
+    connection.execute(_UPDATE_BY_ACTION[action], {"id": user_id})
+    # Team members share their verdicts on who is behind each advertiser. A user who leaves the
+    # team passes the team's lists on, and loses access to them.
+    if is_member(connection, user_id):
+        share_verdicts_with_team(connection, user_id)
+    elif was_member:
+        hand_over_team_lists(connection, user_id)
+        revoke_member_access(connection, user_id)
+    if action is AuditAction.DISABLE_USER:
+        connection.execute(SIGN_OUT, {"id": user_id})
+        hand_over_team_lists(connection, user_id)
+        detach_alerts_of(connection, user_id)
 
 
 def reset_second_factor(engine: Engine, email: EmailAddress, action: OperatorAction) -> None:
@@ -180,6 +198,15 @@ def reset_second_factor(engine: Engine, email: EmailAddress, action: OperatorAct
         record_audit(connection, action, user_target(user_id))
 
 
+def change_own_password(
+    engine: Engine, user_id: int, password_hash: str, *, revoke: bool
+) -> RevokedSecrets:
+    """Set a password as `store_password` does, and audit it as the user's own. Raises: NotFound."""
+    with translate_db_errors(), engine.begin() as connection:
+        audit_own_action(connection, user_id, AuditAction.CHANGE_PASSWORD)
+        return store_password(connection, user_id, password_hash, revoke=revoke)
+
+
 def delete_user(
     engine: Engine,
     email: EmailAddress,
@@ -187,8 +214,9 @@ def delete_user(
     *,
     keep_an_operator: bool = False,
 ) -> None:
-    """Delete an account, with all data that no other user needs. Audit it if `action` is given.
+    """Delete an account, with all data that no other user needs.
 
+    Without an `action`, the deletion is audited as the user's own, which names no address.
     Past checks stay, and the team keeps its domain lists. A shared list that others use is
     transferred to one of those users.
     Raises: NotFound; NotAllowedNow with `keep_an_operator`, if no other operator could sign in.
@@ -206,12 +234,34 @@ def delete_user(
             _require_other_operator(connection, email)
         lock_alerts(connection, email.text)
         user_id = _lock_user_id(connection, email)
-        hand_over_team_lists(connection, user_id)
-        transfer_shared_lists(connection, user_id)
-        connection.execute(_DELETE_USER, {"id": user_id})
-        if action is not None:
+        _delete_account(connection, user_id)
+        if action is None:
+            audit_own_action(connection, user_id, AuditAction.DELETE_USER)
+        else:
             record_audit(connection, action, user_target(user_id))
     cancel_orphans(engine, user_id)  # The checks of shared lists that nobody has inherited.
+
+
+def describe_deletion(engine: Engine, email: EmailAddress) -> Sequence[str]:
+    """Return a sentence for each kind of thing that `delete_user` would end. Raises: NotFound."""
+    # The deletion is tried and never committed.
+    with translate_db_errors(), engine.connect() as connection:
+        lock_alerts(connection, email.text)
+        user_id = _lock_user_id(connection, email)
+        try:
+            with refusing_account_losses(connection, user_id, accepts_losses=False):
+                _delete_account(connection, user_id)
+        except UnacceptedLosses as error:
+            return error.losses
+        finally:
+            connection.rollback()
+    return ()
+
+
+def _delete_account(connection: Connection, user_id: int) -> None:
+    hand_over_team_lists(connection, user_id)
+    transfer_shared_lists(connection, user_id)
+    connection.execute(_DELETE_USER, {"id": user_id})
 
 
 def user_target(user_id: int) -> str:

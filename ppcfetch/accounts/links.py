@@ -4,11 +4,13 @@ from datetime import timedelta
 
 from sqlalchemy import Engine, text
 
+from ppcfetch.accounts.administration import audit_own_action
 from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User, UserAccount, store_password
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 
 LINK_TTL = timedelta(hours=1)
@@ -76,4 +78,5 @@ class PasswordLinks:
             user_id = connection.scalar(_CONSUME_LINK, {"token_hash": token_hash(token)})
             if user_id is None:
                 raise LinkExpired(_("This link has expired or was used already."))
+            audit_own_action(connection, user_id, AuditAction.CHANGE_PASSWORD, "password link")
             return store_password(connection, user_id, password_hash, revoke=revoke)

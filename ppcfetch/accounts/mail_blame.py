@@ -9,12 +9,10 @@ from datetime import datetime
 from sqlalchemy import Connection, text
 
 from ppcfetch.errors import MessageNotSent, MessageRefused
+from ppcfetch.infrastructure.database.facts import upsert_fact_sql
 from ppcfetch.infrastructure.mail import MailboxUnavailable, UnexplainedRefusal
 
-_RECORD_SENT = text("""
-INSERT INTO facts (name, value) VALUES ('account mail sent', CAST(now() AS text))
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
+_RECORD_SENT = text(upsert_fact_sql("'account mail sent'", "CAST(now() AS text)"))
 
 # A successful e-mail counts for a day only, because the server may have refused everything since.
 _IS_OTHER_MAIL_GOING_OUT = text("""

@@ -1,5 +1,7 @@
 """Revoke the secrets with which an intruder could go on reading after a password has changed.
 
+After a restore, an operator can revoke those of all users.
+
 Secret links to reports stay. They open frozen copies, which the user's clients already hold.
 """
 
@@ -9,7 +11,7 @@ from babel.lists import format_list
 from sqlalchemy import Connection, text
 
 from ppcfetch.formatting import LOCALE, _, plural
-from ppcfetch.watches.visits import renew_feed_secret
+from ppcfetch.watches.visits import count_feeds, renew_feed_secret
 
 _DELETE_API_KEYS = text("DELETE FROM api_keys WHERE user_id = :user")
 _DELETE_CSV_LINKS = text("DELETE FROM offer_links WHERE user_id = :user")
@@ -18,21 +20,38 @@ _PAUSE_WEBHOOKS = text("""
 UPDATE subscriptions SET next_at = NULL
 WHERE user_id = :user AND channel = 'webhook' AND next_at IS NOT NULL
 """)
+_COUNT_ALL_SECRETS = text("""
+SELECT (SELECT count(*) FROM api_keys) AS api_keys, (SELECT count(*) FROM offer_links) AS csv_links,
+    (SELECT count(*) FROM subscriptions WHERE channel = 'webhook' AND next_at IS NOT NULL)
+        AS webhooks
+""")
+_SELECT_USER_IDS = text("SELECT id FROM users ORDER BY id")
 
 
 @dataclass(frozen=True, slots=True)
 class RevokedSecrets:
-    """How many of a user's secrets a new password has ended."""
+    """How many secrets have ended, or would end: one user's, or those of the whole site."""
 
     api_keys: int = 0
     csv_links: int = 0
     feeds: int = 0
-    """1, or 0 for a user who has never opened the inbox and so has no feed."""
+    """A user has one feed, from the first visit to the inbox."""
     webhooks: int = 0
     """Webhooks are only paused, so that their user can resume those that they know."""
 
+    def list_counts(self) -> str:
+        """Return a list such as "2 API keys and 1 webhook", or an empty text if all are zero."""
+        kinds = (
+            (self.api_keys, "{} API key", "{} API keys"),
+            (self.feeds, "{} feed URL", "{} feed URLs"),
+            (self.csv_links, "{} CSV link", "{} CSV links"),
+            (self.webhooks, "{} webhook", "{} webhooks"),
+        )
+        counts = [plural(count, one, many) for count, one, many in kinds if count]
+        return format_list(counts, locale=LOCALE)
+
     def describe(self) -> str:
-        """Return sentences that say what has ended, or an empty text if nothing has."""
+        """Return sentences that say what a new password has ended; empty if nothing."""
         revoked, sentences = [], []
         if self.api_keys:
             revoked.append(plural(self.api_keys, "{} API key", "{} API keys"))
@@ -63,3 +82,17 @@ def revoke_secrets(connection: Connection, user_id: int) -> RevokedSecrets:
         feeds=int(renew_feed_secret(connection, user_id)),
         webhooks=connection.execute(_PAUSE_WEBHOOKS, user).rowcount,
     )
+
+
+def count_all_secrets(connection: Connection) -> RevokedSecrets:
+    """Return what `revoke_all_secrets` would end."""
+    counts = connection.execute(_COUNT_ALL_SECRETS).mappings().one()
+    return RevokedSecrets(**counts, feeds=count_feeds(connection))
+
+
+def revoke_all_secrets(connection: Connection) -> RevokedSecrets:
+    """Apply `revoke_secrets` to every user, and return the totals."""
+    totals = count_all_secrets(connection)
+    for user_id in connection.scalars(_SELECT_USER_IDS).all():
+        revoke_secrets(connection, user_id)
+    return totals

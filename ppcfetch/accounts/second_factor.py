@@ -26,6 +26,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact_if_missing
 
 _RECOVERY_CODE_COUNT = 10
 _LOCKOUT_THRESHOLD = 5
@@ -62,12 +63,6 @@ WITH waiting AS (DELETE FROM sessions WHERE user_id = :user AND NOT with_code)
 DELETE FROM second_factors WHERE user_id = :user
 """)
 _COUNT_CODES = text("SELECT cardinality(recovery_hashes) FROM second_factors WHERE user_id = :user")
-
-_IS_REQUIRED = text("SELECT EXISTS (SELECT FROM facts WHERE name = 'second factor required')")
-_ADD_REQUIREMENT = text("""
-INSERT INTO facts (name, value) VALUES ('second factor required', '') ON CONFLICT DO NOTHING
-""")
-_DELETE_REQUIREMENT = text("DELETE FROM facts WHERE name = 'second factor required'")
 
 
 class CodeKind(StrEnum):
@@ -140,13 +135,15 @@ class SecondFactors:
     def is_required(self) -> bool:
         """Return whether everybody must have a second factor."""
         with translate_db_errors(), self._engine.connect() as connection:
-            return bool(connection.scalar(_IS_REQUIRED))
+            return read_fact(connection, "second factor required") is not None
 
     def set_required(self, action: OperatorAction) -> None:
         """Require a second factor of everybody, or stop doing so, as the action says."""
-        is_required = action.action is AuditAction.REQUIRE_SECOND_FACTOR
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_ADD_REQUIREMENT if is_required else _DELETE_REQUIREMENT)
+            if action.action is AuditAction.REQUIRE_SECOND_FACTOR:
+                write_fact_if_missing(connection, "second factor required", "")
+            else:
+                delete_fact(connection, "second factor required")
             record_audit(connection, action, "everybody")
 
 

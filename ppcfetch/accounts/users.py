@@ -161,12 +161,10 @@ class Users:
         with translate_db_errors(), self._engine.begin() as connection:
             connection.execute(_SET_INVITER, {"id": user_id, "sender": sender_id})
 
-    def set_password(
-        self, user_id: int, password_hash: str, *, revoke: bool = True
-    ) -> RevokedSecrets:
+    def set_password(self, user_id: int, password_hash: str) -> RevokedSecrets:
         """Set a new password, as `store_password` does. Raises: NotFound."""
         with translate_db_errors(), self._engine.begin() as connection:
-            return store_password(connection, user_id, password_hash, revoke=revoke)
+            return store_password(connection, user_id, password_hash)
 
     def rehash(self, account: UserAccount, password_hash: str) -> None:
         """Store a stronger hash of the same password, which signs nobody out."""

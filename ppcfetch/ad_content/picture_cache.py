@@ -1,6 +1,5 @@
 """A database cache that lets workers download each picture once, however many ads show it."""
 
-import re
 from collections.abc import Callable
 from hashlib import sha256
 from threading import Lock
@@ -10,9 +9,6 @@ from sqlalchemy import Engine, text
 from ppcfetch.ad_content.store import store_pictures
 from ppcfetch.archive.content import Picture
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-
-_YOUTUBE_MIRROR_PATTERN = re.compile(r"^https://i[1-9]\.ytimg\.com/")
-"""Ad previews link to the same video thumbnail on several hosts."""
 
 _SELECT_PICTURE = text("""
 SELECT body, width, height, hash, look FROM picture_addresses JOIN pictures ON hash = picture
@@ -35,7 +31,6 @@ class PictureCache:
 
     def get(self, url: str, check: Callable[[], Picture]) -> Picture:
         """Return the stored picture, or fetch and store it. Raises: DatabaseUnavailable."""
-        url = _YOUTUBE_MIRROR_PATTERN.sub("https://i.ytimg.com/", url)
         url_hash = sha256(url.encode(errors="replace")).digest()
         with self._locks[url_hash[0]]:
             with translate_db_errors(), self._database.connect() as connection:

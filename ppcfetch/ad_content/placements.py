@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, text
 
 from ppcfetch.ad_content.window import CURRENT_ADS_SQL, NEWEST_ADS_SQL, newest_ads_parameters
+from ppcfetch.archive.ad import PAGE_SIZE
 from ppcfetch.archive.placements import (
     ALL_COUNTRIES,
     PLACEMENT_RECHECK_DELAY,
@@ -16,8 +17,6 @@ from ppcfetch.archive.placements import (
     is_platform,
 )
 
-ARCHIVE_PAGE_SIZE = 100
-"""Ads on a full page of the archive."""
 MAX_PLACEMENT_ADS = 2_000
 """The maximum number of a domain's ads whose placements a user can request."""
 
@@ -40,7 +39,7 @@ _SELECT_NEWEST = text(_PLACEMENT_STATES_SQL.format(NEWEST_ADS_SQL))
 def max_search_pages(ads: int) -> int:
     """Return the page limit for finding this many ads in one placement."""
     # One page to round up, and one for ads that were shown again since they were stored.
-    return ads // ARCHIVE_PAGE_SIZE + 2
+    return ads // PAGE_SIZE + 2
 
 
 def unknown_placements(

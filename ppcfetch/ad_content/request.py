@@ -30,13 +30,13 @@ from ppcfetch.ad_content.window import (
 from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.pages.ad import DETAILS_FAILURE
-from ppcfetch.checks.lifecycle.postgres.budget import (
+from ppcfetch.checks.billing.price import with_margin
+from ppcfetch.checks.billing.user_limits import (
     ALLOWANCE_RESERVED,
     BudgetUsed,
     checks_left,
     require_allowance,
 )
-from ppcfetch.checks.lifecycle.price import with_margin
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.formatting import plural

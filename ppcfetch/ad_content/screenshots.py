@@ -65,10 +65,6 @@ class PictureReader:
         self._models = Models(engine, rapid_models=rapid_models)
         self._models.load(self._models.names(LATIN)[0])
 
-    def models(self) -> list[str]:
-        """Return the names of the usable models, including any installed since start-up."""
-        return self._models.names()
-
     def transcribe(self, body: bytes) -> Transcript:
         """Return a picture's text and the model that read it, or the reason for finding none."""
         picture = _decode_picture(body)

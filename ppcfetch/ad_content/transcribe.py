@@ -27,9 +27,9 @@ from ppcfetch.ad_content.transcript import (
     store_transcript,
 )
 from ppcfetch.archive.content import Words
-from ppcfetch.catalogue.backlog import TRANSCRIBER_FACT
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.facts import upsert_fact_sql
 from ppcfetch.infrastructure.database.notifications import wait_for_notification
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 
@@ -93,15 +93,11 @@ UPDATE ad_content SET {SET_TRIED_SQL}
 WHERE picture = :hash AND {IS_OUTDATED} AND transcribe_at IS NOT NULL
 """)  # noqa: S608 -- our own names
 
-_UPSERT_HEARTBEAT = text("""
-INSERT INTO facts (name, value)
-VALUES (:name, json_build_object(
+_HEARTBEAT_SQL = """json_build_object(
     'engine', CAST(:engine AS text), 'seconds', CAST(:seconds AS float), 'at', clock_timestamp()
-))
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
-
-_DELETE_HEARTBEAT = text("DELETE FROM facts WHERE name = :name")
+)"""
+_UPSERT_HEARTBEAT = text(upsert_fact_sql("'transcriber'", _HEARTBEAT_SQL))
+_DELETE_HEARTBEAT = text("DELETE FROM facts WHERE name = 'transcriber'")
 
 # Format 1 is a text ad. The source 'script' means exact text, which needs no OCR.
 _SELECT_TEXT_AD_PICTURES = text("""
@@ -232,7 +228,7 @@ def read_sample(engine: Engine, read: Reader, count: int) -> list[Words | None]:
 def _write_heartbeat(engine: Engine, statement: TextClause, values: dict[str, object]) -> None:
     with translate_db_errors(), engine.begin() as connection:
         refuse_if_outdated(connection)
-        connection.execute(statement, {**values, "name": TRANSCRIBER_FACT})
+        connection.execute(statement, values)
 
 
 def _transcribe(engine: Engine, read: AnyReader, picture: Row[Any], models: Sequence[str]) -> None:

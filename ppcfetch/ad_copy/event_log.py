@@ -35,6 +35,11 @@ class CopyEvent:
     event_id: int | None = None
     """None until the copy change is stored."""
 
+    @property
+    def is_ending(self) -> bool:
+        """Whether a phrase or offer is no longer shown."""
+        return self.away_since is not None
+
     def replacing(self, old: Sighting) -> "CopyEvent":
         """Return a copy that records `old` as the phrase and ad shown before the copy change."""
         copy_change = replace(self.change, old_phrase_id=old.phrase.id, old_topic=old.phrase.topic)
@@ -78,7 +83,7 @@ class CopyEventLog:
     def index(self, event: CopyEvent) -> None:
         """Index a copy change by its topics. Call this again after `CopyEvent.restate`."""
         copy_change, advertiser_id = event.change, event.advertiser_id
-        if event.away_since:
+        if event.is_ending:
             self.ended[copy_change.topic] = event
         else:
             self.began[copy_change.topic] = event

@@ -9,5 +9,5 @@
 
 Start at `counts`. `rules` detects volume changes, and `recount` computes their displayed figures.
 `comparison` compares a period with the previous one, and `comparison_sentences` describes the
-result.
+result. `minimums` decides which counts are shown as "at least".
 """

@@ -36,6 +36,11 @@ def is_big_difference(first: int, second: int) -> bool:
     return abs(first - second) >= max(MIN_CHANGE_ADS, BIG_SHARE * max(first, second))
 
 
+def rounded(ads: float) -> int:
+    """Return an average as it is printed. A half is rounded up."""
+    return int(ads + 0.5)
+
+
 class Completeness(NamedTuple):
     """Which of a domain's daily counts include all ads; see `ppcfetch.checks.lifecycle.gaps`."""
 

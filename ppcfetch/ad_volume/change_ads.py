@@ -1,17 +1,15 @@
-"""Find the advertisers behind a volume change, and pick example ads, for `events.volume_changes`.
+"""Find the advertisers behind a volume change, such as a launch or a cutback, and example ads.
 
-Several advertiser accounts may run ads for one domain, so each is classified as advertising for the
-domain's owner or not.
+Several accounts may advertise one domain. Each is classified as its owner's or a third party's.
 """
 
 from collections.abc import Sequence
-from datetime import date, timedelta
-from typing import Any, NamedTuple
+from datetime import date, datetime, timedelta
+from typing import NamedTuple
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, TextClause, text
 
-from ppcfetch.ad_volume.counts import TODAY_INDEX
-from ppcfetch.ad_volume.credit import is_mostly_owners, is_owners_account
+from ppcfetch.ad_volume.credit import is_owners_account, main_third_party
 from ppcfetch.ad_volume.thresholds import LOOKBACK_DAYS
 from ppcfetch.ad_volume.volume_changes import (
     FALL_KINDS,
@@ -23,116 +21,106 @@ from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.days import start_of
 from ppcfetch.verdicts.accounts import read_records
 
-# One row per advertiser, the largest first. Ordering by hash makes the examples a representative
-# sample of the advertiser's ads.
-_ADVERTISERS_SQL = """
+_COUNT_BY_ADVERTISER = """
 SELECT advertiser_id, count(*) AS ads,
-    (array_agg(creative_id ORDER BY hashtext(creative_id)))[1 : :examples] AS creative_ids
-FROM ads
-WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND {days}
+    -- Ordering by hash makes the examples a representative sample.
+    (array_agg(creative_id ORDER BY hashtext(creative_id)))[1 : :max_examples] AS example_ids
+FROM ads WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND {}
 GROUP BY advertiser_id ORDER BY count(*) DESC, advertiser_id LIMIT 50
 """
-_COUNT_STARTED = text(
-    _ADVERTISERS_SQL.format(days="first_shown >= :since AND first_shown < :until")
-)
-_COUNT_ENDED = text(_ADVERTISERS_SQL.format(days="last_shown >= :since AND last_shown < :until"))
-_COUNT_SHOWN = text(_ADVERTISERS_SQL.format(days="last_shown >= :since AND first_shown < :until"))
+_COUNT_STARTED = text(_COUNT_BY_ADVERTISER.format("first_shown >= :start AND first_shown < :end"))
+_COUNT_ENDED = text(_COUNT_BY_ADVERTISER.format("last_shown >= :start AND last_shown < :end"))
+_COUNT_SHOWN = text(_COUNT_BY_ADVERTISER.format("last_shown >= :start AND first_shown < :end"))
 
-# The domain's main account, then one row per other account with ads in the volume change.
-_SELECT_ACCOUNTS = text("""
+# One row per account in the change, except the domain's main account, with which it is compared.
+_COMPARE_WITH_MAIN_ACCOUNT = text("""
 WITH accounts AS (
-    SELECT advertiser_id, first_shown, coalesce(changed.ads, 0) AS changed_ads,
-        account.ads - coalesce(changed.ads, 0) AS other_ads
-    FROM domain_advertisers account
-    LEFT JOIN unnest(CAST(:ids AS text[]), CAST(:ads AS bigint[])) AS changed (advertiser_id, ads)
+    SELECT advertiser_id, coalesce(first_shown >= :end, false) AS began_after_change,
+        coalesce(counted.ads, 0) AS ads_in_change,
+        domain_advertisers.ads - coalesce(counted.ads, 0) AS ads_outside_change
+    FROM domain_advertisers
+    LEFT JOIN unnest(CAST(:ids AS text[]), CAST(:ads AS bigint[])) AS counted (advertiser_id, ads)
         USING (advertiser_id)
     WHERE domain = :domain
-), ranked AS (
-    SELECT *, other_ads / greatest(sum(other_ads) OVER (), 1) AS other_share, row_number() OVER (
-        -- The main account has the most other ads, among those that existed when the change ended.
-        ORDER BY (first_shown >= :until) IS true, other_ads DESC, changed_ads DESC, advertiser_id
-    ) AS place
-    FROM accounts
+), main AS (  -- The largest account apart from the change, preferably one that existed by then.
+    SELECT advertiser_id AS main_id FROM accounts
+    ORDER BY began_after_change, ads_outside_change DESC, ads_in_change DESC, advertiser_id LIMIT 1
 )
-SELECT advertiser_id, other_share,
-    (SELECT name_key(name) FROM advertisers WHERE advertiser_id = ranked.advertiser_id) AS name
-FROM ranked WHERE place = 1 OR changed_ads > 0 ORDER BY place
+SELECT advertiser_id, main_id,
+    ads_outside_change / (SELECT greatest(sum(ads_outside_change), 1) FROM accounts) AS usual_share,
+    (SELECT name_key(name) FROM advertisers WHERE advertiser_id = accounts.advertiser_id)
+        = (SELECT name_key(name) FROM advertisers WHERE advertiser_id = main_id) AS has_main_name
+FROM accounts, main WHERE ads_in_change > 0 AND advertiser_id <> main_id
 """)
 
 
-class _VolumeChangeAds(NamedTuple):
-    """Each advertiser's contribution to a volume change, and example ads from one advertiser."""
+class Attribution(NamedTuple):
+    """Each advertiser's part in a volume change, and example ads from one of them."""
 
-    shares: Sequence[Contribution] = ()
+    contributions: Sequence[Contribution] = ()
     advertiser_id: str | None = None
     creative_ids: Sequence[str] = ()
 
 
-def read_volume_change_ads(
-    connection: Connection, domain: str, found: DatedVolumeChange, day: date, *, examples: int
-) -> _VolumeChangeAds:
-    """Return the advertisers of the volume change `found`, whose calendar date is `day`.
-
-    Except for a fall, also return up to `examples` ad IDs. They come from the owner's largest
-    account if the volume change is mostly the owner's, and otherwise from the largest third party.
-    """
-    first, last = volume_change_dates(found.kind, day, found.change)
-    is_fall, is_of_new_ads = found.kind in FALL_KINDS, found.change.is_of_new_ads(found.ads)
-    formats = found.change.started if is_of_new_ads else FORMAT_CODES
-    parameters = {
-        "domain": domain,
-        "formats": [FORMAT_CODES[ad_format] for ad_format in formats],
-        "since": start_of(first),
-        "until": start_of(last + timedelta(days=1)),
-        "examples": examples,
-    }
-    if is_fall:
-        statement = _COUNT_ENDED
-    elif is_of_new_ads:
-        statement = _COUNT_STARTED
-    else:  # A return that mostly resumes old ads starts too few, so count all that were shown.
-        statement = _COUNT_SHOWN
-    rows = connection.execute(statement, parameters).all()
+def attribute_change(
+    connection: Connection, domain: str, event: DatedVolumeChange, day: date, *, max_examples: int
+) -> Attribution:
+    """Return the advertisers of the volume change on `day`, the largest first, and examples."""
+    first, last = volume_change_dates(event.kind, day, event.change)
+    start, end = start_of(first), start_of(last + timedelta(days=1))
+    statement, formats = _choose_ads_to_count(event)
+    scope = {"domain": domain, "formats": formats, "start": start, "end": end}
+    rows = connection.execute(statement, {**scope, "max_examples": max_examples}).all()
     if not rows:
-        return _VolumeChangeAds()
-    parameters |= {"ids": [row.advertiser_id for row in rows], "ads": [row.ads for row in rows]}
-    owner_ids = _read_owner_ids(
-        connection, parameters, is_recent=TODAY_INDEX - found.day <= LOOKBACK_DAYS
-    )
-    # Keep a stored classification, although an account's name gains credibility with age.
-    was_owner = {stored.advertiser_id: stored.is_owners for stored in found.change.shares}
+        return Attribution()
+
+    counts = {row.advertiser_id: row.ads for row in rows}
+    is_recent = event.age_days <= LOOKBACK_DAYS
+    owner_ids = _read_owner_ids(connection, domain, counts, end, is_recent=is_recent)
+    # A new account's name is distrusted only while the change is recent. So that an impostor does
+    # not turn into the owner when an old change is revised, its stored classification is kept.
+    stored = {earlier.advertiser_id: earlier.is_owners for earlier in event.change.shares}
     contributions = [
-        Contribution(advertiser_id, ads, was_owner.get(advertiser_id, advertiser_id in owner_ids))
-        for advertiser_id, ads, _creative_ids in rows
+        Contribution(advertiser_id, count, stored.get(advertiser_id, advertiser_id in owner_ids))
+        for advertiser_id, count in counts.items()
     ]
-    if is_fall:
-        return _VolumeChangeAds(contributions)
-    is_owners = is_mostly_owners(contributions, {})
-    for row, contribution in zip(rows, contributions, strict=True):
-        if contribution.is_owners == is_owners:
-            return _VolumeChangeAds(contributions, row.advertiser_id, row.creative_ids)
-    return _VolumeChangeAds(contributions, rows[0].advertiser_id, rows[0].creative_ids)
+    if event.kind in FALL_KINDS:  # A stop or a cutback gets no examples.
+        return Attribution(contributions)
+
+    # Quote the largest third party if third parties have most of the ads, and otherwise the owner.
+    largest_own = next((part.advertiser_id for part in contributions if part.is_owners), None)
+    quoted_id = main_third_party(contributions, verdicts={}) or largest_own
+    example_ids = next(row.example_ids for row in rows if row.advertiser_id == quoted_id)
+    return Attribution(contributions, quoted_id, example_ids)
+
+
+def _choose_ads_to_count(event: DatedVolumeChange) -> tuple[TextClause, list[int]]:
+    all_formats = list(FORMAT_CODES.values())
+    if event.kind in FALL_KINDS:
+        return _COUNT_ENDED, all_formats
+    if event.change.is_of_new_ads(event.ads):
+        return _COUNT_STARTED, [FORMAT_CODES[ad_format] for ad_format in event.change.started]
+    return _COUNT_SHOWN, all_formats  # The domain mostly resumed old ads, so few have started.
 
 
 def _read_owner_ids(
-    connection: Connection, parameters: dict[str, Any], *, is_recent: bool
+    connection: Connection, domain: str, counts: dict[str, int], end: datetime, *, is_recent: bool
 ) -> set[str]:
-    """Return the IDs of the accounts that seem to advertise for the domain's owner."""
-    domain = parameters["domain"]
-    accounts = connection.execute(_SELECT_ACCOUNTS, parameters).all()
-    if len(accounts) <= 1:
-        return set(parameters["ids"])
-    main = accounts[0]
-    records = read_records(connection, [(domain, account.advertiser_id) for account in accounts])
-    return {
+    """Return the owner's accounts: the main account, and those that seem to belong with it."""
+    parameters = {"domain": domain, "ids": list(counts), "ads": list(counts.values()), "end": end}
+    accounts = connection.execute(_COMPARE_WITH_MAIN_ACCOUNT, parameters).all()
+    if not accounts:  # Only the main account took part.
+        return set(counts)
+    main_id = accounts[0].main_id
+    records = read_records(connection, [(domain, account_id) for account_id in {main_id, *counts}])
+    return {main_id} | {
         account.advertiser_id
         for account in accounts
-        if account is main
-        or is_owners_account(
+        if is_owners_account(
             records[domain, account.advertiser_id],
-            records[domain, main.advertiser_id],
-            has_main_name=account.name is not None and account.name == main.name,
-            other_share=account.other_share,
+            records[domain, main_id],
+            has_main_name=bool(account.has_main_name),
+            other_share=account.usual_share,
             is_recent=is_recent,
         )
     }

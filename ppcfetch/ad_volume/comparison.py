@@ -19,7 +19,8 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from statistics import fmean, median_high
 
-from ppcfetch.ad_volume.activity import Activity, is_big_difference
+from ppcfetch.ad_volume.activity import Activity, is_big_difference, rounded
+from ppcfetch.ad_volume.minimums import awaits_late_ads, is_average_minimum
 from ppcfetch.ad_volume.thresholds import BIG_SHARE, CONFIRM_DAYS, LAG_DAYS, MIN_CHANGE_ADS, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE_PERIOD
@@ -53,7 +54,7 @@ class Comparison:
     is_fall_by_removal: bool = False
     """Whether the numbers show a fall only because ads have left the archive."""
     is_lower_bound: bool = False
-    """Whether `ads` lacks missed ads or many rarely shown ads, or `awaits_late_ads`."""
+    """Whether `ads` is a minimum; see `minimums`."""
     awaits_late_ads: bool = False
     """Whether `ads` is a low last count, which ads that the archive lists late often raise."""
     is_before_lower_bound: bool = False
@@ -70,11 +71,6 @@ class Comparison:
     def is_level(self) -> bool:
         """Whether both numbers are known, and close to each other."""
         return self.before is not None and not self.difference
-
-
-def rounded(ads: float) -> int:
-    """Return an average as it is printed. A half is rounded up."""
-    return int(ads + 0.5)
 
 
 def is_whole_month(first: date, last: date) -> bool:
@@ -120,9 +116,6 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
     ads, before, day, direction = result.ads, result.before, result.day, result.difference
     if ads is None or before is None or not direction:
         return result
-    is_latest = not result.is_average and day >= activity.checked_on - _DAY
-    if is_latest and direction < 0 and ads > 0:
-        result = replace(result, is_lower_bound=True, awaits_late_ads=True)
     removed = _lost_by_removal(activity, result) if direction < 0 else 0
     # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
     if _big_change_sign(max(before - removed, 0), ads) != direction:
@@ -142,10 +135,11 @@ def _measure(activity: Activity, first: date, last: date, *, is_over: bool) -> C
     is_outdated = not is_average and is_count_outdated(activity, first, last)
     is_comparable = not is_outdated and activity.completeness.covers(earlier[0], day)
     before = baseline_for(activity, earlier, ads) if ads is not None and is_comparable else None
-    lacks_rare_ads = bool(ads) and activity.is_undercounted(first if is_average else day, day)
+    is_low = not is_average and awaits_late_ads(activity, day)
     return replace(
         Comparison(first, last, day, earlier, ads, is_average, is_outdated, before),
-        is_lower_bound=activity.completeness.is_lower_bound or lacks_rare_ads,
+        is_lower_bound=is_low or is_average_minimum(activity, first if is_average else day, day),
+        awaits_late_ads=is_low,
         is_before_lower_bound=activity.is_undercounted(*earlier),
     )
 

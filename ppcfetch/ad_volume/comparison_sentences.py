@@ -15,12 +15,11 @@ from typing import NamedTuple
 from babel.dates import format_date
 from babel.lists import format_list
 
-from ppcfetch.ad_volume.activity import Activity, is_big_difference
+from ppcfetch.ad_volume.activity import Activity, is_big_difference, rounded
 from ppcfetch.ad_volume.comparison import (
     Comparison,
     is_count_outdated,
     is_whole_month,
-    rounded,
     shifted_formats,
 )
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
@@ -122,7 +121,8 @@ def remark_on(activity: Activity, comparison: Comparison, today: date) -> _Remar
     # Ads that ended just before a period's last day still count on that day.
     lag_end = min(day + LAG_DAYS * _DAY, activity.checked_on)
     if not running or (activity.running_on(lag_end) == 0 and not activity.removals(day, lag_end)):
-        return _explain_no_ads(activity, comparison, today)
+        may_have_run = activity.is_undercounted(day, day)
+        return _Remark() if may_have_run else _explain_no_ads(activity, comparison, today)
     since = comparison.earlier[0] if comparison.is_fall_by_removal else comparison.first
     removals = activity.removals(since, day)
     is_big_removal = is_big_difference(running + sum(removals.values()), running)

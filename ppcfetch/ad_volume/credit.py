@@ -35,13 +35,6 @@ def is_owners_account(
     )
 
 
-def is_mostly_owners(
-    shares: Sequence[Contribution], verdicts: Mapping[str, Verdict | None]
-) -> bool:
-    """Return whether at least half of a change's ads are the owner's. Verdicts take precedence."""
-    return main_third_party(shares, verdicts) is None
-
-
 def main_third_party(
     shares: Sequence[Contribution], verdicts: Mapping[str, Verdict | None]
 ) -> str | None:

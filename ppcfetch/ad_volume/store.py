@@ -14,6 +14,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.ad_volume.activity import Activity, Completeness
 from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts, sum_series
+from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.ad_volume.running import RunningAds
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
@@ -32,15 +33,18 @@ WHERE domain = :domain AND running IS NOT NULL
 """)
 
 _UPSERT_ACTIVITY = text("""
-INSERT INTO domain_activity
-    (domain, fetch_id, running_ads, checked_on, tracked_from, last_shown_on, series, running)
+INSERT INTO domain_activity (
+    domain, fetch_id, running_ads, is_minimum, checked_on, tracked_from, last_shown_on, series,
+    running
+)
 VALUES (
-    :domain, :fetch, :running, :checked_on, :tracked_from, :last_shown_on, CAST(:series AS json),
-    CAST(:running_ads AS json)
+    :domain, :fetch, :running, :is_minimum, :checked_on, :tracked_from, :last_shown_on,
+    CAST(:series AS json), CAST(:running_ads AS json)
 )
 ON CONFLICT (domain) DO UPDATE SET
     fetch_id = excluded.fetch_id,
     running_ads = excluded.running_ads,
+    is_minimum = excluded.is_minimum,
     checked_on = excluded.checked_on,
     tracked_from = excluded.tracked_from,
     last_shown_on = excluded.last_shown_on,
@@ -129,14 +133,17 @@ def store_activity(
     )
     # How many days before the check ads were shown, the most recent day first.
     showing_ages = (age for age, level in enumerate(reversed(total.listed)) if level)
+    last_shown_on = next((checked_on - timedelta(days=age) for age in showing_ages), None)
+    activity = Activity(checked_on, tracked_from, last_shown_on, *msgspec.structs.astuple(series))
     running = counts.running_ads and replace(counts.running_ads, fetch_id=check_id)
     parameters = {
         "domain": domain,
         "fetch": check_id,
-        "running": sum(counts.running.values()),
+        "running": activity.running_ads,
+        "is_minimum": is_count_minimum(activity, checked_on),
         "checked_on": checked_on,
         "tracked_from": tracked_from,
-        "last_shown_on": next((checked_on - timedelta(days=age) for age in showing_ages), None),
+        "last_shown_on": last_shown_on,
         "series": msgspec.json.encode(series).decode(),
         "running_ads": running and msgspec.json.encode(running).decode(),
     }

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from typing import NamedTuple
 
+from ppcfetch.ad_volume.counts import TODAY_INDEX
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, LAG_DAYS, MAX_NEWS_DAYS
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
@@ -59,6 +60,11 @@ class DatedVolumeChange(NamedTuple):
     day: int
     """The first day of the new ads, or the last before a fall, as an index into `counts.Series`."""
     change: VolumeChange
+
+    @property
+    def age_days(self) -> int:
+        """How many days before the check it happened."""
+        return TODAY_INDEX - self.day
 
     @property
     def ads(self) -> int:

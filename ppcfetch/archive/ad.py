@@ -10,6 +10,9 @@ from enum import StrEnum
 
 from ppcfetch.domains.domain_name import DomainName
 
+PAGE_SIZE = 100
+"""The number of ads on a full page of the archive."""
+
 
 class AdFormat(StrEnum):
     """How an ad is shown."""

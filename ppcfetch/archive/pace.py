@@ -6,13 +6,16 @@ the rate currently allowed, and any wait before requests resume. The pace depend
 - the limits that workers store when they start, including a daily budget of requests;
 - cooldowns of egresses (proxies, or the direct connection) that the archive has blocked;
 - the quota left in our plan, if searches go through a paid provider such as SerpApi.
+
+A provider's hourly limit is not part of the pace, because waiting for the next hour is no
+stoppage. See `checks.permits.hourly_limit`.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import StrEnum
-from math import ceil, inf
+from math import ceil
 
 import msgspec
 from sqlalchemy import Connection, text
@@ -23,6 +26,7 @@ from ppcfetch.archive.postgres.outages import describe_outage
 from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
 from ppcfetch.archive.postgres.request_count import next_midnight, requests_today
 from ppcfetch.formatting import _, format_moment
+from ppcfetch.infrastructure.database.facts import read_fact, write_fact
 from ppcfetch.pool import Pool
 
 RATE_LIMITED_PREFIX = "the archive may be asked again in"
@@ -31,23 +35,12 @@ RATE_LIMITED_PREFIX = "the archive may be asked again in"
 DEFAULT_SEARCH_CEILING = 20
 """The default number of paid searches that a job may use without a user's agreement."""
 
-_UPSERT_LIMITS = text("""
-INSERT INTO facts (name, value) VALUES ('pace', :limits)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
-_SELECT_LIMITS = text("SELECT value FROM facts WHERE name = 'pace'")
 _SELECT_LIMITS_AND_OUTAGE = text("""
 SELECT value, clock_timestamp() AS now,
     (SELECT cause FROM outages WHERE lane = :lane AND expires_at > now()) AS outage
 FROM facts WHERE name = 'pace'
 """)
 
-_DEFAULT_SEARCHES_PER_HOUR = 50
-"""The hourly limit to assume if a provider does not report one."""
-_MIN_BURST = 2
-_MAX_BURST = 100
-_INTERACTIVE_RESERVE = 0.4
-"""The fraction of a provider's burst that background jobs leave for interactive jobs."""
 _SEARCH_BUDGET_PERCENT = {Pool.BULK: 80, Pool.INTERACTIVE: 100}
 _PREVIEW_BUDGET_PERCENT = {Pool.BULK: 60, Pool.INTERACTIVE: 90}
 _ADVICE_BY_PAUSE = {
@@ -89,27 +82,18 @@ class PaceLimits:
     """The number of searches that background jobs leave in each egress's token bucket."""
     is_billed: bool = False
     """Whether searches go to a provider. If so, previews are exempt from the daily budget."""
-    burst: float | None = None
-    """The capacity of each token bucket, in searches, when a provider is used."""
     ordinary_searches: int = DEFAULT_SEARCH_CEILING
     """The number of paid searches that a job may use without a user's agreement."""
 
-    def within(self, quota: Quota) -> "PaceLimits":
-        """Return these limits adjusted to a provider's hourly limit, which all egresses share.
+    @property
+    def search_rate(self) -> float:
+        """The searches per second of each egress; 0 for no limit."""
+        return self.rates.get(RequestKind.SEARCHES) or 0
 
-        A full burst plus an hour at the steady rate fits the limit, whenever the hour begins.
-        """
-        # For example, 1,000 an hour on one egress gives a burst of 100, and 900 spread evenly.
-        per_hour = (quota.per_hour or _DEFAULT_SEARCHES_PER_HOUR) / len(self.egresses)
-        burst = min(per_hour / 2, _MAX_BURST)
-        rate = min((per_hour - burst) / 3600, self.rates.get(RequestKind.SEARCHES) or inf)
-        burst = max(burst, _MIN_BURST)
-        return replace(
-            self,
-            rates={**self.rates, RequestKind.SEARCHES: rate},
-            burst=burst,
-            reserve=burst * _INTERACTIVE_RESERVE,
-        )
+    @property
+    def total_search_rate(self) -> float:
+        """The searches per second of all egresses together."""
+        return self.search_rate * len(self.egresses)
 
     def allowance(self, request_kind: RequestKind, pool: Pool) -> int | None:
         """Return the daily request count at which a pool stops these requests; None if never.
@@ -188,32 +172,19 @@ class Pace:
 
 def record_pace_limits(connection: Connection, limits: PaceLimits) -> None:
     """Store the workers' limits, so that the web process does not need the same settings."""
-    connection.execute(_UPSERT_LIMITS, {"limits": msgspec.json.encode(limits).decode()})
+    write_fact(connection, "pace", msgspec.json.encode(limits).decode())
 
 
 def read_pace_limits(connection: Connection) -> PaceLimits | None:
     """Return the workers' limits, or None if no worker has started yet."""
-    encoded: str | None = connection.scalar(_SELECT_LIMITS)
-    if encoded is None:
-        return None
-    limits, _quota = _load_limits_and_quota(connection, encoded)
-    return limits
+    encoded = read_fact(connection, "pace")
+    return msgspec.json.decode(encoded, type=PaceLimits) if encoded else None
 
 
 def read_default_ceiling(connection: Connection) -> int:
     """Return how many paid searches the workers allow a job without a user's agreement."""
-    encoded: str | None = connection.scalar(_SELECT_LIMITS)
-    if not encoded:
-        return DEFAULT_SEARCH_CEILING
-    return msgspec.json.decode(encoded, type=PaceLimits).ordinary_searches
-
-
-def _load_limits_and_quota(connection: Connection, encoded: str) -> tuple[PaceLimits, Quota | None]:
-    limits = msgspec.json.decode(encoded, type=PaceLimits)
-    quota = read_quota(connection) if limits.is_billed else None
-    if quota is None:
-        return limits, None
-    return limits.within(quota), quota
+    limits = read_pace_limits(connection)
+    return limits.ordinary_searches if limits else DEFAULT_SEARCH_CEILING
 
 
 def read_pace(
@@ -231,8 +202,8 @@ def read_pace(
     if row is None:
         return Pace()
     now = row.now
-    limits, search_quota = _load_limits_and_quota(connection, row.value)
-    quota = None if request_kind.is_preview else search_quota
+    limits = msgspec.json.decode(row.value, type=PaceLimits)
+    quota = read_quota(connection) if limits.is_billed and not request_kind.is_preview else None
     blocks: Mapping[str, BlockStatus] = {}
     if limits.first_rest:
         blocks = read_block_statuses(connection, now, of_previews=request_kind.is_preview)

@@ -13,7 +13,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any, TypeVar
 
-from ppcfetch.archive.ad import Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query
+from ppcfetch.archive.ad import PAGE_SIZE, Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query
 from ppcfetch.archive.client import ArchiveClient
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.order import last_shown_times, without_strays
@@ -23,7 +23,6 @@ from ppcfetch.archive.preview.client import PreviewClient
 from ppcfetch.archive.preview.overlay import overlay_parts
 from ppcfetch.archive.sources import GOOGLE
 from ppcfetch.archive.sources.source import Feature, Source
-from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.days import RECORDS_BEGIN, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (

@@ -137,6 +137,16 @@ FINDING_ADS_SQL = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id
 """Follows FROM, to select the ads of the row `finding` that contain a brand word."""
 QUOTE_SQL = "jsonb_build_array(creative_id, word, quote, from_picture)"
 """The fields of an `AdExcerpt`, from a row of `brand_ads`."""
+EDITED_BEFORE_FOUND_SQL = """(
+    SELECT max(edited_at) FROM jsonb_array_elements(earlier) version,
+        CAST(version ->> 'until' AS timestamptz) edited_at
+    WHERE edited_at <= found_at
+)"""
+"""When we saw the last edit of an ad before a name was found in it; NULL if there was none.
+
+The ad's older text may have lacked the name, so a use of the name is dated no earlier than this.
+It needs the columns `earlier` of `ad_content`, and `found_at` of the hit or mention.
+"""
 
 # One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`.
 _DETAILS_SQL = f"""

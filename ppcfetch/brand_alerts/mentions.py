@@ -15,7 +15,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.brand_alerts.findings import AdExcerpt
+from ppcfetch.brand_alerts.findings import EDITED_BEFORE_FOUND_SQL, AdExcerpt
 from ppcfetch.brand_alerts.mention_search import phrases_with
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import archive_day_sql
@@ -67,7 +67,7 @@ CROSS JOIN LATERAL (
 CROSS JOIN LATERAL (
     SELECT source, picture_text, array_remove(
         ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL
-    ) AS texts
+    ) AS texts, {archive_day_sql(EDITED_BEFORE_FOUND_SQL)} AS edited_on
     FROM ad_content
     WHERE (domain, advertiser_id, creative_id) = (rival, mention.advertiser_id, mention.creative_id)
     OFFSET 0
@@ -109,7 +109,7 @@ class Mention:
     quote: AdExcerpt
     ads: int
     since: date | None
-    """The day on which the earliest of the ads was first shown."""
+    """The day on which the earliest of the ads was first shown, or was found edited to say this."""
     found_at: datetime
     position: int | None
     """Its serial number in the news; None if it is not news."""
@@ -254,7 +254,7 @@ def _build_mention(rows: Sequence[Row[Any]], rival_name: str) -> Mention:
         advertiser_id=ad.advertiser_id,
         quote=AdExcerpt(ad.creative_id, ad.word, excerpt, from_picture),
         ads=len({row.creative_id for row in rows}),
-        since=min(filter(None, (row.first_day for row in rows)), default=None),
+        since=min(filter(None, (row.edited_on or row.first_day for row in rows)), default=None),
         found_at=max(row.found_at for row in rows),
         position=max(filter(None, (row.position for row in rows)), default=None),
         known_before_alert={row.creative_id for row in rows if row.precedes_alert},

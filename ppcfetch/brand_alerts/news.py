@@ -28,7 +28,7 @@ from ppcfetch.brand_alerts.findings import (
 )
 from ppcfetch.brand_alerts.mentions import read_mentions
 from ppcfetch.catalogue.titles import read_disambiguated_names
-from ppcfetch.days import PACIFIC, archive_day
+from ppcfetch.days import ACTIVE_PERIOD, PACIFIC, archive_day, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import _, plural
@@ -52,7 +52,7 @@ class BrandNews:
     found_at: datetime
     ads: int
     new_ads: int
-    """How many of `ads` are new, as opposed to already running before the alert."""
+    """How many of `ads` are news: they recently began, resumed or were edited."""
     quote: AdExcerpt | None
     twin_name: str | None = None
     """The name plus part of the ID, if another advertiser has the same name."""
@@ -60,6 +60,8 @@ class BrandNews:
     """Whether the suspect is reported for the first time."""
     rival: DomainName | None = None
     """The rival that owns the account, if the news comes from a domain list instead of an alert."""
+    started_ads: int = 0
+    """How many of `new_ads` a sentence may call new: recent, and not stored before the alert."""
 
     @property
     def path(self) -> str:
@@ -83,16 +85,26 @@ class BrandNews:
         """The words that follow the suspect's name, such as "uses “Oak” in 3 new ads"."""
         if not self.ads:
             return _("has “{}” in its name").format(self.word)
-        if self.ads == self.new_ads:
+        if self.ads == self.started_ads:
             ads = plural(self.ads, "{} new ad", "{} new ads")
         else:
             ads = plural(self.ads, "{} ad", "{} ads")
         return _("uses “{}” in {}").format(self.word, ads)
 
 
-# Aggregates a suspect's ads: their number, how many are new, and the best quote.
+# Aggregates a suspect's rows of `brand_ads` for the alert `brand`: their number, how many are news,
+# how many of those are new ads, and the best quote.
 _AD_TOTALS_SQL = f"""
 count(creative_id) AS ads, count(*) FILTER (WHERE is_new) AS new_ads,
+count(*) FILTER (WHERE is_new AND (
+    -- The first check to store the ad was requested after the alert's words were saved.
+    SELECT (SELECT asked_at FROM fetches WHERE id = first_fetch_id) >= brand.changed_at
+        -- An old ad is not new because it was edited, has resumed or was listed late.
+        AND {archive_day_sql("first_shown")}
+            >= {archive_day_sql("brand_ads.found_at")} - {ACTIVE_PERIOD.days}
+    FROM ads WHERE advertiser_id = brand_ads.advertiser_id AND creative_id = brand_ads.creative_id
+    ORDER BY first_fetch_id LIMIT 1
+)) AS started_ads,
 (array_agg({QUOTE_SQL} ORDER BY is_new DESC, from_picture, creative_id))[1] AS quote
 """
 
@@ -164,7 +176,7 @@ SELECT * FROM (
         GROUP BY found_at
         UNION ALL
         -- A match by name, unless it coincided with the first ads.
-        SELECT finding.found_at, 0, 0, NULL
+        SELECT finding.found_at, 0, 0, 0, NULL
         WHERE named IS NOT NULL AND said_at IS DISTINCT FROM finding.found_at
     ) totals
     WHERE brand.id IN ({user_alerts_sql(":user")}) AND review IN {UNCLEARED_SQL}
@@ -309,6 +321,7 @@ def _build_news(row: Row[Any], unique_names: Mapping[str, str]) -> BrandNews:
         found_at=row.found_at,
         ads=row.ads,
         new_ads=row.new_ads,
+        started_ads=row.started_ads,
         quote=quote,
         twin_name=unique_names.get(row.target),
     )

@@ -13,7 +13,7 @@ from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.brand_alerts.findings import FINDINGS, UNCLEARED_SQL
 from ppcfetch.brand_alerts.matching import brand_word_parts, domain_has_word, has_brand_word
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left
+from ppcfetch.checks.billing.user_limits import checks_left
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import InvalidDomain

@@ -69,7 +69,8 @@ CONTENT_COLUMNS = """
 said.state, said.problem, said.source, said.headline, said.description, said.display_url,
 said.business, said.call_to_action, said.sitelinks, said.landing_url, said.language, said.video_id,
 said.look, said.wording, said.countries, said.platforms, said.looked_up, said.picture_text,
-said.read_by, said.unread, seen.hash, seen.width, seen.height
+said.read_by, said.unread, seen.hash, seen.width, seen.height,
+CAST(said.earlier -> -1 ->> 'until' AS timestamptz) AS edited_at
 """
 """The text and picture columns that `stored_ad` needs. They require `JOIN_CONTENT_SQL`."""
 
@@ -499,6 +500,7 @@ def _content_from_row(row: Row[Any]) -> StoredContent:
         looked_up=tuple(row.looked_up),
         read_by=row.read_by,
         unread=row.unread,
+        edited_at=row.edited_at,
     )
 
 

@@ -18,7 +18,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.ad_volume.busiest import first_recent_day
 from ppcfetch.ad_volume.running import RunningAds
-from ppcfetch.catalogue.running_count import RunningCount, read_running_counts
+from ppcfetch.catalogue.extent import RunningCount, read_extents
 from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
@@ -157,19 +157,17 @@ def read_page_breaks(connection: Connection, size: int) -> Sequence[str]:
     return connection.scalars(_SELECT_PAGE_BREAKS, {"size": size}).all()
 
 
-def read_index_rows(
-    connection: Connection, domains: Sequence[str], today: date
-) -> Sequence[_IndexRow]:
+def read_index_rows(connection: Connection, domains: Sequence[str]) -> Sequence[_IndexRow]:
     """Return the index page's row for each stored domain, in the given order."""
     rows = connection.execute(_SELECT_INDEX_ROWS, {"domains": list(domains)}).all()
     advertiser_ids = [_largest_advertiser(row) for row in rows]
     names = read_advertiser_names(connection, set(filter(None, advertiser_ids)))
-    counts = read_running_counts(connection, list(map(DomainName, domains)), today)
+    extents = read_extents(connection, list(map(DomainName, domains)))
     return [
         _IndexRow(
             domain=DomainName(row.domain),
-            checked_at=row.checked_at,
-            running=counts[DomainName(row.domain)],
+            checked_at=extents[DomainName(row.domain)].time_of_count(row.checked_at),
+            running=extents[DomainName(row.domain)].running,
             advertiser_id=advertiser_id,
             advertiser_name=names.get(advertiser_id or "", ""),
         )

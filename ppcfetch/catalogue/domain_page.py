@@ -95,8 +95,8 @@ def fill_domain_page(
         active_payers=count_active_payers(connection, domain, as_of, advertisers),
         months=read_months(connection, domain, as_of) if page.complete else {},
         activity=read_activity(connection, [domain]).get(domain.name),
-        # Until a check is complete, the extent has an early count.
-        extent=page.extent if page.complete else read_extent(connection, domain),
+        # The page's state lacks some counts, such as the early count before a complete check.
+        extent=page.extent if page.extent.running else read_extent(connection, domain),
         newest=tuple(newest),
         repeats=read_repeats(connection, new_ads, start_of(as_of.recent + timedelta(days=1))),
     )

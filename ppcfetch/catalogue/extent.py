@@ -1,23 +1,31 @@
 """Say whether the stored ads of a target (a domain or advertiser) are all or a part, and why.
 
 Pages, reports, notifications, downloads, the API and the commands all take this from an `Extent`,
-so that none of them presents a part as the whole. `ppcfetch.checks.lifecycle.reading` explains how
+so that none of them presents a part as the whole. `ppcfetch.checks.lifecycle.coverage` explains how
 a check comes to miss ads.
+
+An `Extent` also has the target's latest count of running ads, which can be a minimum although all
+listed ads are stored (see `ppcfetch.ad_volume.minimums`).
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from datetime import date, datetime
 from enum import StrEnum
 from typing import Any
 
+import msgspec
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.ad_volume.minimums import is_count_minimum
+from ppcfetch.ad_volume.store import read_each_activity
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.early_count import EarlyCount
 from ppcfetch.checks.lifecycle.gaps import HAS_GAP_SQL
 from ppcfetch.checks.lifecycle.postgres.checks import total_of
 from ppcfetch.checks.lifecycle.postgres.early_counts import read_early_counts
+from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.formatting import _, number
@@ -30,6 +38,8 @@ class PartialReason(StrEnum):
     """No check is complete yet."""
     SHORT_LIST = "short_list"
     """The archive's listing keeps breaking off."""
+    MAY_BE_CUT = "may_be_cut"
+    """The first listing ended on a full page, and no check has shown whether more ads follow."""
     DELAYED = "delayed"
     """The last complete check was held up, and may have missed running ads."""
     INTERRUPTED = "interrupted"
@@ -39,24 +49,32 @@ class PartialReason(StrEnum):
 _CAUSES = {
     PartialReason.UNFINISHED: _("no check is complete yet"),
     PartialReason.SHORT_LIST: _("the archive’s list of ads keeps breaking off"),
+    PartialReason.MAY_BE_CUT: _("the archive’s list of ads may have been cut short"),
     PartialReason.DELAYED: _("the last check was held up and may have missed ads"),
     PartialReason.INTERRUPTED: _("the last check read only the newest ads"),
 }
 _REMEDIES = {
     PartialReason.UNFINISHED: _("A check that runs to its end will find the other ads."),
     PartialReason.SHORT_LIST: _("That ends when a full check gets the whole list."),
+    PartialReason.MAY_BE_CUT: _("A full check at least a day after the first will settle that."),
     PartialReason.DELAYED: _("The next check that runs without a break will catch up."),
     PartialReason.INTERRUPTED: _("Running ads are counted as of the last complete check."),
 }
 
-_REASON_SQL = f"""
+REASON_SQL = f"""
 CASE
     WHEN domains.checked_at IS NULL THEN
         CASE WHEN domains.ads > 0 OR domains.total_lower > 0 THEN '{PartialReason.UNFINISHED}' END
-    WHEN domains.stays_short THEN '{PartialReason.SHORT_LIST}'
+    WHEN domains.stays_short THEN
+        CASE WHEN domains.may_be_cut_since IS NULL
+            THEN '{PartialReason.SHORT_LIST}' ELSE '{PartialReason.MAY_BE_CUT}' END
     WHEN domains.gap_after IS NOT NULL THEN
-        CASE WHEN (SELECT broke_off FROM fetches WHERE id = domains.complete_fetch_id)
-            THEN '{PartialReason.SHORT_LIST}' ELSE '{PartialReason.DELAYED}' END
+        CASE WHEN (
+            -- The gap is that of the last complete check, unless its loss of ads is unconfirmed.
+            SELECT broke_off FROM fetches
+            WHERE domain = domains.domain AND state = 'done' AND NOT is_doubted
+            ORDER BY id DESC LIMIT 1
+        ) THEN '{PartialReason.SHORT_LIST}' ELSE '{PartialReason.DELAYED}' END
     -- Comparing the times spares most domains the look-up of their checks.
     WHEN domains.attempted_at > domains.checked_at THEN (
         SELECT '{PartialReason.INTERRUPTED}' FROM fetches
@@ -66,25 +84,52 @@ CASE
     )
 END
 """  # noqa: S608 -- our own names
-IS_PARTIAL_SQL = f"{_REASON_SQL} IS NOT NULL"
+"""`Extent.reason` for a row of `domains`."""
+IS_PARTIAL_SQL = f"{REASON_SQL} IS NOT NULL"
 """`Extent.is_partial` for a row of `domains`."""
 IS_LOWER_BOUND_SQL = HAS_GAP_SQL
 """`Extent.is_lower_bound` for a row of `domains` that has a complete check."""
 MAY_LACK_RUNNING_ADS_SQL = "(domains.gap_after IS NOT NULL)"
 """`Extent.may_lack_running_ads` for a row of `domains` that has a complete check."""
-EXTENT_COLUMNS = f"""
-{_REASON_SQL} AS partial_reason, {MAY_LACK_RUNNING_ADS_SQL} AS has_recent_gap,
-domains.total_lower, domains.total_upper
+JOIN_COUNT_SQL = """
+LEFT JOIN (
+    SELECT domain AS counted_domain, fetch_id AS counted_check, checked_on AS counted_on,
+        running_ads,
+        -- Earlier rules replace a count without updating its mark.
+        CASE WHEN rules >= 2 THEN is_minimum END AS is_count_minimum
+    FROM domain_activity
+) latest_count ON counted_domain = domains.domain
 """
-"""What `extent_of` needs from a row of `domains`."""
+"""Joins the latest count of running ads to a row of `domains`."""
+EXTENT_COLUMNS = f"""
+{REASON_SQL} AS partial_reason, {MAY_LACK_RUNNING_ADS_SQL} AS has_recent_gap,
+domains.total_lower, domains.total_upper, running_ads, counted_on, is_count_minimum,
+CASE WHEN counted_check <> domains.complete_fetch_id THEN coalesce(
+    (SELECT checked_at FROM complete_checks WHERE id = counted_check),
+    {start_of_sql("counted_on")} -- Retention has deleted the check.
+) END AS counted_at
+"""  # noqa: S608 -- our own text
+"""What `extent_of` needs from a row of `domains` with `JOIN_COUNT_SQL`."""
 
 _SELECT_EXTENTS = text(f"""
-SELECT domain, {EXTENT_COLUMNS} FROM domains WHERE domain = ANY(CAST(:targets AS text[]))
+SELECT domain, {EXTENT_COLUMNS} FROM domains {JOIN_COUNT_SQL}
+WHERE domain = ANY(CAST(:targets AS text[]))
 """)  # noqa: S608 -- our own text
 _SELECT_PARTIAL_DOMAINS = text(f"""
-SELECT domain, {EXTENT_COLUMNS} FROM domains
+SELECT domain, {EXTENT_COLUMNS} FROM domains {JOIN_COUNT_SQL}
 WHERE {is_domain_sql("domain")} AND {IS_PARTIAL_SQL} ORDER BY domain
 """)  # noqa: S608 -- our own text
+
+
+class RunningCount(msgspec.Struct, frozen=True):
+    """The ads that were running on a day. As a string it is "12" or "at least 12"."""
+
+    ads: int
+    day: date
+    is_lower_bound: bool
+
+    def __str__(self) -> str:
+        return format_minimum(self.ads, is_lower_bound=self.is_lower_bound)
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +143,10 @@ class Extent:
     """The archive's own estimate of the number of ads."""
     early_count: EarlyCount | None = None
     """The running ads, until a check is complete."""
+    running: RunningCount | None = None
+    """The latest count of running ads, or else the early count, if there is one."""
+    counted_at: datetime | None = None
+    """The time of the check that `running` describes, if a newer complete check is not counted."""
 
     @property
     def is_partial(self) -> bool:
@@ -112,7 +161,12 @@ class Extent:
     @property
     def is_running_lower_bound(self) -> bool:
         """Whether the count of running ads is a minimum."""
-        return not self.early_count.is_exact if self.early_count else self.is_lower_bound
+        return self.running.is_lower_bound if self.running else self.is_lower_bound
+
+    @property
+    def running_ads(self) -> int | None:
+        """The number in `running`, if there is one."""
+        return self.running.ads if self.running else None
 
     @property
     def cause(self) -> str:
@@ -132,9 +186,13 @@ class Extent:
             template = _("The counts are minimums, because {}.")
         return f"{template.format(self.cause)} {_REMEDIES[self.reason]}"
 
-    def running_ads(self, counted: int | None) -> int | None:
-        """Return the ads `counted` after a complete check, or else the early count, if any."""
-        return self.early_count.ads if self.early_count else counted
+    def time_of_count(self, checked_at: datetime | None) -> datetime | None:
+        """Return the time to give beside `running`. `checked_at` is the last complete check's.
+
+        A worker counts the ads of a scheduled check some seconds after its end, and does not count
+        those of a check whose loss of ads is unconfirmed.
+        """
+        return self.counted_at or checked_at
 
     def gone_quiet(self, counted: int) -> int:
         """Return how many of the ads that were `counted` as gone quiet are known to be so."""
@@ -195,13 +253,17 @@ def describe_missed_ads(check: Check) -> str:
 
 
 def extent_of(row: Row[Any]) -> Extent:
-    """Return the extent in a row with `EXTENT_COLUMNS`, without its early count."""
+    """Return the extent in a row with `EXTENT_COLUMNS`. Some counts need `extents_of`."""
     reason = row.partial_reason and PartialReason(row.partial_reason)
-    return Extent(reason, row.has_recent_gap or reason is PartialReason.UNFINISHED, total_of(row))
+    running = None
+    if row.is_count_minimum is not None:
+        running = RunningCount(row.running_ads, row.counted_on, row.is_count_minimum)
+    may_lack_running_ads = row.has_recent_gap or reason is PartialReason.UNFINISHED
+    return Extent(reason, may_lack_running_ads, total_of(row), None, running, row.counted_at)
 
 
 def extents_of(connection: Connection, rows: Sequence[Row[Any]]) -> Mapping[str, Extent]:
-    """Return the extents in rows with `domain` and `EXTENT_COLUMNS`, with their early counts."""
+    """Return the extents in rows with `domain` and `EXTENT_COLUMNS`, with all their counts."""
     extents = {row.domain: extent_of(row) for row in rows}
     unfinished = [
         DomainName(name)
@@ -210,7 +272,16 @@ def extents_of(connection: Connection, rows: Sequence[Row[Any]]) -> Mapping[str,
     ]
     early_counts = read_early_counts(connection, unfinished) if unfinished else {}
     for target, count in early_counts.items():
-        extents[target.name] = replace(extents[target.name], early_count=count)
+        running = RunningCount(count.ads, count.day, not count.is_exact)
+        extents[target.name] = replace(extents[target.name], early_count=count, running=running)
+    # After an upgrade, a count has no stored mark until a worker has counted its domain again.
+    unmarked = [
+        DomainName(row.domain) for row in rows if row.counted_on and row.is_count_minimum is None
+    ]
+    for name, activity in read_each_activity(connection, unmarked):
+        day = activity.checked_on
+        running = RunningCount(activity.running_ads, day, is_count_minimum(activity, day))
+        extents[name] = replace(extents[name], running=running)
     return extents
 
 

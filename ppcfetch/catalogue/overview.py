@@ -10,7 +10,13 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
-from ppcfetch.catalogue.extent import EXTENT_COLUMNS, EXTENT_FIELDS, Extent, extents_of
+from ppcfetch.catalogue.extent import (
+    EXTENT_COLUMNS,
+    EXTENT_FIELDS,
+    JOIN_COUNT_SQL,
+    Extent,
+    extents_of,
+)
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.figures_by_domain import ACTIVE_AFTER, read_figures_by_domain
 from ppcfetch.days import archive_day_sql
@@ -23,15 +29,15 @@ OVERVIEW_BATCH_SIZE = 500
 # One row per requested domain, in the given order. `range` has its dates and active advertisers.
 # The advertiser is taken from the last check's `summary`, or else is the one with the most ads.
 _SELECT_OVERVIEW_ROWS = text(f"""
-SELECT requested.domain, date_trunc('second', domains.checked_at) AS checked_at, domains.ads,
+SELECT requested.domain, domains.checked_at, domains.ads,
     domains.advertisers, {EXTENT_COLUMNS},
     {archive_day_sql("range.first_shown")} AS first_shown,
     {archive_day_sql("range.last_shown")} AS last_shown,
     range.active,
-    (SELECT running_ads FROM domain_activity WHERE domain = requested.domain) AS running_ads,
     coalesce(advertisers.name, summary.advertiser_id, largest.advertiser) AS advertiser
 FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS requested (domain, position_in_list)
 LEFT JOIN domains ON domains.domain = requested.domain
+{JOIN_COUNT_SQL}
 LEFT JOIN domain_summaries summary
     ON summary.domain = requested.domain AND summary.fetch_id = domains.complete_fetch_id
 LEFT JOIN advertisers ON advertisers.advertiser_id = summary.advertiser_id
@@ -110,10 +116,11 @@ def read_domain_overviews(
 def _build_overview(
     domain: DomainName, row: Row[Any], counts: Figures, extent: Extent
 ) -> DomainOverview:
-    is_checked = row.checked_at is not None
+    checked_at = extent.time_of_count(row.checked_at)
+    is_checked = checked_at is not None
     return DomainOverview(
         domain=domain.name,
-        checked_at=row.checked_at,
+        checked_at=checked_at and checked_at.replace(microsecond=0),
         active=counts.active if is_checked else None,
         new=counts.new if is_checked else None,
         gone_quiet=extent.gone_quiet(counts.quiet) if is_checked else None,
@@ -123,7 +130,7 @@ def _build_overview(
         first_shown=row.first_shown,
         last_shown=row.last_shown,
         active_advertisers=row.active if is_checked else None,
-        running_ads=extent.running_ads(row.running_ads),
+        running_ads=extent.running_ads,
         extent=extent,
     )
 

@@ -16,7 +16,7 @@ from ppcfetch.catalogue.domain_page import fill_domain_page, largest_advertisers
 from ppcfetch.catalogue.export import ExportSelection, FileFormat, export_ads, export_gaps
 from ppcfetch.catalogue.pages.ad import AdPage, read_ad
 from ppcfetch.catalogue.pages.advertiser import AdvertiserPage, read_advertiser
-from ppcfetch.catalogue.progress import SELECT_CHECK, read_progress, read_state
+from ppcfetch.catalogue.progress import read_progress, read_progress_with_preview_count
 from ppcfetch.catalogue.running import read_as_of_for
 from ppcfetch.catalogue.views import (
     AdList,
@@ -28,7 +28,7 @@ from ppcfetch.catalogue.views import (
 )
 from ppcfetch.catalogue.words import describe_gaps
 from ppcfetch.checks.lifecycle.check import Check
-from ppcfetch.checks.lifecycle.postgres.checks import check_from_row
+from ppcfetch.checks.lifecycle.postgres.checks import find_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
@@ -110,7 +110,7 @@ class Catalogue:
         """
         query = replace(query, advertiser_id=_replace_nul(query.advertiser_id))
         with snapshot(self._engine) as connection:
-            page = read_progress(connection, query.domain, self._lease)
+            page = read_progress_with_preview_count(connection, query.domain, self._lease)
             if not page.ads:
                 return page
             return fill_domain_page(connection, page, query, self._window, outlined=outlined)
@@ -149,11 +149,22 @@ class Catalogue:
     def progress(self, domain: DomainName) -> DomainPage:
         """Return the part of a domain's page that changes during a check. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            return _require_known(read_progress(connection, domain, self._lease))
+            return _require_known(read_progress_with_preview_count(connection, domain, self._lease))
+
+    def require_checked(self, domain: DomainName) -> None:
+        """Raise NotFound unless a check has found a target's ads, or has found that it has none."""
+        page = self.state(domain)
+        if page.ads or page.complete:
+            return
+        # The checks of domains may have found an advertiser's ads.
+        if domain.advertiser_id and self.advertiser(domain.name).ads:
+            return
+        _require_known(page)
+        raise NotFound(f"no check of {domain} has had a result yet")
 
     def state(self, domain: DomainName) -> DomainPage:
         """Return just enough of a domain's page to detect changes, even for unknown domains."""
-        return self.read(read_state, domain, self._lease)
+        return self.read(read_progress, domain, self._lease)
 
     def ad(self, advertiser_id: str, creative_id: str) -> AdPage:
         """Return an ad with every domain that it leads to. Raises: NotFound."""
@@ -176,10 +187,10 @@ class Catalogue:
     def check(self, check_id: int) -> Check:
         """Return a check by its ID. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            row = connection.execute(SELECT_CHECK, {"id": check_id}).one_or_none()
-        if row is None:
-            raise NotFound(f"there is no fetch {check_id}")
-        return check_from_row(row)
+            check = find_check(connection, check_id)
+        if check is None:
+            raise NotFound(f"there is no check {check_id}")
+        return check
 
     def counts(self) -> CatalogueTotals:
         """Return how much is stored altogether. Large numbers are estimates."""
@@ -192,7 +203,7 @@ class Catalogue:
     def summary(self, domain: DomainName) -> DomainSummary:
         """Return the domain's number of ads and its largest advertisers. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            page = _require_known(read_progress(connection, domain, self._lease))
+            page = _require_known(read_progress_with_preview_count(connection, domain, self._lease))
             largest = largest_advertisers(connection, domain, SUMMARY_ADVERTISERS)
         return DomainSummary(page.ads, largest)
 

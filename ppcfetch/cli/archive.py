@@ -167,7 +167,6 @@ def _print_ad(ad: "Ad") -> None:
 
 
 def _ad_to_json(ad: "Ad") -> dict[str, str | int | None]:
-    """Return an ad as one flat JSON object."""
     return {
         "advertiser": ad.advertiser_id,
         "creative": ad.creative_id,

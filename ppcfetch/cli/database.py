@@ -4,17 +4,17 @@ A *drill* is a rehearsal of a restore: the restored copy contacts nobody until `
 """
 
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict
 from functools import partial
 from pathlib import Path
-from typing import IO, cast
 
 import click
 
+from ppcfetch.accounts.reopening import Reopening, reopen_site
 from ppcfetch.archive.postgres.origin import AdKind, read_kind, read_origin, set_kind
-from ppcfetch.cli.files import FILE, CountingWriter, is_standard_output, new_file, open_input
-from ppcfetch.cli.older_backup import OlderBackup
+from ppcfetch.cli.backup_file import write_backup
+from ppcfetch.cli.files import FILE, is_standard_output, is_stream, open_input
 from ppcfetch.cli.terminal import (
     audit_entry,
     json_option,
@@ -26,15 +26,15 @@ from ppcfetch.cli.terminal import (
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.audit import AuditAction, record_audit
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.infrastructure.database.backup import Backup, back_up, verify
+from ppcfetch.infrastructure.database.backup import Backup, verify
 from ppcfetch.infrastructure.database.backup import restore as restore_from
 from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, translate_db_errors
 from ppcfetch.infrastructure.database.grants import LoginPurpose, grant
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.infrastructure.database.restored import (
     RestoreNotice,
-    dismiss_restore_notice,
     go_live,
+    is_drill,
     read_restore_notice,
 )
 from ppcfetch.operations.running_releases import advice_after_upgrade, read_running_releases
@@ -189,19 +189,21 @@ def backup(file: Path, *, as_json: bool) -> None:
 
     An older backup of the same database is replaced when the new one is complete. Any other backup
     is kept under a new name, such as FILE.kept-1. A FILE that is no backup is refused.
+
+    Only a backup to a file counts for `doctor` and the alarm. If you write to standard output or a
+    pipe, run `db record-backup` once you have stored the backup.
     """
     use_stderr = is_standard_output(file)
     with running_database(load_settings(), may_create=False) as url:
         try:
             with prefix_errors(file):
-                summary, size = _write_backup(url, file)
+                summary, size = write_backup(url, file)
         except PpcFetchError as failure:
-            record_failed_backup(url, str(failure))
+            # If the database cannot store the failure, the backup is reported as overdue later.
+            with suppress(PpcFetchError):
+                record_failed_backup(url, str(failure))
             raise
-        try:
-            record_backup(url)
-        except PpcFetchError as error:  # A standby server is read-only, but its backup is valid.
-            click.echo(f"`ppcfetch doctor` will not know of this backup: {error}", err=True)
+        _record_if_stored(url, file)
     _print_omitted(summary)
     if as_json:
         print_json({"file": str(file), "bytes": size, **asdict(summary)}, err=use_stderr)
@@ -213,20 +215,26 @@ def backup(file: Path, *, as_json: bool) -> None:
         )
 
 
-def _write_backup(url: str, file: Path) -> tuple[Backup, int]:
-    """Write a backup without destroying another; return its metadata and its size in bytes."""
-    older = OlderBackup(file)
-    # The callback runs at the end of the block, when `summary` has been assigned.
-    with new_file(file, before_replacing=lambda: older.keep_unless_of(summary.epoch)) as out:
-        writer = CountingWriter(out)
-        summary = back_up(url, cast("IO[bytes]", writer))
-    if older.kept_as:
-        click.echo(
-            f"The older file is kept as {older.kept_as}, because it is from before release 0.17.0,"
-            " of another database, or damaged. Delete it when you no longer need it.",
-            err=True,
-        )
-    return summary, writer.size
+def _record_if_stored(url: str, file: Path) -> None:
+    """Record a successful backup, unless it went to a stream, whose reader may yet lose it."""
+    if is_stream(file):
+        return
+    try:
+        record_backup(url)
+    except PpcFetchError as error:  # A standby server is read-only, but its backup is valid.
+        click.echo(f"`ppcfetch doctor` will not know of this backup: {error}", err=True)
+
+
+@db.command("record-backup")
+@click.option("--failed", "failure", metavar="WHY", help="Record that the backup was not stored.")
+def _record_backup(failure: str | None) -> None:
+    """Tell `doctor` and the alarm that the output of `backup -` is now safely stored."""
+    with running_database(load_settings(), may_create=False) as url:
+        if failure is None:
+            record_backup(url)
+        else:
+            record_failed_backup(url, failure)
+    click.echo("The backup is recorded." if failure is None else "The failure is recorded.")
 
 
 @click.command()
@@ -239,8 +247,8 @@ def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bo
 
     If anything goes wrong, the database stays empty. Redis needs no restoring, because workers
     publish the waiting jobs again. All users are signed out, and password links stop working. A
-    checklist says which changes you need to repeat. Only operators get in and notifications wait,
-    until you run `db dismiss-restore`.
+    checklist says which changes you need to repeat. The site is closed, so nobody gets in and no
+    job runs, until you run `db dismiss-restore`.
 
     A drill is a rehearsal of a restore, and needs a Redis database of its own. `db go-live` turns a
     drill into the real site.
@@ -274,45 +282,77 @@ def _restore_file(file: Path, *, as_drill: bool) -> tuple[Backup, RestoreNotice 
 
 
 @db.command("go-live")
+@click.option("--restored", is_flag=True, help="The database holds older data: close the site.")
 @reason_option
 @json_option
-def _go_live(reason: str | None, *, as_json: bool) -> None:
-    """Turn a drill, a copy made with `restore --drill`, into the real site.
+def _go_live(reason: str | None, *, restored: bool, as_json: bool) -> None:
+    """Make this database the real one: after a failover, a return to older data, or a drill.
 
-    Stop the original site first, or both sites will check domains and send notifications. Running
-    processes notice the change within seconds. As after a restore, only operators get in and
-    notifications wait, until you run `db dismiss-restore`.
+    Future news gets higher positions than any that API clients have seen, so they miss nothing.
+    Future backups do not replace earlier ones. After a failover, that is all.
 
-    Also run this command on a database that you recovered without `ppcfetch restore`. Future news
-    then gets higher positions than any that API clients have seen, so they miss nothing.
+    Add --restored if you have returned to older data without `ppcfetch restore`, such as a snapshot
+    or a pg_dump. Stop the site and the workers first. As after a restore, everybody is signed out,
+    and the site is closed until you run `db dismiss-restore`.
+
+    A drill, a copy made with `restore --drill`, is closed in the same way. Stop the original site
+    first, or both sites will check domains and send notifications.
     """
-    with _open_database() as engine, engine.begin() as connection:
-        notice = go_live(connection, audit_entry(AuditAction.GO_LIVE, reason).record)
-        warning = read_origin(connection).warning
+    record = audit_entry(AuditAction.GO_LIVE, reason).record
+    with _open_database() as engine:
+        was_drill = is_drill(engine)
+        with engine.begin() as connection:
+            notice = go_live(connection, record, is_restored=restored)
+            warning = read_origin(connection).warning
     if as_json:
-        print_json({"was_drill": notice is not None, **_notice_fields(notice)})
-    elif notice:
+        print_json({"was_drill": was_drill, **_notice_fields(notice)})
+        return
+    if was_drill:
         click.echo("The drill has ended: this is now the real site.")
+    if notice:
         _print_notice(notice, warning)
     else:
-        click.echo("This database is no drill. Later news gets positions above all earlier ones.")
+        click.echo(
+            "Later news gets positions above all earlier ones, and later backups replace no earlier"
+            " one. Nothing was closed or revoked; after a return to older data, add --restored."
+        )
 
 
 @db.command("dismiss-restore")
+@click.option("--revoke", is_flag=True, help="End all API keys, feed URLs, CSV links and webhooks.")
+@click.option("--keep", is_flag=True, help="Let them all work, because no data was lost.")
 @reason_option
 @json_option
-def _dismiss_restore(reason: str | None, *, as_json: bool) -> None:
-    """Open the site after a restore, and send the notifications that have waited.
+def _dismiss_restore(reason: str | None, *, revoke: bool, keep: bool, as_json: bool) -> None:
+    """Open the site after a restore, so that users get in, and waiting jobs and mail go ahead.
 
     First repeat the changes that the restore has undone; `doctor` shows the checklist.
+
+    A restore also brings back the API keys, feed URLs, CSV links and webhooks that users had ended.
+    If the site has any, you must choose. --revoke ends them all, as a new password does for one
+    user. --keep is for data that lacks no revocation, as after a planned move or an undone restore.
     """
+    if revoke and keep:
+        raise click.UsageError("use either --revoke or --keep")
+    choice = revoke if revoke or keep else None
+    if choice is not None:
+        option = "--revoke" if revoke else "--keep"
+        reason = f"{option}: {reason}" if reason else option
+    record = audit_entry(AuditAction.DISMISS_RESTORE, reason).record
     with _open_database() as engine, engine.begin() as connection:
-        action = audit_entry(AuditAction.DISMISS_RESTORE, reason)
-        changed = dismiss_restore_notice(connection, action.record)
+        reopening = reopen_site(connection, record, revoke=choice)
     if as_json:
-        print_json({"changed": changed})
+        print_json({"changed": reopening.had_notice, "revoked": asdict(reopening.revoked)})
     else:
-        click.echo("The notice is dismissed." if changed else "There is no notice of a restore.")
+        click.echo(_describe_reopening(reopening))
+
+
+def _describe_reopening(reopening: Reopening) -> str:
+    if not reopening.had_notice:
+        return "There is no notice of a restore, so nothing was changed."
+    if not reopening.was_closed:
+        return "The notice is dismissed. The site was not closed, so nothing was revoked."
+    return f"The site is open. Revoked: {reopening.revoked.list_counts() or 'nothing'}."
 
 
 @contextmanager
@@ -324,7 +364,8 @@ def _open_database() -> Iterator[Engine]:
 def _notice_fields(notice: RestoreNotice | None) -> dict[str, object]:
     if notice is None:
         return {}
-    age = round((notice.restored_at - notice.made_at).total_seconds())
+    seconds = round((notice.restored_at - notice.made_at).total_seconds())
+    age = seconds if notice.is_age_known else None
     return {"age_seconds": age, "checklist": notice.checklist, "effects": notice.effects}
 
 
@@ -332,7 +373,7 @@ def _print_notice(notice: RestoreNotice | None, warning: str) -> None:
     if notice:
         tasks = (f"  - {task}" for task in notice.checklist)
         click.echo("\n".join((notice.summary, "", notice.request, *tasks, "", *notice.effects)))
-        click.echo("To dismiss this notice when you are done, run: ppcfetch db dismiss-restore")
+        click.echo(notice.last_step)
     if warning:
         click.echo(f"\n{warning}")
 

@@ -18,6 +18,7 @@ import click
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.checks.billing.total_cost import read_cost, read_queued_cost
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.import_domains import ImportResult, import_domains
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
@@ -30,13 +31,15 @@ from ppcfetch.list_import.list_text import NotText
 from ppcfetch.lists.cancelling import list_requester
 from ppcfetch.lists.lists import MAX_DOMAINS
 from ppcfetch.lists.roles import Role
-from ppcfetch.settings import load_settings
-from ppcfetch.watches.budget.cost import read_cost
+from ppcfetch.settings import Settings, load_settings
+from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.commands import CommandServices, open_commands
 
 MAX_PRINTED_REFUSALS = 20
 EXIT_INTERRUPTED = 130
 _INTERRUPTED = "interrupted"
+_SMALLEST_PLAN = 100
+"""The searches that are assumed to be left until a worker has read the provider's account."""
 
 
 @click.command(name="import")
@@ -54,8 +57,9 @@ _INTERRUPTED = "interrupted"
     help="The domains' role in the list. Default: new domains are clients, unless FILE says rival.",
 )
 @click.option("--dry-run", is_flag=True, help="Only show what would be requested.")
+@click.option("--yes", is_flag=True, help="Import even if that may use up the provider's plan.")
 @json_option
-def import_list(
+def import_list(  # noqa: PLR0913 - one for each option
     file: Path,
     *,
     column: str | Sequence[str] | None,
@@ -64,6 +68,7 @@ def import_list(
     dry_run: bool,
     as_json: bool,
     role: str | None = None,
+    yes: bool = False,
 ) -> None:
     """Request a background check of every outdated domain in FILE.
 
@@ -84,18 +89,19 @@ def import_list(
         # Entries are parsed in batches, unless a size check or a cost estimate needs them all.
         has_list = name is not None
         all_entries = _read_all(entries) if has_list else ()
+        has_quota = services.catalogue.read(read_quota) is not None  # Only providers have a quota.
+        is_billed = has_quota or find_source(settings).is_billed
+        if is_billed:
+            all_entries = all_entries or list(entries)
+            _check_cost(services, settings, all_entries, yes=yes, dry_run=dry_run)
         target = _prepare_target(services, name, email, all_entries, role=role, dry_run=dry_run)
         request = BulkRequest(
             reason=CheckReason.IMPORT,
             window=settings.stale_after,
             requester=target.requester,
             depth=settings.depth,
-            rivals=_rivals_among(all_entries),
+            rivals=_rivals_among(all_entries if has_list else ()),
         )
-        is_billed = services.catalogue.read(read_quota) is not None  # Only providers have a quota.
-        if is_billed:
-            all_entries = all_entries or list(entries)
-            _print_cost(services, all_entries, request)
         run_import = partial(
             import_domains,
             all_entries if has_list or is_billed else entries,
@@ -113,14 +119,47 @@ def import_list(
         raise PpcFetchError(_no_domains_message(file, entries))
 
 
-def _print_cost(
-    services: CommandServices, entries: Sequence[ListEntry], request: BulkRequest
+def _check_cost(
+    services: CommandServices,
+    settings: Settings,
+    entries: Sequence[ListEntry],
+    *,
+    yes: bool,
+    dry_run: bool,
 ) -> None:
-    """Print what a paid provider of ad data will charge, before anything is queued."""
+    """Print what a paid provider of ad data will charge, before anything is stored or queued.
+
+    It never prompts, because standard input may be the file.
+    Raises: PpcFetchError without `yes`, if the checks are expected to use up the provider's plan.
+    """
     domains = {entry.domain for entry in entries if entry.domain}
-    cost = services.catalogue.read(read_cost, domains, request.window, request.depth)
-    if cost.searches:
-        click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
+    cost = services.catalogue.read(read_cost, domains, settings.stale_after, settings.depth)
+    if not cost.searches:
+        return
+    click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
+    shortfall = None if yes else _describe_shortfall(services, settings, cost.unattended_estimate)
+    if shortfall and dry_run:
+        click.echo(f"The import will need --yes, because {shortfall}.", err=True)
+    elif shortfall:
+        raise PpcFetchError(
+            f"nothing was imported, because {shortfall}. A plan that is used up stops all watches"
+            " and look-ups. Import fewer domains, or add --yes"
+        )
+
+
+def _describe_shortfall(services: CommandServices, settings: Settings, needed: int) -> str | None:
+    """Say why the provider's plan may not have the `needed` searches, or return None if it has."""
+    quota = services.catalogue.read(read_quota)
+    queued = services.catalogue.read(read_queued_cost, settings.depth).unattended_estimate
+    if quota is None or quota.ends_at is None:
+        left, plan = _SMALLEST_PLAN, "no worker has read yet how many are left in the plan"
+    else:
+        left, plan = quota.searches_left, f"the plan has {quota.searches_left:,} left"
+    if needed + queued <= left:
+        return None
+    searches = plural(needed, "{} search", "{} searches")
+    besides = f", besides {queued:,} for checks that are already queued" if queued else ""
+    return f"the checks are expected to take {searches}{besides}, and {plan}"
 
 
 def _run_with_progress(
@@ -248,7 +287,6 @@ def open_domain_file(file: Path, column: str | Sequence[str] | None = None) -> I
 
 
 def _no_domains_message(file: Path, entries: DomainList) -> str:
-    """Return the error message for a file in which no domain was found."""
     name = "standard input" if str(file) == "-" else str(file)
     if not entries.beginning:
         return f"{name} contains no domains: it is empty"
@@ -289,7 +327,7 @@ def _print_report(
     if report.valid or stop_reason:
         verb = "would be requested" if dry_run else "requested"
         click.echo(
-            f"{report.asked:,} {verb}; {report.fresh:,} fresh, {report.active:,} being fetched,"
+            f"{report.asked:,} {verb}; {report.fresh:,} fresh, {report.active:,} being checked,"
             f" {report.duplicate:,} repeated in the list, {report.refusals:,} refused"
         )
     if stop_reason:

@@ -6,6 +6,7 @@ a password, because other users of the machine can see arguments.
 
 import os
 import sys
+from collections.abc import Sequence
 from dataclasses import asdict
 from datetime import timedelta
 from functools import partial
@@ -17,6 +18,7 @@ from ppcfetch.accounts.administration import (
     change_user,
     create_account,
     delete_user,
+    describe_deletion,
     list_people,
     reset_second_factor,
     user_target,
@@ -27,9 +29,10 @@ from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.users import EmailAddress, User, UserAccount
 from ppcfetch.cli.terminal import audit_entry, json_option, print_json, print_rows, reason_option
-from ppcfetch.errors import NotFound
+from ppcfetch.errors import NotFound, UnacceptedLosses
 from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.audit import AuditAction
+from ppcfetch.lists.losses import describe_suspended
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import is_local_link
@@ -48,6 +51,7 @@ CHANGE_CONFIRMATIONS = {
 link_option = click.option(
     "--link", is_flag=True, help="Do not ask for a password; print a link that sets it."
 )
+yes_option = click.option("--yes", is_flag=True, help="Do not ask before something is lost.")
 
 
 @click.group()
@@ -157,23 +161,25 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
 @user.command()
 @click.argument("email")
 @click.option("--undo", is_flag=True, help="Make the operator an ordinary user again.")
+@yes_option
 @reason_option
 @json_option
-def operator(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
+def operator(email: str, reason: str | None, *, undo: bool, yes: bool, as_json: bool) -> None:
     """Make EMAIL an operator, who can use the console and stop other users' checks."""
     action = AuditAction.REMOVE_OPERATOR if undo else AuditAction.MAKE_OPERATOR
-    _apply_change(email, action, reason, as_json=as_json)
+    _apply_change(email, action, reason, asks=not yes, as_json=as_json)
 
 
 @user.command()
 @click.argument("email")
 @click.option("--undo", is_flag=True, help="End the user's access to the team's lists.")
+@yes_option
 @reason_option
 @json_option
-def colleague(email: str, reason: str | None, *, undo: bool, as_json: bool) -> None:
+def colleague(email: str, reason: str | None, *, undo: bool, yes: bool, as_json: bool) -> None:
     """Make EMAIL a colleague, who can edit the team's lists but has no rights in the console."""
     action = AuditAction.REMOVE_COLLEAGUE if undo else AuditAction.MAKE_COLLEAGUE
-    _apply_change(email, action, reason, as_json=as_json)
+    _apply_change(email, action, reason, asks=not yes, as_json=as_json)
 
 
 @user.command()
@@ -196,15 +202,16 @@ def enable(email: str, reason: str | None, *, as_json: bool) -> None:
 
 @user.command()
 @click.argument("email")
-@click.option("--yes", is_flag=True, help="Do not ask whether you are sure.")
+@yes_option
 @reason_option
 @json_option
 def delete(email: str, reason: str | None, *, yes: bool, as_json: bool) -> None:
     """Delete the account EMAIL with its lists, watches and API keys. Its checks are kept."""
     address = EmailAddress.parse(email)
-    if not yes:
-        click.confirm(f"Delete the account {address.text} for good?", abort=True, err=True)
     with open_commands(load_settings()) as services:
+        if not yes:
+            losses = describe_deletion(services.writing, address)
+            _confirm(f"Delete the account {address.text} for good?", address, losses)
         delete_user(services.writing, address, audit_entry(AuditAction.DELETE_USER, reason))
     _print_done(address, "was deleted", as_json=as_json, deleted=True)
 
@@ -275,12 +282,36 @@ def _require_account(services: CommandServices, email: str) -> UserAccount:
     return account
 
 
-def _apply_change(email: str, action: AuditAction, reason: str | None, *, as_json: bool) -> None:
-    address = EmailAddress.parse(email)
+def _apply_change(
+    email: str, action: AuditAction, reason: str | None, *, asks: bool = False, as_json: bool
+) -> None:
+    """Change an account. With `asks`, a change that would lose something needs a confirmation."""
+    address, entry = EmailAddress.parse(email), audit_entry(action, reason)
+    suspended: Sequence[str] = ()
     with open_commands(load_settings()) as services:
-        change_user(services.writing, address, audit_entry(action, reason))
+        if action is AuditAction.DISABLE_USER:
+            user_id = _require_account(services, email).user.id
+            suspended = services.catalogue.read(describe_suspended, user_id)
+        try:
+            change_user(services.writing, address, entry, accepts_losses=not asks)
+        except UnacceptedLosses as error:
+            _confirm(f"Take {address.text} out of the team?", address, error.losses)
+            change_user(services.writing, address, entry)
     message, fields = CHANGE_CONFIRMATIONS[action]
     _print_done(address, message, as_json=as_json, **fields)
+    for sentence in suspended:
+        click.echo(sentence, err=as_json)
+
+
+def _confirm(question: str, address: EmailAddress, losses: Sequence[str]) -> None:
+    """Name what would be lost, and abort the command unless the answer to `question` is yes."""
+    if losses:
+        click.echo("Nothing has changed yet. If you continue, or pass --yes:", err=True)
+        for loss in losses:
+            click.echo(f"  {loss}", err=True)
+        command = f"ppcfetch user disable {address.text}"
+        click.echo(f"To lock the user out and keep the links, run `{command}`.", err=True)
+    click.confirm(question, abort=True, err=True)
 
 
 def _print_done(address: EmailAddress, message: str, *, as_json: bool, **fields: bool) -> None:

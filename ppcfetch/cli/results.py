@@ -127,7 +127,11 @@ def export(
     settings = load_settings()
     with open_commands(settings) as services:
         # None selects the ads of all domains.
-        domains: Sequence[DomainName | None] = [parse_target(domain) if domain else None]
+        domains: Sequence[DomainName | None] = [None]
+        if domain:
+            target = parse_target(domain)
+            services.catalogue.require_checked(target)
+            domains = [target]
         if list_id is not None:
             domains = services.catalogue.read(domains_of_list, list_id)
         selections = [replace(filters, domain=name, site=settings.links_to) for name in domains]

@@ -125,11 +125,16 @@ def print_wide_rows(
     )
     for row in rows:
         fields = (
-            f"{name.replace('_', ' ')}: {value if isinstance(value, int) else _format_cell(value)}"
+            f"{label(name)}: {value if isinstance(value, int) else _format_cell(value)}"
             for name, value in row.items()
             if value is not None
         )
         click.echo(wrapper.fill(", ".join(fields)))
+
+
+def label(key: str) -> str:
+    """Return the words that people read for a JSON key, in which a check is called `fetch`."""
+    return " ".join("check" if word == "fetch" else word for word in key.split("_"))
 
 
 def _unwrapped_width(table: Table) -> int:
@@ -140,9 +145,7 @@ def _build_table(rows: Sequence[Mapping[str, object]], title: str) -> Table:
     table = Table(title=title, title_justify="left", title_style="bold")
     for name, value in rows[0].items():
         is_number = isinstance(value, int | float) and not isinstance(value, bool)
-        table.add_column(
-            name.replace("_", " "), justify="right" if is_number else "left", overflow="fold"
-        )
+        table.add_column(label(name), justify="right" if is_number else "left", overflow="fold")
     for row in rows:
         # `Text` stops Rich from interpreting markup in untrusted values.
         table.add_row(*(Text(_format_cell(value)) for value in row.values()))

@@ -16,6 +16,7 @@ from ppcfetch.archive.sources.source import Source
 from ppcfetch.archive.verify import ProbeContext, ProbeResult, verify
 from ppcfetch.cli.recording import refuse_other_file
 from ppcfetch.cli.terminal import prefix_errors, print_json, print_rows, print_unknown_settings
+from ppcfetch.cli.volumes import require_lasting_folder
 from ppcfetch.errors import ConfigurationError, Unavailable
 from ppcfetch.operations.verification import store_verification
 from ppcfetch.settings import Settings, load_settings
@@ -29,8 +30,10 @@ _RECORDING_FILE = "recording.json"
 def verify_archive(folder: Path | None, *, as_json: bool) -> bool:
     """Run the probes, and return True on success. Save the responses in `folder`, if given."""
     print_unknown_settings()
-    if folder:
-        refuse_other_file(folder / _RECORDING_FILE)  # before any billed request
+    if folder:  # Refuse it before any billed request.
+        with prefix_errors(folder):
+            require_lasting_folder(folder)
+        refuse_other_file(folder / _RECORDING_FILE)
     settings = settings_for_searches(load_settings())
     journal = Journal()
     with open_session(settings, journal) as session:

@@ -162,7 +162,6 @@ def _to_ascii(host: str) -> str:
 
 
 def _describe_invalid_host(host: str) -> str:
-    """Return an error message that names the invalid part of a host."""
     name = _excerpt(host)
     for label in host.split("."):
         part = _excerpt(label)[:30]

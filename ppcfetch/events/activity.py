@@ -25,7 +25,7 @@ from ppcfetch.events.volume_changes import CountedCheck, write_volume_changes
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.news_kinds import Kind
 
-COUNTING_RULES = 1
+COUNTING_RULES = 2
 """The version of the rules. Increment it to have stored counts and volume changes recomputed."""
 
 _TASK = "activity"
@@ -66,7 +66,7 @@ SELECT checks.id, checks.checked_at, checks.finished_at, stays_short, gap_before
         WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
     ) AS tracked_from,
     (counted.rules < {COUNTING_RULES}) IS true AS has_earlier_rules,
-    {WAS_EXACT_SQL} AS was_exact,
+    {WAS_EXACT_SQL} AS was_exact, stays_short AND may_be_cut_since IS NOT NULL AS may_be_cut,
     -- Whether a full check has ended since the previous count.
     (walked_in > counted.fetch_id) IS true AS follows_full_check,
     -- The whole, full check before the latest one.
@@ -152,6 +152,7 @@ def _count_and_store(
         news_from=news_from,
         has_earlier_rules=last_check.has_earlier_rules,
         complete_from=complete_from,
+        shows_all_falls=last_check.may_be_cut,
         fills_past=completeness.first_day < earlier.first_day,
         reviews_from_id=last_check.previous_whole_id if is_whole else None,
     )

@@ -11,7 +11,7 @@ An ad is new in the check that first finds it, unless it began before `days.firs
 more thorough check has found an old ad. If that ad is running, it still warns users who marked its
 advertiser as "somebody else". In a first check, the ads of the last 7 days are new.
 
-A check has a *recent gap* if it may have missed running ads (`ppcfetch.checks.lifecycle.reading`).
+A check has a *recent gap* if it may have missed running ads (`ppcfetch.checks.lifecycle.coverage`).
 It reports only what it has found. The next check without one *fills the gap*: it reports what has
 ended since the last check before the gap. Of the ads that it adds, only those that began in the
 week up to that earlier check, or later, are new.

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import date, timedelta
+from enum import Enum, auto
 from typing import Self
 
 from sqlalchemy import Connection, Engine, text
@@ -69,6 +70,22 @@ class QueuedDays:
     """Users are notified of events from this day on; if None, of no events."""
 
 
+class Progress(Enum):
+    """The result of a step whose task is not divided by days."""
+
+    FINISHED = auto()
+    UNFINISHED = auto()  # The next step can follow immediately.
+    WAITING = auto()  # The rest must be retried later.
+
+    @classmethod
+    def after_batch(cls, size: int, limit: int) -> "Progress":
+        """Return `UNFINISHED` if a batch was full, because more rows may be left."""
+        return cls.FINISHED if size < limit else cls.UNFINISHED
+
+
+Step = Callable[[Connection, QueuedDays], date | Progress]
+
+
 class DeferredErrors:
     """Defers the first error until the block ends, so that one domain cannot block the others."""
 
@@ -91,16 +108,11 @@ class DeferredErrors:
             self._first_error = self._first_error or error
 
 
-def process_day_queue(
-    engine: Engine,
-    task: str,
-    length: timedelta,
-    step: Callable[[Connection, QueuedDays], date | None],
-) -> int:
+def process_day_queue(engine: Engine, task: str, length: timedelta, step: Step) -> int:
     """Run `step` on due rows until none is left or `length` has passed, trying at least one.
 
-    `step` processes the latest days of a row and returns the earliest day that it covered, or None
-    to be retried later. Return the number of steps that made progress.
+    `step` processes the latest days of a row and returns the earliest day that it covered, or else
+    its `Progress`. Return the number of steps that made progress.
     Raises: DatabaseUnavailable; at the end, the first error of a step.
     """
     deadline = time.monotonic() + length.total_seconds()
@@ -120,11 +132,7 @@ def process_day_queue(
                 return step_count
 
 
-def take_step(
-    connection: Connection,
-    key: dict[str, str],
-    step: Callable[[Connection, QueuedDays], date | None],
-) -> bool:
+def take_step(connection: Connection, key: dict[str, str], step: Step) -> bool:
     """Run `step` on the row with `key` (task and domain); return whether it made progress.
 
     A row that another worker has locked is skipped.
@@ -132,11 +140,13 @@ def take_step(
     row = connection.execute(_LOCK_ROW, key).one_or_none()
     if row is None:
         return False
-    done_from = step(connection, QueuedDays(*row))
-    if done_from is None:
+    result = step(connection, QueuedDays(*row))
+    if result is Progress.WAITING:
         return False
-    if done_from > row.first_day:
-        connection.execute(_SHORTEN_RANGE, {**key, "last_day": done_from - timedelta(days=1)})
+    if result is Progress.UNFINISHED:
+        connection.execute(_SHORTEN_RANGE, {**key, "last_day": row.first_day})
+    elif isinstance(result, date) and result > row.first_day:
+        connection.execute(_SHORTEN_RANGE, {**key, "last_day": result - timedelta(days=1)})
     else:
         connection.execute(_DELETE_ROW, key)
     return True

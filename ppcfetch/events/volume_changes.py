@@ -13,12 +13,12 @@ from datetime import date, timedelta
 import msgspec
 from sqlalchemy import Connection, text
 
-from ppcfetch.ad_volume.change_ads import read_volume_change_ads
+from ppcfetch.ad_volume.change_ads import attribute_change
 from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts
 from ppcfetch.ad_volume.revision import find_contradicted, revise_volume_changes
 from ppcfetch.ad_volume.rules import baseline_start, ongoing_stop
 from ppcfetch.ad_volume.thresholds import LOOKBACK_DAYS, MAX_NEWS_DAYS, WEEK
-from ppcfetch.ad_volume.volume_changes import DatedVolumeChange, VolumeChange
+from ppcfetch.ad_volume.volume_changes import FALL_KINDS, DatedVolumeChange, VolumeChange
 from ppcfetch.events.kinds import MAX_AD_IDS, VOLUME_CHANGE_KINDS
 from ppcfetch.news_kinds import Kind
 
@@ -64,6 +64,8 @@ class CountedCheck:
     """Whether an earlier version of the counting rules wrote the stored volume changes."""
     complete_from: date = date.min
     """The first day whose count no gap affects."""
+    shows_all_falls: bool = False
+    """Whether the gap hides at most the oldest ads, which cannot fake a stop or cutback."""
     fills_past: bool = False
     """Whether this is the first count since a gap in the past was filled."""
     reviews_from_id: int | None = None
@@ -98,9 +100,7 @@ def write_volume_changes(
     revised, withdrawn, new_changes = revise_volume_changes(
         counts.by_format, valid, 0 if check.fills_past else since
     )
-    if check.complete_from > date.min:
-        first = check.index_of(check.complete_from)
-        new_changes = [dated for dated in new_changes if baseline_start(dated) >= first]
+    new_changes = [dated for dated in new_changes if _is_clear_of_gap(check, dated)]
     for event_id in (*contradicted, *withdrawn):
         connection.execute(_WITHDRAW_CHANGE, {"id": event_id})
     # A recount also updates the advertisers and example ads where the figures are unchanged.
@@ -110,6 +110,13 @@ def write_volume_changes(
             columns = _event_columns(connection, check, corrected)
             connection.execute(_UPDATE_CHANGE, {**columns, "id": event_id})
     _insert_changes(connection, check, new_changes, known_stop=ongoing_stop(revised.values()))
+
+
+def _is_clear_of_gap(check: CountedCheck, dated: DatedVolumeChange) -> bool:
+    """Return whether the ads that no check has found cannot have faked a volume change."""
+    if check.complete_from == date.min or (check.shows_all_falls and dated.kind in FALL_KINDS):
+        return True
+    return baseline_start(dated) >= check.index_of(check.complete_from)
 
 
 def _insert_changes(
@@ -128,9 +135,7 @@ def _insert_changes(
         # News is confirmed today. A first count instead keeps the days on which regular checks
         # would have confirmed its volume changes.
         is_confirmed_today = is_news and check.counted_before is not None
-        wait_days = (
-            TODAY_INDEX - dated.day if is_confirmed_today else dated.change.established_after
-        )
+        wait_days = dated.age_days if is_confirmed_today else dated.change.established_after
         confirmed = dated._replace(change=replace(dated.change, established_after=wait_days))
         columns = _event_columns(connection, check, confirmed)
         connection.execute(_INSERT_CHANGE, {**columns, "is_news": is_news})
@@ -141,7 +146,7 @@ def _is_news(check: CountedCheck, dated: DatedVolumeChange, *, is_lasting_stop: 
     if check.news_from is None:
         return False
     if check.counted_before:
-        return is_lasting_stop or TODAY_INDEX - dated.day <= MAX_NEWS_DAYS
+        return is_lasting_stop or dated.age_days <= MAX_NEWS_DAYS
     if check.news_from <= check.tracked_from:  # A first check.
         return is_lasting_stop or dated.day > check.index_of(check.tracked_from) - WEEK
     # The domain was checked again before its past was counted, or before its gap was filled.
@@ -151,15 +156,15 @@ def _is_news(check: CountedCheck, dated: DatedVolumeChange, *, is_lasting_stop: 
 def _event_columns(
     connection: Connection, check: CountedCheck, dated: DatedVolumeChange
 ) -> dict[str, object]:
-    day = check.day - timedelta(days=TODAY_INDEX - dated.day)
-    ads = read_volume_change_ads(connection, check.domain, dated, day, examples=MAX_AD_IDS)
+    day = check.day - timedelta(days=dated.age_days)
+    ads = attribute_change(connection, check.domain, dated, day, max_examples=MAX_AD_IDS)
     return {
         "domain": check.domain,
         "kind": dated.kind.value,
         "fetch": check.id,
         "day": day,
         "ads": dated.ads,
-        "act": msgspec.json.encode(replace(dated.change, shares=ads.shares)).decode(),
+        "act": msgspec.json.encode(replace(dated.change, shares=ads.contributions)).decode(),
         "advertiser": ads.advertiser_id,
         "creatives": list(ads.creative_ids),
     }

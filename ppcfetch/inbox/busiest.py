@@ -6,7 +6,7 @@ from datetime import date
 from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.busiest import read_busiest
-from ppcfetch.catalogue.progress import read_revisions
+from ppcfetch.catalogue.revisions import read_revisions
 from ppcfetch.verdicts.store import read_user_verdicts
 
 

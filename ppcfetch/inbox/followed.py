@@ -10,6 +10,7 @@ from datetime import datetime, timedelta
 
 from sqlalchemy import Connection
 
+from ppcfetch.catalogue.withheld_news import MAY_WITHHOLD_NEWS_SQL
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import followed_domains_sql
 from ppcfetch.infrastructure.database.cached_plans import planned_once
@@ -26,7 +27,7 @@ _SELECT_CHECK_STATUS = planned_once(f"""
 WITH followed AS MATERIALIZED (
     -- One row per domain, with the time of its last complete or else partial check.
     SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at, early_count,
-        {MAY_BE_FAILING} AS may_be_failing
+        {MAY_BE_FAILING} AS may_be_failing, {MAY_WITHHOLD_NEWS_SQL} AS may_withhold_news
     FROM ({followed_domains_sql(":viewer")}) own LEFT JOIN domains USING (domain)
 ), totals AS MATERIALIZED (
     SELECT coalesce(string_agg(domain, ' '), '') AS domains,
@@ -34,6 +35,7 @@ WITH followed AS MATERIALIZED (
         count(*) FILTER (WHERE checked_at > :since) AS checked,
         array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= :outdated) AS unchecked,
         array_agg(domain) FILTER (WHERE may_be_failing) AS suspected,  -- Narrows down `failed`.
+        array_agg(domain) FILTER (WHERE may_withhold_news) AS may_withhold_news,
         array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)  -- Most running ads first.
             FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
     FROM followed
@@ -48,7 +50,7 @@ WITH followed AS MATERIALIZED (
         ORDER BY id DESC LIMIT 1
     ) latest
 )
-SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
+SELECT domains, checked, partly_read, may_withhold_news, now() - oldest AS longest_unchecked,
     ARRAY(
         (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_MAX_NEXT_DUE})
         UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
@@ -97,6 +99,8 @@ class FollowedDomains:
     """The age of the stalest domain's last check; decades if a domain was never checked."""
     partly_read: Sequence[str] = ()
     """The domains whose first check stopped at its cost limit; the most running ads first."""
+    may_withhold_news: Sequence[str] = ()
+    """The domains that pass the pre-filter of `ppcfetch.catalogue.withheld_news`."""
 
     @property
     def count(self) -> int:
@@ -122,6 +126,7 @@ def read_followed_domains(
         failed=row.failed,
         longest_unchecked=row.longest_unchecked or timedelta(0),
         partly_read=row.partly_read or (),
+        may_withhold_news=row.may_withhold_news or (),
         failures=[
             Failure(DomainName(domain), check_id, datetime.fromisoformat(at), error)
             for domain, check_id, at, error in row.failures

@@ -30,6 +30,7 @@ class AuditAction(StrEnum):
     RELIST = "list domain again"
     ADD_USER = "add user"
     SET_PASSWORD = "set password"  # noqa: S105 - the name of an action
+    CHANGE_PASSWORD = "change own password"  # noqa: S105
     MAKE_OPERATOR = "make operator"
     REMOVE_OPERATOR = "remove operator"
     MAKE_COLLEAGUE = "make colleague"

@@ -6,13 +6,6 @@ Links wrapped by a mail filter or ad server are unwrapped. Cells, headers, headi
 can give a domain a role: client (whom the user works for) or rival.
 """
 
-from ppcfetch.list_import.reader import (
-    DomainColumn,
-    DomainList,
-    ListEntry,
-    Stored,
-    TooManyCells,
-    UnknownColumn,
-)
+from ppcfetch.list_import.reader import DomainColumn, DomainList, ListEntry, Stored, UnknownColumn
 
-__all__ = ["DomainColumn", "DomainList", "ListEntry", "Stored", "TooManyCells", "UnknownColumn"]
+__all__ = ["DomainColumn", "DomainList", "ListEntry", "Stored", "UnknownColumn"]

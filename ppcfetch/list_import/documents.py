@@ -35,6 +35,8 @@ _INLINE_TAGS = ("b", "strong", "i", "em", "u", "span", "font", "mark", "small", 
 """Tags that can occur inside a word. Every other tag separates words."""
 _END_TAG_PATTERN = re.compile(rb"</(?:body|html)\s*>", re.IGNORECASE)
 """These tags are removed, or the parser would drop what follows them, such as a quoted e-mail."""
+_JSON_STRING_PATTERN = re.compile(r'"(?:[^"\\]|\\.)*+"?')
+"""The closing quote is optional, so that a line which was cut off is scanned only once."""
 
 
 def is_mail(beginning: bytes) -> bool:
@@ -141,6 +143,14 @@ def json_rows(lines: Iterable[Line], sample: Sequence[Line]) -> Iterator[Row]:
             yield line, [*cells, " ".join(other_values)]
         elif text.strip():
             yield line, [""] * len(keys) + [text]
+
+
+def json_strings(lines: Iterable[Line]) -> Iterator[str]:
+    """Yield every key and string value of a JSON file, wherever it is nested."""
+    for _line, text in lines:
+        for literal in _JSON_STRING_PATTERN.findall(text):
+            unescaped = _parse_json(literal) if "\\" in literal else None
+            yield str(unescaped or literal.strip('"'))
 
 
 def _json_cell(value: object) -> str:

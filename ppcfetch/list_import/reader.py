@@ -10,14 +10,14 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
-from itertools import islice
+from itertools import chain, islice
 from math import inf
 from typing import BinaryIO
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import domains_inside_links
 from ppcfetch.formatting import _, number, plural
-from ppcfetch.list_import import free_text
+from ppcfetch.list_import import documents, free_text
 from ppcfetch.list_import.free_text import DomainCandidate, short_excerpt
 from ppcfetch.list_import.list_text import NotText, read_content
 from ppcfetch.list_import.role_reader import RoleReader
@@ -100,18 +100,24 @@ class DomainList:
         self._warnings: list[str] = []
         self._commented_count = 0
         self._hidden_count = 0
+        self._hiding_notes: dict[str, None] = {}
         self._rival_count = 0
+        self._left_out_of_json: list[str] = []
         self._roles = RoleReader()
 
     def __iter__(self) -> Iterator[ListEntry]:
         """Yield the entries, without empty lines and comments."""
         self._source = open_source(read_content(self._file), self._requested)
         candidates = self._scan_tables() if self._source.tables else self._scan_lines()
+        imported_from_json: set[str] = set()
         while batch := list(islice(candidates, BATCH_SIZE)):
             for entry in self._to_entries(batch):
                 if entry.domain and entry.is_rival:
                     self._rival_count += 1
+                if entry.domain and self._source.json_lines:
+                    imported_from_json.add(entry.domain.name)
                 yield entry
+        self._left_out_of_json = self._json_domains_except(imported_from_json)
 
     @cached_property
     def line_count(self) -> int | None:
@@ -148,6 +154,14 @@ class DomainList:
         if len(self._warnings) > MAX_NAMES:
             notes.append(_("There are more such lines."))
         notes += self._roles.notes
+        notes += self._hiding_notes
+        if left_out := self._left_out_of_json:
+            count = plural(
+                len(left_out),
+                "{} other domain in the file is left out:",
+                "{} other domains in the file are left out:",
+            )
+            notes.append(f"{count} {_quote_names(left_out)}.")
         if self._rival_count:
             notes.append(
                 plural(
@@ -194,6 +208,14 @@ class DomainList:
             else:
                 yield ListEntry(line, item.domain, item.reason, item.is_rival)
 
+    def _json_domains_except(self, imported: Collection[str]) -> list[str]:
+        """Return the domains that a JSON file has anywhere, apart from the imported ones."""
+        self._words_left = self._max_words  # This is a second pass over the same file.
+        texts = filter(free_text.may_have_domain, documents.json_strings(self._source.json_lines))
+        unique_texts = dict.fromkeys(text for text in texts if text not in imported)
+        domains = dict.fromkeys(chain.from_iterable(map(self._domains_in, unique_texts)))
+        return [domain.unicode for domain in domains if domain.name not in imported]
+
     def _scan_lines(self) -> _Candidates:
         heading_line, names = self._source.heading or (0, ())
         for name in self._requested:
@@ -216,6 +238,9 @@ class DomainList:
                     self._hidden_count += sum(1 for _line, candidate in hidden if candidate.domain)
                 else:
                     yield from self._scan_row(row, table, selected, tally)
+            self._roles.end_table(table)
+            read_columns = [col for col in tally.counts if selected is None or col in selected]
+            self._note_hidden_cells(table, read_columns)
             indexes = sorted({*(selected or ()), *tally.counts})[:MAX_COLUMNS]
             self.columns += [
                 DomainColumn(
@@ -226,6 +251,19 @@ class DomainList:
                 )
                 for index in indexes
             ]
+
+    def _note_hidden_cells(self, table: InputTable, read_columns: Sequence[int]) -> None:
+        """Tell the user if imported domains come, or may come, from cells that are hidden."""
+        if read_columns and not table.is_hiding_known:
+            note = _(
+                "Hidden rows and columns cannot be recognised in this file’s format, so they are"
+                " read too. To leave them out, save the workbook as .xlsx."
+            )
+            self._hiding_notes[note] = None
+        hidden = [_column_label(table, col) for col in read_columns if col in table.hidden_columns]
+        if hidden:
+            note = _("Check the domains from {}: they are hidden in the workbook, but were read.")
+            self._hiding_notes[note.format(_quote_names(hidden))] = None
 
     def _scan_row(
         self, row: Row, table: InputTable, selected: Collection[int] | None, tally: "_ColumnTally"

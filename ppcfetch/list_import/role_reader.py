@@ -64,6 +64,7 @@ class RoleReader:
         self._spacing = 1
         """The gap above the latest line that inherited its role: 2 in a double-spaced e-mail."""
         self._title_role: bool | None = None
+        self._roles_in_table: set[bool | None] = set()
 
     @property
     def notes(self) -> Sequence[str]:
@@ -78,6 +79,7 @@ class RoleReader:
         layout = table.layout
         self._section, self._title_role = None, role_of_label(table.title)
         self._ended_section_line, self._last_line = None, 0
+        self._roles_in_table = set()
         if not is_read:
             if layout.has_domains and (mentions_rival(table.title) or self._title_role is False):
                 message = _("The sheet “{}” was not read. Choose its column to add it.")
@@ -99,6 +101,19 @@ class RoleReader:
                 self._title_role = True
             elif not has_domains or role_in_text(name) is None:
                 self._warn_if_role_ignored(_("the header"), name)
+
+    def end_table(self, table: InputTable) -> None:
+        """If a table had only rivals, warn of the columns that may mark one of them as a client."""
+        if self._roles_in_table != {True}:
+            return
+        layout = table.layout
+        for column in layout.client_hint_columns:
+            if column != layout.role_column and column not in layout.yes_no_columns:
+                name = layout.name_of(column)
+                message = _(
+                    "Check “{}”: it may mark a client, but all domains were read as rivals."
+                )
+                self._warn(name, message.format(name))
 
     def consume_heading(self, line: int, text: str, *, is_title: bool = False) -> bool:
         """Return whether a line is a heading such as "Our competitors", and remember its role."""
@@ -172,9 +187,12 @@ class RoleReader:
         by_header = layout.header_roles.get(column)
         header_roles = {layout.header_roles.get(index) for index in layout.columns_with_domains}
         if by_header is not None and len(header_roles) > 1:
-            return by_header
+            row_role = by_header
         by_title = None if True in header_roles else self._title_role
-        return next((role for role in (row_role, by_header, by_title) if role is not None), None)
+        role = next((role for role in (row_role, by_header, by_title) if role is not None), None)
+        if column in layout.columns_with_domains:
+            self._roles_in_table.add(role)
+        return role
 
     @property
     def _is_under_rivals(self) -> bool:

@@ -100,6 +100,19 @@ def may_state_roles(header: str, cells: Sequence[str]) -> bool:
     return not has_country_codes and any(map(_hints_at_role, cells))
 
 
+def may_mark_client(header: str, cells: Sequence[str]) -> bool:
+    """Return whether a column's filled cells may single out a client among rivals.
+
+    A single yes does so under any header, such as `isSubject`. So does a cell like "Own" or "Us".
+    """
+    answers = [parse_yes_no(cell) for cell in cells]
+    if None not in answers:
+        return answers.count(True) == 1 or (True in answers and _hints_at_role(header))
+    if any(role_of_label(cell) is False for cell in cells):
+        return True
+    return may_state_roles(header, cells) and any(map(mentions_client, cells))
+
+
 def _hints_at_role(text: str) -> bool:
     return text.strip() != "US" and bool(_ROLE_HINT_PATTERN.fullmatch(_normalise(text)))
 

@@ -44,6 +44,9 @@ class InputTable:
     """The sheet's name, even if it is the only sheet."""
     hidden_lines: Collection[int] = ()
     """The numbers of a sheet's rows that a filter or the user has hidden."""
+    hidden_columns: Collection[int] = ()
+    is_hiding_known: bool = True
+    """False if we cannot tell which rows and columns are hidden, as in an xlsb file."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +63,8 @@ class FileContents:
     """The header line of a single-column list, such as "Website"."""
     attachments: Sequence[str] = ()
     """Names of an e-mail's files, which are not read."""
+    json_lines: Sequence[Line] = ()
+    """The whole file, if it is JSON. Its table may hold only a part of it."""
     text: ListText = field(default_factory=ListText)
     """The decoded file; empty for a workbook, an e-mail or a web page."""
 
@@ -84,10 +89,19 @@ def _open_workbook(content: bytes, requested: Collection[str]) -> FileContents:
     sheets = read_sheets(content)
     ranked = []
     for sheet in sheets:
-        layout = find_layout(_sample_rows(sheet.rows, SAMPLE_CHARS // len(sheets)), requested)
+        sample = _sample_rows(sheet.rows, SAMPLE_CHARS // len(sheets))
+        layout = find_layout(sample, requested, sheet.hidden_columns)
         title = short_excerpt(sheet.name)
         label = title if len(sheets) > 1 else ""
-        table = InputTable(sheet.rows, layout, label, title, sheet.hidden_lines)
+        table = InputTable(
+            sheet.rows,
+            layout,
+            label,
+            title,
+            sheet.hidden_lines,
+            sheet.hidden_columns,
+            sheet.is_hiding_known,
+        )
         ranked.append((_sheet_rank(sheet, layout), table))
     tables = [table for _rank, table in sorted(ranked, key=lambda pair: pair[0])]
     first_rows = sheets[0].rows[:SHOWN_LINES] if sheets else ()
@@ -123,11 +137,12 @@ def _open_text(
     _line, first_text = head[0]
     if _JSON_START_PATTERN.match(first_text.strip()[:100]):
         is_jsonl = documents.json_object(first_text) is not None
-        document = head if is_jsonl else [*head, *stream]
+        document = [*head, *stream]
         records = documents.json_records("\n".join(text for _line, text in document))
         if not records and not is_jsonl:
-            return FileContents(kind, beginning, lines=document)
-        return FileContents("JSON", beginning, [_json_table(records or head, stream, requested)])
+            return FileContents(kind, beginning, lines=document, json_lines=document)
+        table = _json_table(records or document, requested)
+        return FileContents("JSON", beginning, [table], json_lines=document)
     if declaration := _EXCEL_SEP_PATTERN.fullmatch(first_text):
         head = head[1:]
     separators = [declaration[1]] if declaration else SEPARATORS
@@ -141,12 +156,10 @@ def _open_text(
     return FileContents(kind, beginning, lines=lines, heading=heading)
 
 
-def _json_table(
-    head: Sequence[Line], tail: Iterable[Line], requested: Collection[str]
-) -> InputTable:
-    sample = head[:SAMPLE_LINES]
+def _json_table(records: Sequence[Line], requested: Collection[str]) -> InputTable:
+    sample = _sample_lines(iter(records))
     layout = find_layout(list(documents.json_rows(sample, sample)), requested)
-    return InputTable(documents.json_rows(chain(head, tail), sample), layout)
+    return InputTable(documents.json_rows(records, sample), layout)
 
 
 def _sample_lines(lines: Iterator[Line]) -> list[Line]:

@@ -18,7 +18,13 @@ from ppcfetch.list_import.free_text import (
     short_excerpt,
     words,
 )
-from ppcfetch.list_import.roles import may_state_roles, parse_yes_no, role_in_text, role_of_label
+from ppcfetch.list_import.roles import (
+    may_mark_client,
+    may_state_roles,
+    parse_yes_no,
+    role_in_text,
+    role_of_label,
+)
 from ppcfetch.list_import.rows import Row, cell_at
 
 DOMAIN_HEADERS = (
@@ -76,6 +82,8 @@ class Layout:
     """All columns that contain domains, even those that are not read."""
     unclear_role_columns: Collection[int] = ()
     """The columns that may distinguish clients from rivals, but use no word for either."""
+    client_hint_columns: Collection[int] = ()
+    """The columns that may single out a client, which matters if all rows are read as rivals."""
 
     @property
     def names(self) -> Sequence[str]:
@@ -141,7 +149,9 @@ def header_key(name: str) -> str:
     return " ".join(re.findall(r"[^\W_]+", name[:MAX_CELL_CHARS].casefold()))
 
 
-def find_layout(rows: Sequence[Row], requested: Collection[str] = ()) -> Layout:
+def find_layout(
+    rows: Sequence[Row], requested: Collection[str] = (), hidden_columns: Collection[int] = ()
+) -> Layout:
     """Infer a layout from the first rows. A row with a `requested` column name is the header."""
     parse_cell = cache(_parse_cell)
     domain_cells = [
@@ -161,7 +171,7 @@ def find_layout(rows: Sequence[Row], requested: Collection[str] = ()) -> Layout:
     )
     width, row_count = widths.most_common(1)[0] if widths else (0, 0)
     names = header[1] if header else ()
-    domain_columns, has_domain_header = _choose_domain_columns(names, body)
+    domain_columns, has_domain_header = _choose_domain_columns(names, body, hidden_columns)
     has_several_rows = row_count > 1 or (row_count == 1 and header is not None)
     other_texts = _texts_without_domains(body)
     return Layout(
@@ -177,6 +187,11 @@ def find_layout(rows: Sequence[Row], requested: Collection[str] = ()) -> Layout:
         columns_with_domains=frozenset(col for _cells, domains in body for col in domains),
         unclear_role_columns=[
             col for col, texts in other_texts.items() if may_state_roles(cell_at(names, col), texts)
+        ],
+        client_hint_columns=[
+            col
+            for col, texts in other_texts.items()
+            if len(body) > 1 and may_mark_client(cell_at(names, col), texts)
         ],
     )
 
@@ -285,10 +300,13 @@ def _find_header(
     return max(scores, key=lambda row: scores[row], default=None)
 
 
-def _choose_domain_columns(names: Sequence[str], body: _Body) -> tuple[Collection[int], bool]:
+def _choose_domain_columns(
+    names: Sequence[str], body: _Body, hidden: Collection[int]
+) -> tuple[Collection[int], bool]:
     """Return the indexes of the domain columns, and whether a header identified them.
 
     Use the single column with the best header, or else all columns that are mostly domains.
+    Within each of these two rules, visible columns come before `hidden` ones.
     """
     keys = [header_key(name) for name in names]
     if _AD_EXPORT_HEADERS.issubset(keys):
@@ -309,14 +327,16 @@ def _choose_domain_columns(names: Sequence[str], body: _Body) -> tuple[Collectio
         # A good header loses if its column has under half as many domains as another candidate.
         top_count = max(len(columns[col]) for col in named_cols)
         is_sparse = {col: len(columns[col]) < top_count / 2 for col in named_cols}
-        return {min(named_cols, key=lambda col: (is_sparse[col], ranks[col], col))}, True
+        best = min(named_cols, key=lambda col: (is_sparse[col], col in hidden, ranks[col], col))
+        return {best}, True
     # No column with domains has a fitting header. An empty "Website" column still beats domains
     # that are scattered through remarks.
     exact_cols = [col for col in ranks if keys[col] in DOMAIN_HEADERS]
     if exact_cols and not mostly_domains:
         return {min(exact_cols, key=ranks.__getitem__)}, True
     person_cols = {col for col, key in enumerate(keys) if _PERSON_HEADERS.intersection(key.split())}
-    return (mostly_domains - person_cols) or mostly_domains or site_cols, False
+    candidates = (mostly_domains - person_cols) or mostly_domains or site_cols
+    return candidates.difference(hidden) or candidates, False
 
 
 def _are_profiles(cells: Sequence[_DomainCell]) -> bool:

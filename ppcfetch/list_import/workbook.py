@@ -59,6 +59,9 @@ class Sheet:
     is_hidden: bool
     rows: Sequence[Row]
     hidden_lines: frozenset[int]
+    hidden_columns: frozenset[int]
+    is_hiding_known: bool
+    """False if we cannot tell which rows and columns are hidden, as in an xlsb file."""
 
 
 def is_workbook(beginning: bytes) -> bool:
@@ -100,6 +103,8 @@ def _build_sheet(
     rows: Sequence[tuple[int, list[str]]],
     links: Sequence[tuple[int, int, str]],
     hidden_lines: Sequence[int],
+    hidden_columns: Sequence[int],
+    is_hiding_known: bool,
 ) -> Sheet:
     """Build a sheet, replacing a linked cell's text with its URL unless the text has a domain.
 
@@ -115,7 +120,9 @@ def _build_sheet(
         )
         if not is_header and not may_have_domain(text):
             cells[line][column] = link
-    return Sheet(name, is_hidden, rows, frozenset(hidden_lines))
+    return Sheet(
+        name, is_hidden, rows, frozenset(hidden_lines), frozenset(hidden_columns), is_hiding_known
+    )
 
 
 def _validate_zip(content: bytes) -> None:

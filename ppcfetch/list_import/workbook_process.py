@@ -2,10 +2,10 @@
 
 `workbook` runs it for uploaded lists of domains. It is a separate process because the parser,
 calamine, allocates a sheet's whole rectangle and aborts if it cannot: two cells in opposite corners
-are enough. It imports nothing from ppcfetch, so that it starts quickly. Hyperlinks, hidden rows
+are enough. It imports nothing from ppcfetch, so that it starts quickly. Hyperlinks, hidden cells
 and single-file XML workbooks are parsed here, because calamine does not support them.
 
-Not supported: `HYPERLINK` formulas in xls, and links and hidden rows in xlsb.
+Not supported: `HYPERLINK` formulas in xls, and links and hidden cells in xlsb.
 """
 
 import json
@@ -42,7 +42,9 @@ class _Kind(Enum):
     LINK = auto()
     FORMULA_LINK = auto()  # Exporters often omit a formula's result, so the cell may look empty.
     MERGED = auto()  # Only the top cell has the text.
-    HIDDEN = auto()  # By a filter or by the user.
+    HIDDEN_ROWS = auto()  # By a filter or by the user.
+    HIDDEN_COLUMNS = auto()
+    UNKNOWN = auto()  # Stands for all areas of a sheet, if they could not be read.
 
 
 class _Area(NamedTuple):
@@ -89,6 +91,8 @@ def main(rows_left: int, text_left: int, memory: int) -> int:
                 "rows": sorted(rows.items()),
                 "links": [(*cell, url) for cell, url in url_by_cell.items()],
                 "hidden_lines": _hidden_lines(rows, areas),
+                "hidden_columns": _hidden_column_indexes(rows, areas),
+                "is_hiding_known": all(area.kind is not _Kind.UNKNOWN for area in areas),
             }
             sys.stdout.write(json.dumps(sheet) + "\n")
     except BaseException as error:  # noqa: BLE001 - a panic of calamine is no Exception
@@ -123,6 +127,8 @@ def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Area]
     areas = _zipped_areas(content) if content.startswith(b"PK") else _xls_areas(content)
     # Since 0.12, calamine loads merged cells only on request, and rejects the request for ods.
     has_ranges = not _is_ods(content)
+    # An ods file that needed no second parse has no areas. In other formats, they are unknown.
+    missing_areas = [] if _is_ods(content) else [_Area(_Kind.UNKNOWN, range(0))]
     options: dict[str, Any] = {}
     if hasattr(calamine, "MergedCellsNotLoaded"):
         options["load_merged_cells"] = has_ranges
@@ -138,7 +144,7 @@ def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Area]
             ]
             rows = ((line, [*map(str, row)]) for line, row in enumerate(grid, 1) if any(row))
             is_hidden = sheet.visible != calamine.SheetVisibleEnum.Visible
-            yield sheet.name, is_hidden, rows, areas.get(sheet.name, []) + merged
+            yield sheet.name, is_hidden, rows, areas.get(sheet.name, missing_areas) + merged
 
 
 def _is_ods(content: bytes) -> bool:
@@ -175,13 +181,24 @@ def _cell_links(rows: dict[int, list[str]], areas: list[_Area]) -> Iterator[tupl
 
 
 def _hidden_rows(first: int, count: int = 1) -> _Area:
-    return _Area(_Kind.HIDDEN, range(first, first + count))
+    return _Area(_Kind.HIDDEN_ROWS, range(first, first + count))
+
+
+def _hidden_columns(columns: range) -> _Area:
+    return _Area(_Kind.HIDDEN_COLUMNS, range(0), columns)
+
+
+def _hidden_column_indexes(rows: dict[int, list[str]], areas: list[_Area]) -> list[int]:
+    """Return the indexes of the hidden columns, up to the width of the widest row."""
+    width = max(map(len, rows.values()), default=0)
+    hidden = [area.columns for area in areas if area.kind is _Kind.HIDDEN_COLUMNS]
+    return [column for column in range(width) if any(column in span for span in hidden)]
 
 
 def _hidden_lines(rows: dict[int, list[str]], areas: list[_Area]) -> list[int]:
     """Return the numbers of the rows that are hidden and not empty."""
     lines = sorted(rows)
-    hidden = (area for area in areas if area.kind is _Kind.HIDDEN)
+    hidden = (area for area in areas if area.kind is _Kind.HIDDEN_ROWS)
     return sorted({line for area in hidden for line in _lines_within(lines, area.lines)})
 
 
@@ -195,7 +212,7 @@ def _zipped_areas(content: bytes) -> dict[str, list[_Area]]:
     areas_by_sheet = {}
     with ZipFile(BytesIO(content)) as zip_file, suppress(KeyError, ET.ParseError):
         if "content.xml" in zip_file.namelist():
-            # Parse an ods file again only for links, vertically merged cells or hidden rows.
+            # Parse an ods file again only for links, vertically merged cells or hidden cells.
             xml = zip_file.read("content.xml")
             if re.search(rb'<text:a |HYPERLINK|rows-spanned="(?!1")|:visibility=', xml):
                 areas_by_sheet = {name: areas for name, _, _, areas in _xml_sheets(xml)}
@@ -213,13 +230,19 @@ def _xlsx_areas(zip_file: ZipFile, part: str) -> Iterator[_Area]:
     if not re.search(rb"""hyperlink|HYPERLINK|hidden=["'][1t]""", xml):
         return
     urls_by_id, line = _relationships(zip_file, part), 0
-    for element in _elements(xml, "row", "hyperlink"):
+    for element in _elements(xml, "col", "row", "hyperlink"):
+        is_hidden = _attribute(element, "hidden") in {"1", "true"}
+        if _tag_name(element) == "col":
+            if is_hidden:
+                first, last = _int_attribute(element, "min", 1), _int_attribute(element, "max", 0)
+                yield _hidden_columns(range(first - 1, last))
+            continue
         if _tag_name(element) == "hyperlink":
             if cells := _parse_range(_attribute(element, "ref")):
                 yield _Area(_Kind.LINK, *cells, urls_by_id.get(_attribute(element, "id"), ""))
             continue
         line = _int_attribute(element, "r", line + 1)
-        if _attribute(element, "hidden") in {"1", "true"}:
+        if is_hidden:
             yield _hidden_rows(line)
         for cell in element:
             url = _formula_url(cell.findtext("{*}f"))
@@ -270,26 +293,35 @@ def _xls_sheet_areas(sheet: Any) -> Iterator[_Area]:
     for index, row in sheet.rowinfo_map.items():
         if row.hidden:
             yield _hidden_rows(index + 1)
+    for index, column in sheet.colinfo_map.items():
+        if column.hidden:
+            yield _hidden_columns(range(index, index + 1))
 
 
 def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Area]]]:
     """Yield the sheets of OpenDocument XML or Excel 2003 XML, which have a similar structure."""
     # Lower-case names are OpenDocument's, and capitalised names Excel's. Elements arrive as they
     # end, so a sheet's element comes after all its rows.
-    hidden_styles, line = set(), 1
+    hidden_styles, line, column = set(), 1, 0
     rows: list[tuple[range, list[str]]] = []
     areas: list[_Area] = []
-    for element in _elements(xml, "style", "table-row", "table", "Row", "Worksheet"):
+    names = ("style", "table-column", "table-row", "table", "Column", "Row", "Worksheet")
+    for element in _elements(xml, *names):
         if _tag_name(element) == "style":
             if any(_attribute(part, "display") == "false" for part in element):
                 hidden_styles.add(_attribute(element, "name"))
+        elif _tag_name(element) in {"table-column", "Column"}:
+            first = _int_attribute(element, "Index", column + 1) - 1
+            count = _int_attribute(element, "number-columns-repeated", 1)
+            column = first + count + _int_attribute(element, "Span", 0)
+            if _is_hidden_in_xml(element):
+                areas.append(_hidden_columns(range(first, column)))
         elif _tag_name(element) in {"table-row", "Row"}:
             line = _int_attribute(element, "Index", line)
             lines = range(line, line + _int_attribute(element, "number-rows-repeated", 1))
             if cells := _xml_cells(element, lines, areas):
                 rows.append((lines, cells))
-            is_filtered = _attribute(element, "visibility") in {"filter", "collapse"}
-            if is_filtered or _attribute(element, "Hidden") == "1":
+            if _is_hidden_in_xml(element):
                 areas.append(_hidden_rows(line, len(lines)))
             line = lines.stop
         else:
@@ -299,7 +331,12 @@ def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Area]]]:
             width = max((len(cells) for _, cells in rows), default=0)
             padded = ((n, row + [""] * (width - len(row))) for span, row in rows for n in span)
             yield name, is_hidden, padded, areas
-            rows, areas, line = [], [], 1
+            rows, areas, line, column = [], [], 1, 0
+
+
+def _is_hidden_in_xml(row_or_column: ET.Element) -> bool:
+    is_filtered = _attribute(row_or_column, "visibility") in {"filter", "collapse"}
+    return is_filtered or _attribute(row_or_column, "Hidden") == "1"
 
 
 def _xml_cells(row: ET.Element, lines: range, areas: list[_Area]) -> list[str]:

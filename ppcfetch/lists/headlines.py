@@ -9,6 +9,7 @@ from datetime import date, timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.catalogue.withheld_news import MAY_WITHHOLD_NEWS_SQL, describe_withheld_news
 from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
@@ -34,6 +35,13 @@ _COPY_CHANGES_PER_DOMAIN = 5
 _SELECT_TAKEN_DOWN = text("""
 SELECT domain FROM takedowns JOIN list_domains USING (domain)
 WHERE list_id = :list ORDER BY day DESC, domain
+""")
+
+_SELECT_MAY_WITHHOLD_NEWS = text(f"""
+SELECT ARRAY(
+    SELECT domain FROM list_domains LEFT JOIN domains USING (domain)
+    WHERE list_id = :list AND {MAY_WITHHOLD_NEWS_SQL}
+)
 """)
 
 
@@ -96,3 +104,11 @@ def _read_candidates(
 def read_taken_down(connection: Connection, list_id: int) -> Sequence[DomainName]:
     """Return a list's domains whose ads were taken down and have not returned, the latest first."""
     return [DomainName(name) for name in connection.scalars(_SELECT_TAKEN_DOWN, {"list": list_id})]
+
+
+def describe_withheld_news_of_list(
+    connection: Connection, list_id: int, first_day: date, last_day: date
+) -> Sequence[str]:
+    """Say which of a list's domains may have news in a period that cannot be reported."""
+    domains = connection.scalar(_SELECT_MAY_WITHHOLD_NEWS, {"list": list_id})
+    return describe_withheld_news(connection, domains, first_day, last_day)

@@ -5,11 +5,12 @@ colleagues and operators can edit it. Each domain in it is a client (whom the us
 rival. The domains of a watched list are checked for new ads regularly, and appear in the inbox.
 """
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from typing import Any
 
-from sqlalchemy import Connection, Engine, exc, text
+from sqlalchemy import Connection, Engine, Row, exc, text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
@@ -23,7 +24,7 @@ from ppcfetch.lists.editing import log_edit, require_editor, require_owner
 from ppcfetch.lists.losses import refusing_losses
 from ppcfetch.lists.rivalries import SHOW_MENTIONS
 from ppcfetch.lists.roles import SET_WATCH_ROLE, Role
-from ppcfetch.lists.team import is_member, revoke_team_access
+from ppcfetch.lists.team import is_member, keeping_team_verdicts, revoke_team_access
 
 MAX_DOMAINS = 10_000
 """A list can contain at most this many domains."""
@@ -32,8 +33,8 @@ MAX_LISTS = 200
 MAX_SHOWN = 500
 """A user is shown at most this many lists, own and shared together."""
 MAX_NAME_LENGTH = 100
-_MAX_LOGGED = 10
-"""An audit log entry names at most this many domains."""
+_MAX_NAMED = 10
+"""An audit log entry or a message names at most this many domains."""
 
 _VISIBLE_SQL = f"({visible_lists_sql(':user')}) lists"
 _EDITABLE_SQL = f"SELECT id FROM ({editable_lists_sql(':user')}) edited"
@@ -142,6 +143,13 @@ WHERE list_id = :list AND id = alert_id AND domain = ANY(CAST(:domains AS text[]
 _REMOVE_DOMAINS = text("""
 DELETE FROM list_domains WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
 """)
+# Client reports go on hiding these domains: see `reports.hidden_domains`.
+_RECORD_REMOVALS = text("""
+INSERT INTO removed_list_domains (list_id, domain)
+SELECT list_id, domain FROM list_domains
+WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
+ON CONFLICT DO NOTHING
+""")
 _COUNT_DOMAINS = text("SELECT count(*) FROM list_domains WHERE list_id = :list")
 
 _WATCH = text(f"""
@@ -177,6 +185,24 @@ class UserDomainList:
     """Whether colleagues and operators may edit it."""
     can_edit: bool = False
     """Whether the viewer may change it, and sees its notes and attached alerts."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ListEdit:
+    """Several changes to a list, which `Lists.edit` makes together. The defaults change nothing."""
+
+    name: str | None = None
+    is_watched: bool | None = None
+    clients: Sequence[DomainName] = ()
+    """The clients to add. A domain that the list already has keeps its role."""
+    rivals: Sequence[DomainName] = ()
+    """The rivals to add."""
+    removed: Sequence[DomainName] = ()
+
+    @property
+    def needs_editor(self) -> bool:
+        """Whether it changes the list itself. Everybody who sees a list may watch it."""
+        return self.name is not None or bool(self.clients or self.rivals or self.removed)
 
 
 class Lists:
@@ -258,26 +284,33 @@ class Lists:
 
         Only its owner can change whether it is shared.
         """
-        params = {
-            "list": list_id,
-            "name": _clean_name(name),
-            "shared": shared,
-            "refresh_every": refresh_every,
-        }
-        try:
-            with translate_db_errors(), self._writing.begin() as connection:
-                before = require_editor(connection, list_id, user_id)
-                if shared != before.shared:
-                    require_owner(connection, list_id, user_id)
-                with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
-                    connection.execute(_UPDATE_LIST, params)
-                    if not shared:
-                        connection.execute(_DELETE_NON_EDITOR_REPORTS, params)
-                for key in ("name", "shared", "refresh_every"):
-                    if params[key] != getattr(before, key):
-                        log_edit(connection, list_id, user_id, f"set {key} to {params[key]}")
-        except exc.IntegrityError:
-            raise _name_taken(name) from None
+        with translate_db_errors(), self._writing.begin() as connection:
+            before = require_editor(connection, list_id, user_id)
+            if shared != before.shared:
+                require_owner(connection, list_id, user_id)
+            settings = {"name": name, "shared": shared, "refresh_every": refresh_every}
+            with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
+                _update_list(connection, list_id, user_id, before, changes=settings)
+                if not shared:
+                    connection.execute(_DELETE_NON_EDITOR_REPORTS, {"list": list_id})
+
+    def edit(self, list_id: int, user_id: int, edit: ListEdit, *, accepts_losses: bool) -> None:
+        """Make all of the changes or none. UnacceptedLosses names the losses of all of them."""
+        owner_id = self.get(list_id, user_id).user_id
+        with translate_db_errors(), self._writing.begin() as connection:
+            before = require_editor(connection, list_id, user_id) if edit.needs_editor else None
+            with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
+                if before and edit.name is not None:
+                    _update_list(connection, list_id, user_id, before, changes={"name": edit.name})
+                # Removing comes first, because it makes room in a full list.
+                if edit.removed:
+                    _remove_domains(connection, list_id, user_id, edit.removed)
+                if edit.clients or edit.rivals:
+                    _extend_list(connection, list_id, user_id, edit.clients, rivals=edit.rivals)
+                if edit.is_watched is not None:
+                    _set_watched(connection, list_id, user_id, is_watched=edit.is_watched)
+        if edit.removed:
+            cancel_orphans(self._writing, owner_id, [domain.name for domain in edit.removed])
 
     def set_for_team(
         self, list_id: int, user_id: int, *, for_team: bool, accepts_losses: bool = True
@@ -291,7 +324,10 @@ class Lists:
                 raise NotAllowedNow(_("Only colleagues and operators can open a list to the team."))
             # `log_edit` logs only while `for_team` is set, so exactly one of these two calls logs.
             log_edit(connection, list_id, user_id, "closed it to the team")
-            with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
+            with (
+                refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
+                keeping_team_verdicts(connection, list_id),
+            ):
                 connection.execute(_SET_FOR_TEAM, {"list": list_id, "for_team": for_team})
                 if not for_team:
                     revoke_team_access(connection, list_id)
@@ -316,13 +352,17 @@ class Lists:
         if len(names) > MAX_DOMAINS:
             raise _too_many_domains()
 
-    def delete(self, list_id: int, user_id: int) -> None:
+    def delete(self, list_id: int, user_id: int, *, accepts_losses: bool = True) -> None:
         """Delete a list, and cancel the checks that only it needed. Stored ads stay."""
         with translate_db_errors(), self._writing.begin() as connection:
             require_owner(connection, list_id, user_id)
             names = connection.scalars(_SELECT_DOMAINS, {"list": list_id}).all()
             log_edit(connection, list_id, user_id, "deleted it")
-            connection.execute(_DELETE_LIST, {"list": list_id})
+            with (
+                refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
+                keeping_team_verdicts(connection, list_id),
+            ):
+                connection.execute(_DELETE_LIST, {"list": list_id})
         cancel_orphans(self._writing, user_id, names)
 
     def add(
@@ -338,9 +378,7 @@ class Lists:
         """
         with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
-            all_domains = list(dict.fromkeys([*domains, *rivals]))
-            log_edit(connection, list_id, user_id, f"added {_format_domains(all_domains)}")
-            return _add_domains(connection, list_id, domains, rivals)
+            return _extend_list(connection, list_id, user_id, domains, rivals=rivals)
 
     def set_role(
         self, list_id: int, user_id: int, domains: Sequence[DomainName], role: Role
@@ -354,7 +392,7 @@ class Lists:
                 new_clients = connection.scalars(_SELECT_RIVALS_AMONG, params).all()
                 connection.execute(_UNTICK_IN_REPORTS, params | {"domains": new_clients})
             if updated := connection.execute(_SET_ROLE, params).rowcount:
-                description = f"set the role of {_format_domains(domains)} to {role}"
+                description = f"set the role of {format_domains(domains)} to {role}"
                 log_edit(connection, list_id, user_id, description)
         return updated
 
@@ -392,35 +430,25 @@ class Lists:
         accepts_losses: bool = True,
     ) -> int:
         """Remove domains from a list; return how many were there."""
-        names = [domain.name for domain in domains]
         with translate_db_errors(), self._writing.begin() as connection:
             owner_id = require_editor(connection, list_id, user_id).user_id
-            params = {"list": list_id, "domains": names, "user": None}
-            connection.execute(_DETACH_ALERTS, params)
-            connection.execute(_UNTICK_IN_REPORTS, params)
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
-                removed = connection.execute(_REMOVE_DOMAINS, params).rowcount
-            if removed:
-                log_edit(connection, list_id, user_id, f"removed {_format_domains(domains)}")
-        cancel_orphans(self._writing, owner_id, names)
+                removed = _remove_domains(connection, list_id, user_id, domains)
+        cancel_orphans(self._writing, owner_id, [domain.name for domain in domains])
         return removed
 
     def watch(self, list_id: int, user_id: int) -> None:
         """Watch all present and future domains of a list. A team shares one watch per list."""
-        params = {"list": list_id, "user": user_id}
-        # Raises NotFound unless the user may see the list.
-        self.get(list_id, user_id)
-        with translate_db_errors(), self._writing.begin() as connection:
-            if connection.execute(_WATCH, params).rowcount and is_member(connection, user_id):
-                log_edit(connection, list_id, user_id, "watched it")
+        self.edit(list_id, user_id, ListEdit(is_watched=True), accepts_losses=True)
 
     def unwatch(self, list_id: int, user_id: int, *, accepts_losses: bool = True) -> None:
         """Stop watching a list."""
-        with translate_db_errors(), self._writing.begin() as connection:
-            with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
-                deleted = connection.execute(_UNWATCH, {"list": list_id, "user": user_id}).rowcount
-            if deleted and is_member(connection, user_id):
-                log_edit(connection, list_id, user_id, "stopped watching it")
+        with (
+            translate_db_errors(),
+            self._writing.begin() as connection,
+            refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
+        ):
+            _set_watched(connection, list_id, user_id, is_watched=False)
 
     def cancel(self, list_id: int, user_id: int) -> int:
         """Cancel the checks that any editor requested for a list; return how many.
@@ -456,9 +484,69 @@ def _too_many_domains() -> NotAllowedNow:
     return NotAllowedNow(_("A list can have at most {} domains.").format(number(MAX_DOMAINS)))
 
 
-def _format_domains(domains: Sequence[DomainName]) -> str:
-    names = ", ".join(domain.name for domain in domains[:_MAX_LOGGED])
-    return f"{names} and {len(domains) - _MAX_LOGGED} more" if domains[_MAX_LOGGED:] else names
+def format_domains(domains: Sequence[DomainName]) -> str:
+    """Name the first few domains, and count the others."""
+    names = ", ".join(domain.name for domain in domains[:_MAX_NAMED])
+    return f"{names} and {len(domains) - _MAX_NAMED} more" if domains[_MAX_NAMED:] else names
+
+
+def _update_list(
+    connection: Connection,
+    list_id: int,
+    user_id: int,
+    before: Row[Any],
+    *,
+    changes: Mapping[str, Any],
+) -> None:
+    """Change a list's name, sharing or check interval. `before` is the row of `require_editor`."""
+    old_values = {key: getattr(before, key) for key in ("name", "shared", "refresh_every")}
+    new_values = {**old_values, **changes, "name": _clean_name(changes["name"])}
+    try:
+        connection.execute(_UPDATE_LIST, {"list": list_id, **new_values})
+    except exc.IntegrityError:
+        if before.user_id == user_id:
+            raise _name_taken(new_values["name"]) from None
+        # The owner's other list of that name may be private.
+        raise NotAllowedNow(_("This list cannot have that name. Choose another.")) from None
+    for key, value in new_values.items():
+        if value != old_values[key]:
+            log_edit(connection, list_id, user_id, f"set {key} to {value}")
+
+
+def _set_watched(connection: Connection, list_id: int, user_id: int, *, is_watched: bool) -> None:
+    statement = _WATCH if is_watched else _UNWATCH
+    has_changed = connection.execute(statement, {"list": list_id, "user": user_id}).rowcount
+    if has_changed and is_member(connection, user_id):
+        change = "watched it" if is_watched else "stopped watching it"
+        log_edit(connection, list_id, user_id, change)
+
+
+def _remove_domains(
+    connection: Connection, list_id: int, user_id: int, domains: Sequence[DomainName]
+) -> int:
+    """Remove domains, and return how many were there. Call `cancel_orphans` after the commit."""
+    params = {"list": list_id, "domains": [domain.name for domain in domains], "user": None}
+    connection.execute(_DETACH_ALERTS, params)
+    connection.execute(_UNTICK_IN_REPORTS, params)
+    connection.execute(_RECORD_REMOVALS, params)
+    with keeping_team_verdicts(connection, list_id):
+        removed = connection.execute(_REMOVE_DOMAINS, params).rowcount
+    if removed:
+        log_edit(connection, list_id, user_id, f"removed {format_domains(domains)}")
+    return removed
+
+
+def _extend_list(
+    connection: Connection,
+    list_id: int,
+    user_id: int,
+    domains: Sequence[DomainName],
+    *,
+    rivals: Sequence[DomainName],
+) -> int:
+    all_domains = list(dict.fromkeys([*domains, *rivals]))
+    log_edit(connection, list_id, user_id, f"added {format_domains(all_domains)}")
+    return _add_domains(connection, list_id, domains, rivals)
 
 
 def _add_domains(

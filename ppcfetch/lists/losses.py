@@ -1,8 +1,9 @@
-"""Find out what a change to a domain list would cost its users, before the change is committed.
+"""Find out what a change to a list or an account would cost, before the change is committed.
 
 Removing a domain, closing a list or unwatching it can end report links that clients hold, drafts
 and a team's news. `refusing_losses` makes the change, compares what the list had before and after
 it, and rolls back if something is gone. No rule about what a change deletes is repeated here.
+`refusing_account_losses` does the same for a user who leaves the team or is deleted.
 """
 
 from collections import Counter
@@ -15,6 +16,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.followed import visible_lists_sql
 from ppcfetch.formatting import plural
+from ppcfetch.verdicts.store import overruled_verdicts_sql
 from ppcfetch.verdicts.team import is_in_team
 
 # The checks in progress that have bought several pages, with the ID of the user who pays, as text.
@@ -50,6 +52,8 @@ SELECT kind, key FROM (
     SELECT 'preset', domain, :user FROM report_presets
     WHERE list_id = :list AND (name <> '' OR pins <> '{{}}')
     UNION ALL
+    SELECT 'saved ad', CAST(id AS text), :user FROM saved_ads WHERE list_id = :list
+    UNION ALL
     SELECT 'spreadsheet', CAST(user_id AS text), user_id FROM offer_links WHERE list_id = :list
     UNION ALL
     SELECT 'subscription', CAST(id AS text), user_id FROM subscriptions WHERE list_id = :list
@@ -63,12 +67,54 @@ SELECT kind, key FROM (
         ))
     )
     UNION ALL
+    -- The team's verdicts that overrule a public one of the list's owner, who can keep no copy.
+    SELECT 'verdict', concat(domain, ':', advertiser_id), :user
+    FROM lists CROSS JOIN LATERAL ({overruled_verdicts_sql("lists.user_id")}) overruled
+    WHERE lists.id = :list
+    UNION ALL
     SELECT 'check', CAST(paid.id AS text), :user
     FROM lists JOIN list_domains ON list_id = lists.id JOIN ({_PAID_CHECKS_SQL}) paid USING (domain)
     WHERE list_id = :list AND payer = CAST(lists.user_id AS text)
 ) dependent
 -- What stays stored is lost all the same if its user can no longer see the list.
 WHERE EXISTS (SELECT FROM ({visible_lists_sql("dependent.user_id")}) seen WHERE id = :list)
+""")
+
+_SELECT_OWN_LIST_IDS = text("SELECT id FROM lists WHERE user_id = :user")
+
+# One row per thing that `:user` has set up, or that anybody has set up on one of `:lists`.
+_SELECT_ACCOUNT_DEPENDENTS = text("""
+SELECT kind, key FROM (
+    SELECT 'list' AS kind, CAST(id AS text) AS key, user_id, id AS list_id FROM lists
+    UNION ALL
+    SELECT 'link', CAST(id AS text), user_id, list_id FROM reports
+    UNION ALL
+    SELECT 'draft', concat_ws(':', user_id, list_id, client, first_day, last_day), user_id, list_id
+    FROM report_drafts
+    UNION ALL
+    SELECT 'choices', concat_ws(':', user_id, list_id, client), user_id, list_id
+    FROM report_choices
+    UNION ALL
+    SELECT 'spreadsheet', concat(user_id, ':', list_id), user_id, list_id FROM offer_links
+    UNION ALL
+    SELECT 'subscription of account', CAST(id AS text), user_id, list_id FROM subscriptions
+    UNION ALL
+    SELECT 'attached alert', CAST(id AS text), user_id, list_id
+    FROM list_alerts JOIN brand_alerts ON id = alert_id
+) dependent
+WHERE user_id = :user OR list_id = ANY(CAST(:lists AS bigint[]))
+""")
+
+_COUNT_SUSPENDED = text("""
+SELECT (SELECT count(*) FROM reports WHERE user_id = :user) AS links,
+    (SELECT count(*) FROM offer_links WHERE user_id = :user) AS spreadsheets, (
+        SELECT count(*) FROM subscriptions
+        WHERE user_id = :user AND channel = 'webhook' AND next_at IS NOT NULL
+    ) AS webhooks, (
+        SELECT count(DISTINCT alert_id) FROM list_alerts
+        JOIN brand_alerts ON brand_alerts.id = alert_id JOIN lists ON lists.id = list_id
+        WHERE brand_alerts.user_id = :user AND for_team
+    ) AS alerts
 """)
 
 
@@ -91,6 +137,50 @@ def refusing_losses(
         raise UnacceptedLosses(_describe_losses(Counter(row.kind for row in lost)))
 
 
+@contextmanager
+def refusing_account_losses(
+    connection: Connection, user_id: int, *, accepts_losses: bool
+) -> Iterator[None]:
+    """Like `refusing_losses`, for a block that changes or deletes an account."""
+    if accepts_losses:
+        yield
+        return
+    list_ids = connection.scalars(_SELECT_OWN_LIST_IDS, {"user": user_id}).all()
+    parameters = {"user": user_id, "lists": list_ids}
+    before = set(connection.execute(_SELECT_ACCOUNT_DEPENDENTS, parameters))
+    yield
+    lost = before.difference(connection.execute(_SELECT_ACCOUNT_DEPENDENTS, parameters))
+    if lost:
+        raise UnacceptedLosses(_describe_losses(Counter(row.kind for row in lost)))
+
+
+def describe_suspended(connection: Connection, user_id: int) -> list[str]:
+    """Return a sentence for each kind of thing that others miss while an account is disabled.
+
+    Call this before the account is disabled, which detaches its brand alerts.
+    """
+    counts = connection.execute(_COUNT_SUSPENDED, {"user": user_id}).one()
+    sentences = {
+        "links": plural(
+            counts.links,
+            "{} secret link to a report does not work while the account is disabled.",
+            "{} secret links to reports do not work while the account is disabled.",
+        ),
+        "spreadsheets": plural(
+            counts.spreadsheets,
+            "{} secret address for a spreadsheet does not work while the account is disabled.",
+            "{} secret addresses for spreadsheets do not work while the account is disabled.",
+        ),
+        "webhooks": plural(
+            counts.webhooks,
+            "{} chat or webhook gets no news while the account is disabled.",
+            "{} chats or webhooks get no news while the account is disabled.",
+        ),
+        "alerts": _describe_detached(counts.alerts),
+    }
+    return [sentence for kind, sentence in sentences.items() if getattr(counts, kind)]
+
+
 def require_no_paid_check(connection: Connection, user_id: int, domain: DomainName) -> None:
     """Raise UnacceptedLosses if the user is paying for a check of a domain that is partly done."""
     if connection.scalar(_SELECT_PAID_CHECK, {"user": user_id, "domain": domain.name}):
@@ -102,6 +192,11 @@ def _describe_losses(lost: Counter[str]) -> list[str]:
     # A link that has ended is missing under both of its kinds.
     counts = lost - Counter({"rivals in link": lost["link"]})
     sentences = {
+        "list": plural(
+            counts["list"],
+            "{} list is deleted, with its saved ads.",
+            "{} lists are deleted, with their saved ads.",
+        ),
         "link": plural(
             counts["link"],
             "{} secret link to a report stops working for good.",
@@ -125,6 +220,11 @@ def _describe_losses(lost: Counter[str]) -> list[str]:
             "{} domain loses the name or the pinned offers that it has in reports.",
             "{} domains lose the names or the pinned offers that they have in reports.",
         ),
+        "saved ad": plural(
+            counts["saved ad"],
+            "{} saved ad is lost, with its note.",
+            "{} saved ads are lost, with their notes.",
+        ),
         "spreadsheet": plural(
             counts["spreadsheet"],
             "{} secret address for a spreadsheet stops working.",
@@ -134,6 +234,17 @@ def _describe_losses(lost: Counter[str]) -> list[str]:
             counts["subscription"],
             "{} subscription to the list ends.",
             "{} subscriptions to the list end.",
+        ),
+        "subscription of account": plural(
+            counts["subscription of account"],
+            "{} subscription to news ends.",
+            "{} subscriptions to news end.",
+        ),
+        "attached alert": _describe_detached(counts["attached alert"]),
+        "verdict": plural(
+            counts["verdict"],
+            "{} verdict of the team gives way to one that the list’s owner gave as an operator.",
+            "{} verdicts of the team give way to those that the list’s owner gave as an operator.",
         ),
         "follower": plural(
             counts["follower"],
@@ -147,3 +258,11 @@ def _describe_losses(lost: Counter[str]) -> list[str]:
         ),
     }
     return [sentence for kind, sentence in sentences.items() if counts[kind]]
+
+
+def _describe_detached(alert_count: int) -> str:
+    return plural(
+        alert_count,
+        "{} brand alert is detached, so the team and its reports lose the findings.",
+        "{} brand alerts are detached, so the team and its reports lose the findings.",
+    )

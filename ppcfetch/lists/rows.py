@@ -7,14 +7,14 @@ of the domain's last complete check; see `lists.summary` for which ads count as 
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import date, datetime
+from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
-from ppcfetch.catalogue.extent import EXTENT_COLUMNS, Extent, extents_of
+from ppcfetch.catalogue.extent import EXTENT_COLUMNS, JOIN_COUNT_SQL, Extent, extents_of
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -29,12 +29,12 @@ from ppcfetch.lists.summary import (
     summarise,
 )
 from ppcfetch.news.grouping.ranking import WARNING_VERDICT
-from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.verdicts.rule import Verdict, effective_verdict
 from ppcfetch.verdicts.store import viewer_verdicts_sql
 
 MAX_NAMES = 20
 """A row names at most this many unreviewed advertisers."""
+_COUNTRY_BATCH_SIZE = 500
 
 # `running` is the domain's unfinished check, if any. `is_asking` is false while it runs, true if it
 # has stopped and awaits a user's agreement, and NULL if there is none.
@@ -42,8 +42,7 @@ FROM_LIST_DOMAINS_SQL = f"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
 {JOIN_SUMMARY_SQL}
-LEFT JOIN (SELECT domain, running_ads FROM domain_activity) counted
-    ON counted.domain = listed.domain
+{JOIN_COUNT_SQL}
 LEFT JOIN (
     SELECT domain, false AS is_asking FROM fetches WHERE state = 'active'
     UNION ALL SELECT domain, true FROM stopped_checks
@@ -52,7 +51,7 @@ LEFT JOIN (
 # `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
 # `has_failed` looks only at the latest check, so a newer running or complete check resets it.
 ROW_STATE_COLUMNS = f"""
-listed.domain, listed.is_rival, counted.running_ads,
+listed.domain, listed.is_rival,
 domains.checked_at, domains.attempted_at, domains.ads, {LACKS_SUMMARY_SQL} AS is_missing,
 running.is_asking IS false AS is_running, running.is_asking IS true AS is_asking,
 domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
@@ -89,16 +88,12 @@ SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids 
 """)
 
 _SELECT_COUNTRIES = text("""
-SELECT given.domain, known.countries
+SELECT given.domain, array_agg(DISTINCT country ORDER BY country)
 FROM unnest(CAST(:domains AS text[])) AS given (domain)
 CROSS JOIN LATERAL (
-    SELECT array_agg(DISTINCT country ORDER BY country) AS countries
-    FROM (
-        SELECT DISTINCT countries FROM ad_content
-        WHERE domain = given.domain AND countries IS NOT NULL
-    ) sets, unnest(sets.countries) AS country
-) known
-WHERE known.countries IS NOT NULL
+    SELECT DISTINCT countries FROM ad_content WHERE domain = given.domain AND countries IS NOT NULL
+) sets, unnest(sets.countries) AS country
+GROUP BY given.domain
 """)
 
 _SELECT_BY_COUNTRY = text("""
@@ -144,7 +139,7 @@ class LargestAdvertiser:
     verdict: Verdict | None
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)  # Not frozen, which would make 10,000 rows several times slower to build.
 class ListedDomain:
     """One domain's row in a list's table. Its numbers are None until a check has completed."""
 
@@ -183,8 +178,6 @@ class ListedDomain:
     is_rival: bool = False
     largest: LargestAdvertiser | None = None
     """The advertiser with the most active ads, if it differs from `advertiser_id`."""
-    taken_down_on: date | None = None
-    """The day its ads vanished from the archive, unless they are back. Set by `with_takedowns`."""
     running_ads: int | None = None
     """The number of ads shown within 3 days of the check. It is unrelated to `is_running`."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
@@ -281,7 +274,7 @@ def _build_rows(
         for domain, summary in summaries.items()
         for advertiser_id in _unreviewed_ids(summary, verdicts[domain])[:MAX_NAMES]
     ]
-    names = {row.advertiser_id: row.name for row in connection.execute(_SELECT_NAMES, {"ids": ids})}
+    names: dict[str, str | None] = dict(connection.execute(_SELECT_NAMES, {"ids": ids}).all())
     extents = extents_of(connection, db_rows)
     return [
         _checked_row(
@@ -312,24 +305,22 @@ def domains_shown_in(connection: Connection, list_id: int, country: str) -> froz
     return frozenset(connection.scalars(_SELECT_BY_COUNTRY, {"list": list_id, "country": country}))
 
 
+def read_countries(
+    connection: Connection, rows: Sequence[ListedDomain]
+) -> Mapping[str, Sequence[str]]:
+    """Return the countries where each row's ads were shown, as far as that was looked up."""
+    names = [row.domain.name for row in rows if row.ads]
+    countries: dict[str, Sequence[str]] = {}
+    for start in range(0, len(names), _COUNTRY_BATCH_SIZE):
+        batch = {"domains": names[start : start + _COUNTRY_BATCH_SIZE]}
+        countries.update(dict(connection.execute(_SELECT_COUNTRIES, batch).all()))
+    return countries
+
+
 def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
-    """Return the rows with the countries where ads were shown, as far as that was looked up."""
-    params = {"domains": [row.domain.name for row in rows if row.ads]}
-    countries: Mapping[str, Sequence[str]] = {
-        row.domain: row.countries for row in connection.execute(_SELECT_COUNTRIES, params)
-    }
+    """Return the rows with the result of `read_countries`."""
+    countries = read_countries(connection, rows)
     return [replace(row, countries=countries.get(row.domain.name, ())) for row in rows]
-
-
-def with_takedowns(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
-    """Return the rows with the day of their takedown, if their ads are not back."""
-    days = {
-        event.domain: event.day
-        for event in read_takedowns(connection, (row.domain for row in rows))
-    }
-    return [
-        replace(row, taken_down_on=days[row.domain]) if row.domain in days else row for row in rows
-    ]
 
 
 def with_unique_names(

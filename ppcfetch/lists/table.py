@@ -69,7 +69,8 @@ WITH reviews AS (
     ) seen
     GROUP BY domain
 ), table_rows AS MATERIALIZED (
-    SELECT {ROW_STATE_COLUMNS}, active, new, first_shown, last_shown, domains.total_lower,
+    SELECT {ROW_STATE_COLUMNS}, running_ads, active, new, first_shown, last_shown,
+        domains.total_lower,
         {IS_LOWER_BOUND_SQL} AS is_lower_bound, {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
         -- Active advertisers are proven own accounts (`namesakes`) or third parties (`strangers`).
         others && strangers OR others && namesakes AS is_warning,

@@ -5,10 +5,14 @@ member can set that flag, so that no outsider can choose whose verdicts on adver
 user. A disabled account's brand alerts no longer search, so `attached_alerts` detaches them.
 """
 
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+
 from sqlalchemy import Connection, text
 
 from ppcfetch.followed import editable_lists_sql, visible_lists_sql
-from ppcfetch.verdicts.team import is_in_team
+from ppcfetch.verdicts.store import copy_team_verdicts
+from ppcfetch.verdicts.team import is_in_team, is_team_domain
 
 _IS_MEMBER = text(f"SELECT {is_in_team(':user')}")
 
@@ -70,10 +74,69 @@ WHERE brand_alerts.id = alert_id AND (user_id, list_id) IN (SELECT user_id, list
 
 _SELECT_MEMBERS = text("SELECT id FROM users WHERE operator OR colleague")
 
+# One row per member and domain in the member's own lists, on which the team's verdicts apply.
+_SELECT_SHARED_DOMAINS = text(f"""
+SELECT DISTINCT user_id, domain FROM lists JOIN list_domains ON list_id = lists.id
+WHERE {is_in_team("lists.user_id")} AND domain IN (
+    SELECT domain FROM list_domains JOIN lists ON lists.id = list_id
+    WHERE for_team AND list_id = coalesce(CAST(:list AS bigint), list_id)  -- NULL matches all.
+)
+""")
+
+# Those of the given pairs that are still in a list of the user, but without the team's verdicts.
+_SELECT_UNSHARED_DOMAINS = text(f"""
+SELECT owner_id, listed
+FROM unnest(CAST(:users AS bigint[]), CAST(:domains AS text[])) AS pairs (owner_id, listed)
+WHERE NOT ({is_in_team("owner_id")} AND {is_team_domain("listed")}) AND EXISTS (
+    SELECT FROM lists JOIN list_domains ON list_id = lists.id
+    WHERE user_id = owner_id AND domain = listed
+)
+""")
+
+# The disabled members whose webhook gets a team list's news, unless somebody has replaced it.
+_SELECT_STOPPED_WEBHOOK_AUTHORS = text(f"""
+SELECT DISTINCT email FROM subscriptions stopped JOIN users author ON author.id = stopped.user_id
+WHERE list_id = :list AND channel = 'webhook' AND next_at IS NOT NULL
+    AND disabled_at IS NOT NULL AND (operator OR colleague)
+    AND list_id IN (SELECT id FROM ({editable_lists_sql(":user")}) edited WHERE for_team)
+    AND NOT EXISTS (
+        SELECT FROM subscriptions other JOIN users ON users.id = other.user_id
+        WHERE list_id = :list AND channel = 'webhook' AND users.disabled_at IS NULL
+            AND (other.chosen_at > author.disabled_at OR other.address = stopped.address)
+    )
+ORDER BY email
+""")
+
+
+def read_stopped_webhook_authors(
+    connection: Connection, list_id: int, user_id: int
+) -> Sequence[str]:
+    """Return the addresses of disabled members whose webhooks miss a list's news. For its team."""
+    parameters = {"list": list_id, "user": user_id}
+    return connection.scalars(_SELECT_STOPPED_WEBHOOK_AUTHORS, parameters).all()
+
 
 def is_member(connection: Connection, user_id: int, *, lock: bool = False) -> bool:
     """Return whether a user is in the team. With `lock`, that cannot change until the commit."""
     return bool(connection.scalar(_LOCK_MEMBER if lock else _IS_MEMBER, {"user": user_id}))
+
+
+@contextmanager
+def keeping_team_verdicts(connection: Connection, list_id: int | None = None) -> Iterator[None]:
+    """Let the owners of lists keep the team's verdicts that the block's change takes from them.
+
+    The team's verdicts apply only to members, and only on the domains of the team's lists. Without
+    a copy, closing a list would turn a client's own account back into a stranger, even in reports
+    that were sent. Pass `list_id` if the block changes only that list.
+    """
+    shared = connection.execute(_SELECT_SHARED_DOMAINS, {"list": list_id}).all()
+    yield
+    if shared:
+        users, domains = map(list, zip(*shared, strict=True))
+        unshared = connection.execute(
+            _SELECT_UNSHARED_DOMAINS, {"users": users, "domains": domains}
+        )
+        copy_team_verdicts(connection, [(user_id, domain) for user_id, domain in unshared])
 
 
 def hand_over_team_lists(connection: Connection, user_id: int) -> None:

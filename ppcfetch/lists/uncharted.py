@@ -9,8 +9,8 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.checks.billing.allowance import PAYER_LIMITS
 from ppcfetch.checks.lifecycle.check import CheckState
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
 

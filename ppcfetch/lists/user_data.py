@@ -11,7 +11,9 @@ OWN_DATA = {
             SELECT domain FROM list_domains WHERE list_id = lists.id ORDER BY domain
         ) AS domains, ARRAY(
             SELECT domain FROM list_domains WHERE list_id = lists.id AND is_rival ORDER BY domain
-        ) AS rivals
+        ) AS rivals, ARRAY(
+            SELECT domain FROM removed_list_domains WHERE list_id = lists.id ORDER BY domain
+        ) AS removed_domains
         FROM lists WHERE user_id = :user ORDER BY id
     """,
     "report_presets": """

@@ -8,7 +8,7 @@ interactive pool, and a matching bulk job is *promoted* to that pool.
 from sqlalchemy import Connection, Engine
 from sqlalchemy import text as sql
 
-from ppcfetch.checks.lifecycle.postgres.budget import require_allowance
+from ppcfetch.checks.billing.user_limits import require_allowance
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors

@@ -119,6 +119,8 @@ class Event:
     volume_change: VolumeChange | None = None
     is_explained: bool = False
     """Whether a volume change implies this: an ending in a stop, or a new phrase in a launch."""
+    is_uncertain: bool = False
+    """Whether a notification has deferred this copy change, and it is still not confirmed."""
     # For display. `with_details` loads these four fields for volume changes.
     shared_words: str = ""
     """The text that most ads of a launch have in common."""
@@ -196,6 +198,11 @@ class Event:
     def is_single_day(self) -> bool:
         """Whether it is about words that only one ad showed, and only on one day."""
         return self.copy_change is not None and self.copy_change.is_single_day
+
+    @property
+    def is_hidden(self) -> bool:
+        """Whether it gets no row of its own. It may still be listed beneath a volume change."""
+        return self.is_explained or self.is_uncertain
 
     @property
     def has_current_ad(self) -> bool:

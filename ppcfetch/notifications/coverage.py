@@ -5,12 +5,17 @@ example is "Not checked since 3 May: Oak; Elm."
 """
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, tzinfo
+from zoneinfo import ZoneInfo
 
+from ppcfetch.catalogue.titles import read_titles
+from ppcfetch.catalogue.withheld_news import describe_withheld_news
+from ppcfetch.days import archive_day
 from ppcfetch.formatting import _, isolate_bidi, number, plural, with_one_full_stop
 from ppcfetch.news.sentences.descriptions import name_day
-from ppcfetch.notifications.frequency import Frequency
+from ppcfetch.notifications.draft import Draft
+from ppcfetch.notifications.frequency import Frequency, is_time_zone
 from ppcfetch.notifications.notice import MAX_NAMES, Notice
 
 _SUBJECTS = {
@@ -39,6 +44,8 @@ class SubscriptionCoverage:
     """When each failing domain's checks began to fail, by name."""
     unread: Sequence[str] = ()
     """The checked domains without news so far, whose ad texts have not all been read yet."""
+    withheld: Sequence[str] = ()
+    """The sentences about domains whose news is withheld, because checks have missed ads."""
     last_checks: Mapping[str, datetime | None] = field(default_factory=dict, hash=False)
     """When each `unchecked` domain was last checked; None if never."""
     checked_with_news: int = 0
@@ -48,7 +55,7 @@ class SubscriptionCoverage:
     @property
     def newly_failing(self) -> Sequence[str]:
         """The domains that began to fail in this period. Only new failures trigger sending."""
-        return [name for name, began in self.failing.items() if self.is_recent(began)]
+        return [name for name, began in self.failing.items() if self.since < began <= self.now]
 
     @property
     def has_checks(self) -> bool:
@@ -65,12 +72,8 @@ class SubscriptionCoverage:
         without_news = self.quiet_domains + self.quiet_advertisers + len(self.unread)
         return without_news + self.checked_with_news
 
-    def is_recent(self, when: datetime) -> bool:
-        """Return whether a time lies between the previous notification and now."""
-        return self.since < when <= self.now
-
     def notes(self) -> tuple[str, ...]:
-        """Return the closing sentences about unchecked, unread and failing domains."""
+        """Return the closing sentences about unchecked, partial, unread and failing domains."""
         return tuple(self._describe_gaps())
 
     def notice(self) -> Notice:
@@ -85,6 +88,7 @@ class SubscriptionCoverage:
     def _describe_gaps(self) -> Iterator[str]:
         if self.unchecked:
             yield with_one_full_stop(self._describe_unchecked())
+        yield from self.withheld
         if self.unread:
             names = _join_names([isolate_bidi(name) for name in self.unread])
             yield with_one_full_stop(
@@ -145,6 +149,45 @@ class SubscriptionCoverage:
 
     def _format_day(self, when: datetime) -> str:
         return name_day(when.astimezone(self.zone).date(), self.now.astimezone(self.zone).date())
+
+
+def read_coverage(draft: Draft) -> SubscriptionCoverage:
+    """Put each of a subscription's domains into one category, so that it is mentioned only once."""
+    subscription, period, followed = draft.subscription, draft.period, draft.followed
+    failing = set(followed.failing_since)
+    with_news = set(draft.reported_domains) - failing
+    late = set(draft.watch_notes.late)  # Another note says why their checks are late.
+    unchecked = set(followed.unchecked) - failing - with_news - late
+    unread = set(followed.unread) - failing - with_news - late
+    not_quiet = failing | with_news | late | unchecked | unread
+
+    titles = read_titles(draft.connection, failing | unchecked | unread)
+    zone = subscription.time_zone
+    only_failures = SubscriptionCoverage(
+        since=period.since,
+        now=period.now,
+        zone=ZoneInfo(zone if is_time_zone(zone) else "UTC"),
+        followed=followed.total,
+        has_advertisers=followed.advertisers > 0,
+        failing={titles[domain]: began for domain, began in followed.failing_since.items()},
+    )
+    if subscription.is_at_once and (draft.items or draft.watch_notes.sentences):
+        return only_failures  # This notification is about the latest checks, not about all domains.
+    busy_advertisers = sum(bool(domain.advertiser_id) for domain in not_quiet)
+    quiet_advertisers = followed.advertisers - busy_advertisers
+    with_gap = [domain.name for domain in followed.with_gap]
+    first_day, last_day = archive_day(period.since), archive_day(period.now)
+    return replace(
+        only_failures,
+        withheld=describe_withheld_news(draft.connection, with_gap, first_day, last_day),
+        last_checks={titles[domain]: followed.unchecked[domain] for domain in unchecked},
+        quiet_domains=followed.total - len(not_quiet) - quiet_advertisers,
+        quiet_advertisers=quiet_advertisers,
+        unchecked=sorted(titles[domain] for domain in unchecked),
+        unread=sorted(titles[domain] for domain in unread),
+        checked_with_news=len(with_news.difference(followed.unchecked)),
+        frequency=Frequency.WEEKLY if period.is_test else subscription.choice.frequency,
+    )
 
 
 def _join_names(names: Sequence[str]) -> str:

@@ -62,9 +62,7 @@ def read_deferred_events(connection: Connection, subscription_id: int, viewer: i
     }
     events = read_events_by_id(connection, is_unread, viewer) if is_unread else []
     return [
-        # `is_explained` keeps an event that is still uncertain from being reported by itself.
-        replace(event, is_explained=True) if is_unread[event.id] or event.is_single_day else event
-        for event in events
+        replace(event, is_uncertain=is_unread[event.id] or event.is_single_day) for event in events
     ]
 
 
@@ -114,10 +112,10 @@ def _is_large_arrival(event: Event) -> bool:
 
 
 def _may_be_reported_later(event: Event) -> bool:
-    """Return whether the event is new text seen on one day, or is implied by a volume change."""
+    """Return whether the event is new text seen on one day, or has no row of its own yet."""
     if event.is_single_day:
         return not event.away_since
-    return event.is_explained
+    return event.is_hidden
 
 
 def store_deferred_events(connection: Connection, subscription_id: int, ids: Sequence[int]) -> None:

@@ -15,15 +15,14 @@ from functools import partial
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.accounts.mail_blame import is_recipients_fault
-from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow, NotYet
+from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow
 from ppcfetch.formatting import _, format_moment
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.notifications.chat import service_of
 from ppcfetch.notifications.deferred_events import store_deferred_events
-from ppcfetch.notifications.draft import prepare_notification
 from ppcfetch.notifications.notice import Notice
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import (
     Channel,
     Subscription,
@@ -143,17 +142,12 @@ def send_notification(
     task = run.lease.job.task
     with translate_db_errors(), database.connect() as connection:
         subscription = read_subscription(connection, task["subscription"])
-        if is_closed_after_restore(connection):  # The backup may contain this job.
-            raise NotYet(
-                "notifications wait until an operator has reviewed the restored site",
-                retry_after=FIRST_RETRY_DELAY,
-            )
     if subscription is None or (subscription.next_at is None and not task["test"]):
         steps.save(run, {}, ended=True)
         return
     if "notice" not in run.lease.job.checkpoint:  # A retry reuses the saved content.
-        prepared, deferred = prepare_notification(database, subscription, is_test=task["test"])
-        notice, until, position = prepared
+        prepared = prepare_notification(database, subscription, is_test=task["test"])
+        notice, until, position, deferred = prepared
         if notice is None:
             record = partial(
                 _record_reported, subscription.id, until, position, sent=False, deferred=deferred

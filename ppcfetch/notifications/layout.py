@@ -1,6 +1,6 @@
 """Arrange ranked events as a notification: its subject, opening sentence, links and sections.
 
-`prepare_notification` uses `select_items`, `with_item_text` and `lay_out`, in that order. The
+`write_news_notice` uses `select_items`, `with_item_text` and `lay_out`, in that order. The
 *lead* is the item that the notification opens with. An event is an *update* unless it is minor or
 *routine* (merely new ads). It may carry a copy change, a volume change such as a launch, or a use
 of the user's brand (`event.finding`).
@@ -15,11 +15,9 @@ from datetime import datetime
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.brand_alerts.findings import Review
 from ppcfetch.brand_alerts.news import BrandNews
-from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import DiffSegment, diff_words, landing_page
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import (
     _,
@@ -90,20 +88,6 @@ class NotificationItem:
         if self.is_introduction and not is_warning(self.event):
             return _("Who pays for ads to these sites, for you to review")
         return _("New ads") if is_routine(self.event) else ""
-
-
-def introduction_event(domain: DomainName, advertiser: PayingAdvertiser, now: datetime) -> Event:
-    """Return a synthetic "became active" event that introduces an existing advertiser."""
-    return Event(
-        Kind.ADVERTISER_ACTIVE,
-        domain,
-        archive_day(advertiser.first_shown or now),
-        now,
-        advertiser_id=advertiser.advertiser_id,
-        ads=advertiser.figures.active,
-        verdict=advertiser.verdict,
-        advertiser=advertiser.label,
-    )
 
 
 def with_item_text(item: NotificationItem, now: datetime) -> NotificationItem:

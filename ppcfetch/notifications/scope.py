@@ -12,9 +12,6 @@ COVERED_DOMAINS = followed_domains_sql("subscriptions.user_id", "subscriptions.l
 IS_NEWLY_COVERED = "greatest(wanted.since, subscriptions.chosen_at) >= subscriptions.told_until"
 """Whether `wanted` (from `COVERED_DOMAINS`) joined the subscription since the last notification."""
 
-HAS_EVENTS = "EXISTS (SELECT FROM events WHERE domain = domains.domain AND position > {after})"
-"""Whether a row of `domains` has events, reportable or not, after the position `after`."""
-
 
 def covers_brand(domain: str) -> str:
     """Return the condition that a subscription includes its owner's alert for a domain."""

@@ -19,11 +19,12 @@ from ppcfetch.followed import WANTED_DOMAINS_SQL, visible_lists_sql
 from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
+from ppcfetch.notifications.chat import Service, service_of
 from ppcfetch.notifications.due import queue_notification
 from ppcfetch.notifications.due_facts import read_due_facts
 from ppcfetch.notifications.frequency import Frequency, is_time_zone, next_time
 from ppcfetch.notifications.scope import COVERED_DOMAINS, covers_brand
-from ppcfetch.notifications.webhook import Network, Webhook, is_webhook, new_secret
+from ppcfetch.notifications.webhook import Network, Webhook, is_webhook, needs_secret, new_secret
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
@@ -91,6 +92,26 @@ class Subscription:
     """The serial number of the last event reported."""
     mail_failing_since: datetime | None = None
     """When the site's mail server first failed to accept the pending notification."""
+
+    @property
+    def is_at_once(self) -> bool:
+        """Whether news is sent soon after a check has found it."""
+        return self.choice.frequency is Frequency.AT_ONCE
+
+    @property
+    def is_json_webhook(self) -> bool:
+        """Whether the receiver is a program that takes structured data, not a mailbox or chat."""
+        return self.channel is Channel.WEBHOOK and service_of(self.address) is Service.OTHER
+
+    @property
+    def is_digest(self) -> bool:
+        """Whether people read the notifications, daily or weekly."""
+        return not (self.is_at_once or self.is_json_webhook)
+
+    @property
+    def may_reach_client(self) -> bool:
+        """Whether this is a webhook for one list, which may be a channel that the client reads."""
+        return self.channel is Channel.WEBHOOK and self.choice.list_id is not None
 
 
 # One row per subscription that matches the WHERE placeholder. A disabled user's subscriptions
@@ -170,6 +191,13 @@ UPDATE subscriptions SET list_id = :list_id, rhythm = :rhythm, weekday = :weekda
     chosen_at = CASE WHEN list_id IS DISTINCT FROM :list_id THEN now() ELSE chosen_at END
 WHERE id = :id AND user_id = :user RETURNING id
 """)
+# The position in the news stays, so the new address gets what the old one has missed.
+_SET_WEBHOOK = text("""
+UPDATE subscriptions SET address = :address, secret = coalesce(:secret, secret), problem = NULL,
+    -- A pause that a failed delivery has caused ends, but one that the user has chosen stays.
+    next_at = CASE WHEN problem IS NOT NULL THEN coalesce(next_at, :next) ELSE next_at END
+WHERE id = :id AND user_id = :user
+""")
 _SET_NEXT_TIME = text("""
 UPDATE subscriptions SET next_at = :next,
     problem = CASE WHEN CAST(:next AS timestamptz) IS NULL THEN problem END
@@ -206,8 +234,8 @@ class Subscriptions:
     ) -> None:
         """Set up the store. `window` is how many jobs per pool the queue keeps ready to run.
 
-        `networks` are the private networks that webhooks may reach. Unless it is None, `add`
-        rejects URLs that would certainly be refused.
+        `networks` are the private networks that webhooks may reach. Unless it is None, URLs that
+        would certainly be refused are rejected.
         """
         self._networks = networks
         self._engine = engine
@@ -250,16 +278,8 @@ class Subscriptions:
 
         Raises: NotAllowedNow with the reason.
         """
-        if webhook is not None and not is_webhook(webhook):
-            raise NotAllowedNow(_("A webhook URL must look like https://chat.example/hook."))
-        networks = self._networks
-        if webhook and networks is not None and Webhook(webhook, "", networks).is_certainly_refused:
-            raise NotAllowedNow(
-                _(
-                    "Notifications go only to public https:// addresses. An operator can allow"
-                    " others with PPCFETCH_WEBHOOK_NETWORKS."
-                )
-            )
+        if webhook is not None:
+            self._require_valid_webhook(webhook)
         secret = None if webhook is None else new_secret()
         with translate_db_errors(), self._engine.begin() as connection:
             lock_user_limits(connection, user)
@@ -288,17 +308,36 @@ class Subscriptions:
         else:
             self.add(user, choice)
 
-    def change(self, user: int, subscription_id: int, choice: SubscriptionOptions) -> None:
-        """Change what is sent, and when. Raises: NotAllowedNow with the reason."""
+    def change(
+        self, user: int, subscription_id: int, choice: SubscriptionOptions, webhook: str = ""
+    ) -> str | None:
+        """Change what is sent and when, and give a webhook a new URL unless `webhook` is empty.
+
+        The signing secret stays, unless a chat's URL is replaced by one that needs a secret, which
+        the user has never seen. A new secret is then returned.
+        Raises: NotAllowedNow with the reason.
+        """
+        if webhook:
+            self._require_valid_webhook(webhook)
         with translate_db_errors(), self._engine.begin() as connection:
             lock_user_limits(connection, user)
             parameters = {**self._parameters(connection, user, choice), "id": subscription_id}
-            parameters["address"] = connection.scalar(_SELECT_ADDRESS, parameters)
+            old_address = connection.scalar(_SELECT_ADDRESS, parameters)
+            _require_found(old_address)
+            if webhook and not old_address:
+                raise NotAllowedNow(_("A subscription by e-mail has no webhook URL."))
+            parameters["address"] = webhook or old_address
             # Duplicates that are already stored can still be edited.
             same_ids = connection.scalars(_SELECT_DUPLICATES, parameters).all()
             if same_ids and subscription_id not in same_ids:
                 raise _already_subscribed()
             _require_found(connection.scalar(_UPDATE_OPTIONS, parameters))
+            if not webhook:
+                return None
+            is_secret_unknown = needs_secret(webhook) and not needs_secret(old_address)
+            secret = new_secret() if is_secret_unknown else None
+            connection.execute(_SET_WEBHOOK, parameters | {"secret": secret})
+        return secret
 
     def pause(self, user: int, subscription_id: int) -> None:
         """Pause a subscription. News accumulates, and is sent after it is resumed."""
@@ -346,6 +385,17 @@ class Subscriptions:
         """Pause the subscription that has this unsubscribe token. Raises: NotFound."""
         with translate_db_errors(), self._engine.begin() as connection:
             _require_found(connection.scalar(_STOP_BY_TOKEN, _token_parameters(token)))
+
+    def _require_valid_webhook(self, url: str) -> None:
+        if not is_webhook(url):
+            raise NotAllowedNow(_("A webhook URL must look like https://chat.example/hook."))
+        if self._networks is not None and Webhook(url, "", self._networks).is_certainly_refused:
+            raise NotAllowedNow(
+                _(
+                    "Notifications go only to public https:// addresses. An operator can allow"
+                    " others with PPCFETCH_WEBHOOK_NETWORKS."
+                )
+            )
 
     def _require_owned(self, user: int, subscription_id: int) -> Subscription:
         subscription = next((sub for sub in self.of(user) if sub.id == subscription_id), None)

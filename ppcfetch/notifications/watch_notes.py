@@ -53,7 +53,9 @@ class WatchNotes:
     """Whether a watch is overdue, rather than merely moved to a longer interval."""
 
 
-def read_watch_notes(connection: Connection, subscription_id: int, user_id: int) -> WatchNotes:
+def read_watch_notes(
+    connection: Connection, subscription_id: int, user_id: int, *, names_operators: bool = True
+) -> WatchNotes:
     """Return the sentences for a subscription's next notification, the most serious first."""
     rows = connection.execute(_SELECT_UNREPORTED, {"id": subscription_id}).all()
     if not rows:
@@ -81,7 +83,9 @@ def read_watch_notes(connection: Connection, subscription_id: int, user_id: int)
     late |= {notice.domain: notice for notice in by_kind[WatchConcern.STOPPED]}
     resumed = by_kind[WatchConcern.RESUMED]
     is_covered = partial(_is_covered, connection, subscription_id)
-    delays = explain_late(connection, user_id, [*late.values(), *resumed], is_covered)
+    delays = explain_late(
+        connection, user_id, [*late.values(), *resumed], is_covered, names_operators=names_operators
+    )
     sentences = []
     for delay in delays:
         titles = ", ".join(map(isolate_bidi, delay.titles.values()))

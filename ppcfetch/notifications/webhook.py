@@ -99,6 +99,11 @@ def new_secret() -> str:
     return SECRET_PREFIX + b64encode(secrets.token_bytes(SECRET_BYTES)).decode()
 
 
+def needs_secret(url: str) -> bool:
+    """Return whether a receiver may verify signatures. No chat does, but a Teams workflow might."""
+    return service_of(url) in {Service.OTHER, Service.TEAMS}
+
+
 def is_webhook(url: str) -> bool:
     """Return whether `url` is a well-formed HTTP or HTTPS URL of acceptable length."""
     try:
@@ -206,7 +211,8 @@ def _raise_for_status(url: str, response: http.Response) -> None:
         return
     if HTTPStatus.MULTIPLE_CHOICES <= status < HTTPStatus.BAD_REQUEST:
         raise MessageRefused(
-            f"{host} redirects to another address (status {status}); enter that one instead"
+            f"{host} redirects to another address (status {status}); enter the receiver's final"
+            " address, and make sure that it needs no sign-in"
         )
     problem = f"{host} answered with status {status}"
     if reason := _redact(_error_text(response.body), url):

@@ -7,6 +7,7 @@ to `MAX_NAMES` entries: 13 new *wordings* (distinct ad texts) give ten `new_word
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import Connection
@@ -26,9 +27,10 @@ from ppcfetch.news.queries.selection import with_details
 from ppcfetch.news.sentences.descriptions import describe, quote
 from ppcfetch.news.sentences.volume_changes import volume_change_data
 from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind
-from ppcfetch.notifications.layout import introduction_event
-from ppcfetch.notifications.notice import MAX_NAMES
-from ppcfetch.watches.domain_status import DomainStatus
+from ppcfetch.notifications.draft import Draft
+from ppcfetch.notifications.introductions import introduction_event
+from ppcfetch.notifications.notice import MAX_DOMAINS, MAX_FINDINGS, MAX_NAMES, Notice
+from ppcfetch.watches.domain_status import DomainStatus, read_domain_statuses
 
 _WORDINGS_FIELD = "new_wordings"
 _CUSTOM_FIELDS = frozenset(
@@ -36,6 +38,35 @@ _CUSTOM_FIELDS = frozenset(
 )
 """The fields that `_domain_data` builds. Other event fields are arrays of `_event_data` objects."""
 _ADVERTISER_KINDS = frozenset({Kind.ADVERTISER_ACTIVE, Kind.ADVERTISER_QUIET})
+
+
+def with_webhook_data(draft: Draft, notice: Notice) -> Notice:
+    """Add the structured data to a notice, with counts of what exceeds the limits."""
+    connection, subscription, period = draft.connection, draft.subscription, draft.period
+    failing_since = draft.followed.failing_since.items()
+    newly_failing = [
+        domain for domain, began in failing_since if period.since < began <= period.now
+    ]
+    domains = list(dict.fromkeys([*draft.reported_domains, *newly_failing]))
+    statuses = read_domain_statuses(connection, domains[:MAX_DOMAINS], period.since)
+    members = (event for item in draft.items for event in item.event.members)
+    findings = [event.finding for event in members if isinstance(event.finding, BrandNews)]
+    omitted = {"domains": len(domains[MAX_DOMAINS:]), "findings": len(findings[MAX_FINDINGS:])}
+    more_data = {**omitted, "api_url": f"/api/v1/news?{draft.query_string}"}
+    subscribed_list = {"id": subscription.choice.list_id, "name": subscription.list_name}
+    return replace(
+        notice,
+        data=read_domains_data(
+            connection,
+            statuses,
+            draft.news.events,
+            subscription.user_id,
+            standing=draft.third_parties,
+        ),
+        findings=tuple(map(_finding_data, findings[:MAX_FINDINGS])),
+        more_data=more_data if any(omitted.values()) else {},
+        subscribed_list=subscribed_list if subscription.list_name else {},
+    )
 
 
 def read_domains_data(
@@ -192,7 +223,7 @@ def _replaced_text(event: Event) -> str | None:
     return event.old_phrase or quote(event.old) or None
 
 
-def finding_data(news: BrandNews) -> Mapping[str, Any]:
+def _finding_data(news: BrandNews) -> Mapping[str, Any]:
     """Return the JSON object for an advertiser or domain that a brand alert has found."""
     advertiser = news.target.advertiser_id
     return {

@@ -10,6 +10,7 @@ import structlog
 from sqlalchemy import Engine, text
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.facts import upsert_fact_sql
 
 _TOLERANCE = timedelta(minutes=5)
 
@@ -22,10 +23,7 @@ SELECT greatest(
 ) - clock_timestamp()
 """)
 
-_RECORD_CURRENT_TIME = text("""
-INSERT INTO facts (name, value) VALUES ('clock', CAST(now() AS text))
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
+_RECORD_CURRENT_TIME = text(upsert_fact_sql("'clock'", "CAST(now() AS text)"))
 
 # Times of past events are capped at now, and deadlines move back by the size of the jump, `:jump`.
 # Some caps use CASE instead of `least`, which would turn a null into the current time.
@@ -61,6 +59,7 @@ _CORRECTIONS = (
     "UPDATE suggestion_requests SET asked_at = now() WHERE asked_at > now()",
     "UPDATE domains SET continued_at = now() WHERE continued_at > now()",
     "UPDATE domains SET gap_after = now() WHERE gap_after > now()",
+    "UPDATE domains SET may_be_cut_since = now() WHERE may_be_cut_since > now()",
     "UPDATE domains SET partly_read_at = now() WHERE partly_read_at > now()",
     "DELETE FROM standstills WHERE ended_at > now()",
     "UPDATE suggestions SET read_at = now() WHERE read_at > now()",

@@ -16,8 +16,9 @@ from ppcfetch.ad_content.model import install_command, ocr_install_advice
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.egress import EgressStatus
 from ppcfetch.archive.postgres.failing_hosts import FailingHost
-from ppcfetch.catalogue.backlog import Transcriber
+from ppcfetch.catalogue.transcriber import Transcriber
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
+from ppcfetch.checks.lifecycle.postgres.auto_pause import AUTO_PAUSED_BY
 from ppcfetch.formatting import duration
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.dead_groups import DeadGroup
@@ -95,6 +96,8 @@ def _diagnose_pool(status: PoolState, timeout: timedelta) -> Diagnosis:
     counts = f"workers: {status.workers}, jobs due: {status.due:,}, running: {status.running:,}"
     if status.pause is not None:
         summary = f"{_describe_pause(status.pause)}; {counts}"
+        if status.pause.by == AUTO_PAUSED_BY:
+            return warn(topic, summary, "nothing: it resumes when you open the site")
         return warn(topic, summary, f"to resume it: ppcfetch resume {pool}")
     condition = condition_of(status, timeout)
     if condition is PoolCondition.STOPPED:

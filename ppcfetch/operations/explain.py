@@ -23,7 +23,8 @@ from ppcfetch.archive.pace import Pace, RequestKind, read_pace, read_pace_limits
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.checks.lifecycle.postgres.auto_pause import AUTO_PAUSED_BY, read_any_pause
 from ppcfetch.checks.lifecycle.postgres.shared_checks import STOPPED_BY_USER
-from ppcfetch.checks.permits.forecast import Forecast, Upcoming, read_forecast, read_upcoming
+from ppcfetch.checks.permits.forecast import Forecast, read_forecast
+from ppcfetch.checks.permits.upcoming import Upcoming, read_upcoming
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable, WaitReason
 from ppcfetch.formatting import duration
@@ -318,6 +319,12 @@ def _with_forecast(engine: Engine, explanation: Explanation) -> Explanation:
         forecast = read_forecast(connection, explanation.job.id)
         upcoming = read_upcoming(connection)
     why = list(explanation.why)
+    if forecast and forecast.pause:
+        wait = (
+            f"it waits for the provider's limit of {forecast.hourly_limit:,} searches an hour,"
+            f" and continues by itself in about {duration(forecast.next)}"
+        )
+        return replace(explanation, why=(wait, *why), forecast=forecast, upcoming=upcoming)
     if forecast:
         when = f"its own is in about {duration(forecast.next)}"
         why.append(f"requests before its next one: {forecast.ahead:,}; {when}")

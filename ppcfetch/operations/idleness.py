@@ -65,7 +65,10 @@ SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger
     EXISTS (SELECT FROM jobs WHERE state = 'dead') AS jobs_die,
     EXISTS (SELECT FROM account_mail WHERE error IS NOT NULL)
         OR EXISTS (SELECT FROM subscriptions WHERE mail_failing_since IS NOT NULL) AS mail_fails,
-    EXISTS (SELECT FROM facts WHERE name = 'last backup') AS backup_fails,
+    EXISTS (
+        SELECT FROM facts
+        WHERE name IN ('last backup', 'failed backup') OR (name = 'kind of ads' AND value = 'real')
+    ) AS backup_fails,
     EXISTS (SELECT FROM facts WHERE name = 'restore notice') AS closed_after_restore,
     EXISTS ({MARKED_OTHER}) OR EXISTS (SELECT FROM saved_ads)
         OR EXISTS (SELECT FROM brand_findings WHERE review = 'other') AS evidence_large,

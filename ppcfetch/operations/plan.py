@@ -3,7 +3,7 @@
 `ppcfetch doctor`, the alarms and the web console share this wording.
 """
 
-from ppcfetch.archive.advice import Advice
+from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.postgres.quota import Quota, QuotaPause
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.operations.servers import Diagnosis, good, warn
@@ -25,6 +25,9 @@ def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
         case QuotaPause.KEY:
             summary = f"{provider} does not accept the key, so checks wait"
             advice = Advice.KEY
+        case QuotaPause.UNREAD if quota.poll_error:
+            summary = f"our {provider} account cannot be read, so checks wait: {quota.poll_error}"
+            advice = advice_for(quota.poll_error) or Advice.UNAVAILABLE
         case QuotaPause.UNREAD:
             summary = f"the account at {provider} has not been read yet, so checks wait"
             advice = "nothing, if this passes within a minute, or else read the workers' logs"

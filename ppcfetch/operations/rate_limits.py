@@ -11,8 +11,9 @@ def describe_rate(limits: PaceLimits, request_kind: RequestKind = RequestKind.SE
     setting = "PPCFETCH_PREVIEWS_PER_SECOND" if request_kind.is_preview else SEARCH_RATE_SETTING
     if not rate:
         return f"{request_kind} are not limited ({setting})"
-    if limits.is_billed and not request_kind.is_preview:
-        setting = f"the provider's hourly limit, or {setting} if that is lower"
     scope = " for each egress" if len(limits.egresses) > 1 else ""
     interval = f", one every {round(1 / rate, 1):g} s" if rate < 1 else ""
-    return f"{request_kind} are limited to {round(rate, 5):g} a second{scope}{interval} ({setting})"
+    limit = f"{round(rate, 5):g} a second{scope}{interval} ({setting})"
+    if limits.is_billed and not request_kind.is_preview:
+        limit += ", and by the provider's hourly limit"
+    return f"{request_kind} are limited to {limit}"

@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from sqlalchemy import Engine, text
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.facts import write_fact
 
 Values = Mapping[str, object]
 """Setting values, keyed by environment variable."""
@@ -18,10 +19,6 @@ _UNUSED_BY_COMMANDS = frozenset({"PPCFETCH_ASK_ABOVE_PAGES"})
 """Not compared for CLI commands: the default depends on the source of ads, which a command need not
 have configured."""
 
-_UPSERT_SETTINGS = text("""
-INSERT INTO facts (name, value) VALUES (:name, :values)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
 
 _SELECT_SETTINGS = text(
     "SELECT name, value FROM facts WHERE starts_with(name, :prefix) ORDER BY name"
@@ -31,9 +28,7 @@ _SELECT_SETTINGS = text(
 def record_shared_settings(engine: Engine, who: str, values: Values) -> None:
     """Record the start-up settings of `who`, the site or a worker. Raises: DatabaseUnavailable."""
     with translate_db_errors(), engine.begin() as connection:
-        connection.execute(
-            _UPSERT_SETTINGS, {"name": f"{_FACT_PREFIX}{who}", "values": json.dumps(dict(values))}
-        )
+        write_fact(connection, _FACT_PREFIX + who, json.dumps(dict(values)))
 
 
 def differing_settings(engine: Engine, ours: Values) -> Iterator[str]:

@@ -11,16 +11,18 @@ from datetime import timedelta
 from sqlalchemy import Engine, text
 
 from ppcfetch.checks.lifecycle.check import Check
+from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
 from ppcfetch.operations.throttling import is_pool_throttled
 from ppcfetch.operations.worker_liveness import Liveness, read_liveness
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
-from ppcfetch.queue.postgres.pauses import PostgresPauses
+from ppcfetch.queue.postgres.pauses import read_pause
 from ppcfetch.watches.watches import Watches
 
 MAX_CHECKS = 50
@@ -175,13 +177,15 @@ def pool_states(
 
     Raises: DatabaseUnavailable.
     """
-    pauses = PostgresPauses(engine)
     with translate_db_errors(), engine.connect() as connection:
         parameters = {"pools": list(map(str, Pool)), "limit": limit}
         rows = connection.execute(_SELECT_POOL_STATES, parameters).mappings().all()
-    states = [
-        PoolState(pool, pauses.pause_of(pool), **row) for pool, row in zip(Pool, rows, strict=True)
-    ]
+        # A closed site's pools count as paused, so that their waiting jobs look like no standstill.
+        pause_of = read_any_pause if is_closed_after_restore(connection) else read_pause
+        states = [
+            PoolState(pool, pause_of(connection, pool), **row)
+            for pool, row in zip(Pool, rows, strict=True)
+        ]
     try:
         return _with_redis_state(engine, inspector, states)
     except StreamUnavailable:

@@ -57,7 +57,6 @@ class FailedMaintenanceTask:
     since: datetime
 
     def __str__(self) -> str:
-        """Describe the failure for operators."""
         since = f"{self.since:%Y-%m-%d %H:%M:%S} UTC"
         label = MAINTENANCE_TASK_LABELS.get(self.chore, self.chore)
         return f"{label} has failed since {since}: {self.error}"

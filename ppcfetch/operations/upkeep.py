@@ -1,74 +1,84 @@
 """Record backup results, and diagnose backups, restores and the site's URL.
 
-`ppcfetch backup` records its result in `facts`, a key-value table. `ppcfetch doctor` and the
-`backup_fails` alarm read it.
+`ppcfetch backup` and `db record-backup` record a backup's result in `facts`, a key-value table.
+`ppcfetch doctor` and the `backup_fails` alarm read it.
 """
 
 from collections.abc import Iterator
-from contextlib import suppress
 from datetime import timedelta
 from urllib.parse import urlsplit
 
-from sqlalchemy import Connection, exc, text
+from sqlalchemy import Connection, text
 
 from ppcfetch.archive.postgres.origin import read_origin
-from ppcfetch.errors import PpcFetchError
 from ppcfetch.formatting import duration, sanitise_text
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
+from ppcfetch.infrastructure.database.facts import (
+    delete_fact,
+    read_fact,
+    upsert_fact_sql,
+    write_fact,
+)
 from ppcfetch.infrastructure.database.restored import read_restore_notice
 from ppcfetch.operations.servers import Diagnosis, good, warn
 
 _MAX_BACKUP_AGE = timedelta(days=2)
 """If the last backup is this old, a nightly run has been missed."""
 
-_RECORD_BACKUP = text("""
-WITH cleared AS (DELETE FROM facts WHERE name = 'failed backup')
-INSERT INTO facts (name, value) VALUES ('last backup', CAST(clock_timestamp() AS text))
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
+_RECORD_BACKUP = text(upsert_fact_sql("'last backup'", "CAST(clock_timestamp() AS text)"))
 _SELECT_BACKUP_AGE = text("""
 SELECT greatest(clock_timestamp() - CAST(value AS timestamptz), '0')
 FROM facts WHERE name = 'last backup'
 """)
-_RECORD_FAILURE = text("""
-INSERT INTO facts (name, value) VALUES ('failed backup', :error)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
+_HAS_OLD_REAL_CHECK = text("""
+SELECT EXISTS (SELECT FROM facts WHERE name = 'kind of ads' AND value = 'real') AND coalesce(
+    (SELECT min(finished_at) FROM fetches WHERE state <> 'active') < now() - CAST(:age AS interval),
+    false
+)
 """)
-_SELECT_FAILURE = text("SELECT value FROM facts WHERE name = 'failed backup'")
 
 
 def record_backup(url: str) -> None:
     """Record that a backup has just been completed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
+        delete_fact(connection, "failed backup")
         connection.execute(_RECORD_BACKUP)
 
 
 def record_failed_backup(url: str, error: str) -> None:
-    """Record why a backup has failed, until one succeeds.
-
-    If the database cannot store the error, the backup is reported as overdue later instead.
-    """
-    with suppress(PpcFetchError, exc.DBAPIError), maintenance_engine(url).begin() as connection:
-        connection.execute(_RECORD_FAILURE, {"error": sanitise_text(error, 200)})
+    """Record why a backup has failed, until one succeeds. Raises: DatabaseUnavailable."""
+    with translate_db_errors(), maintenance_engine(url).begin() as connection:
+        write_fact(connection, "failed backup", sanitise_text(error, 200))
 
 
 def read_backup_problem(connection: Connection, overdue: timedelta) -> str | None:
-    """Describe a failed or overdue backup; None if all is well or no backup has ever succeeded."""
-    age = read_backup_age(connection)
-    if age is None:
+    """Describe a failed backup, or a last good one that is `overdue`; None if there is neither."""
+    age, error = read_backup_age(connection), read_fact(connection, "failed backup")
+    if error is not None:
+        return _describe_problem(f"the latest backup failed ({error})", age)
+    if age is not None and age >= overdue:
+        return _describe_problem("a backup is overdue", age)
+    return None
+
+
+def read_missing_backup(connection: Connection, overdue: timedelta) -> str | None:
+    """Describe a site with real ads that has no backup, `overdue` after its first check."""
+    has_backup = read_backup_age(connection) is not None
+    if has_backup or not connection.scalar(_HAS_OLD_REAL_CHECK, {"age": overdue}):
         return None
-    error = connection.scalar(_SELECT_FAILURE)
-    if error is None and age < overdue:
-        return None
-    problem = "a backup is overdue" if error is None else f"the latest backup failed ({error})"
+    return _describe_problem(f"the site has had real ads for more than {duration(overdue)}", None)
+
+
+def _describe_problem(problem: str, age: timedelta | None) -> str:
+    last = "no backup is on record" if age is None else f"the last good one is {duration(age)} old"
     return (
-        f"{problem}, and the last good one is {duration(age)} old; run `ppcfetch backup`, or set"
+        f"{problem}, and {last}; make a backup as docs/backup.md says, or set"
         " PPCFETCH_BACKUP_DAYS=0 if something else saves PostgreSQL"
     )
 
 
 def read_backup_age(connection: Connection) -> timedelta | None:
-    """Return the time since `ppcfetch backup` last completed; None if it never has."""
+    """Return the time since the last recorded backup; None if there is none."""
     age: timedelta | None = connection.scalar(_SELECT_BACKUP_AGE)
     return age
 
@@ -82,8 +92,8 @@ def read_restore_findings(connection: Connection) -> list[Diagnosis]:
         warnings.append(warn("drill", summary, origin.advice))
     if notice := read_restore_notice(connection):
         summary = " ".join((notice.summary, *notice.effects))
-        advice = " ".join((notice.request, *notice.checklist))
-        warnings.append(warn("restore", summary, f"{advice} Then run: ppcfetch db dismiss-restore"))
+        advice = " ".join((notice.request, *notice.checklist, notice.last_step))
+        warnings.append(warn("restore", summary, advice))
     return warnings
 
 
@@ -99,7 +109,7 @@ def diagnose_upkeep(
     A demo's invented ads need no backup. An `overdue` of zero means that backups are made in
     another way and are not monitored.
     """
-    advice = "schedule `ppcfetch backup` (docs/backup.md), unless something else saves PostgreSQL"
+    advice = "schedule a nightly backup (docs/backup.md), unless something else saves PostgreSQL"
     if not overdue:
         yield good("backup", "not watched, because PPCFETCH_BACKUP_DAYS is 0")
     elif backup_age is not None:

@@ -18,22 +18,17 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.verify import ProbeResult
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.facts import read_fact, upsert_fact_sql
 
-_UPSERT_VERIFICATION = text("""
-INSERT INTO facts (name, value)
-VALUES ('verification', json_build_object(
+_VERIFICATION_SQL = """json_build_object(
     'at', clock_timestamp(), 'checks', CAST(:checks AS integer), 'held', CAST(:held AS integer),
     'broken', CAST(:broken AS text[])
-)::text)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
+)::text"""
+_UPSERT_VERIFICATION = text(upsert_fact_sql("'verification'", _VERIFICATION_SQL))
 
-_SELECT_VERIFICATION = text("SELECT value FROM facts WHERE name = 'verification'")
-
-_RECORD_GOOD_RESPONSE = text("""
-INSERT INTO facts (name, value) VALUES ('archive answered', CAST(clock_timestamp() AS text))
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
+_RECORD_GOOD_RESPONSE = text(
+    upsert_fact_sql("'archive answered'", "CAST(clock_timestamp() AS text)")
+)
 
 _DELETE_VERIFICATION = text("DELETE FROM facts WHERE name IN ('verification', 'archive answered')")
 
@@ -91,7 +86,7 @@ def store_verification(engine: Engine, probes: Sequence[ProbeResult]) -> None:
 
 def last_verification(connection: Connection) -> Verification | None:
     """Return the last result, or None before the first."""
-    value: str | None = connection.scalar(_SELECT_VERIFICATION)
+    value = read_fact(connection, "verification")
     return None if value is None else msgspec.json.decode(value, type=Verification)
 
 

@@ -11,7 +11,13 @@ from datetime import date
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.brand_alerts.findings import FINDINGS, UNCLEARED_SQL, Review, finding_name
+from ppcfetch.brand_alerts.findings import (
+    EDITED_BEFORE_FOUND_SQL,
+    FINDINGS,
+    UNCLEARED_SQL,
+    Review,
+    finding_name,
+)
 from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import archive_day_sql, start_of
@@ -32,15 +38,16 @@ SELECT finding.*, used.* FROM brand_alerts brand
 CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0) finding
 CROSS JOIN LATERAL (
     SELECT count(*) AS ads, count(*) FILTER (WHERE first_shown >= :start) AS new,
-        {archive_day_sql("min(first_shown)")} AS since, bool_or(to_client) AS to_client,
+        {archive_day_sql("min(coalesce(edited_at, first_shown))")} AS since,
+        bool_or(to_client) AS to_client,
         -- One example, as the pair of brand word and quotation.
         (array_agg(
             jsonb_build_array(word, quote) ORDER BY from_picture, first_shown DESC, creative_id
         ))[1] AS said
     FROM brand_ads CROSS JOIN LATERAL (
         SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
-            bool_or(domain = :client) AS to_client
-        FROM ads
+            bool_or(domain = :client) AS to_client, max({EDITED_BEFORE_FOUND_SQL}) AS edited_at
+        FROM ads LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
         WHERE advertiser_id = brand_ads.advertiser_id AND creative_id = brand_ads.creative_id
     ) shown
     WHERE alert_id = brand.id AND advertiser_id = finding.target

@@ -86,7 +86,7 @@ class RivalChange:
     """The topics of all offers that the row reports."""
     under: Sequence["RivalChange"] = ()
     """Nested rows, ticked or not: a launch's first offers and ad messages, or a stop's endings."""
-    reach: float = 0
+    impact: float = 0
     """The size of the change times the fraction of ads affected."""
     event_ids: Sequence[int] = ()
     """The stored events that the row reports."""
@@ -150,7 +150,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
         kinds={kind for kind in Kind if NEWS[kind].is_reported},
         with_volume_changes=with_volume_changes,
         with_payers=with_payers,
-        of_any_reach=not with_feeds,
+        of_any_impact=not with_feeds,
     )
     # If Google removed a rival's ads before the period, say so too: it explains the figures.
     takedowns = [event for event in read_takedowns(connection, rivals) if event.day < period.first]
@@ -438,7 +438,7 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
         former_keys=_keys_of_members(event),
         line=line,
         topics=_topics(event),
-        reach=impact_of(event),
+        impact=impact_of(event),
         is_only_listed=event.is_only_listed,
         phrases={
             dependencies_of(part)[0]: sanitise_text(part.phrases[0].text)

@@ -14,10 +14,12 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.views import StoredAd
+from ppcfetch.catalogue.withheld_news import read_withheld_news
 from ppcfetch.checks.lifecycle.early_count import EarlyCount
 from ppcfetch.checks.lifecycle.postgres.early_counts import read_early_counts
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import isolate_bidi
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS
 from ppcfetch.news.queries.history import is_unfinished
@@ -38,6 +40,13 @@ from ppcfetch.reports.current_offers import Shop, read_shops_of_report
 from ppcfetch.reports.facts import Facts, read_facts, with_newest_ads
 from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.mention_rows import MentionRows, read_mention_rows, with_mentions
+from ppcfetch.reports.redaction import (
+    redact_brand_uses,
+    redact_events,
+    redact_facts,
+    redact_saved_ads,
+    redact_shops,
+)
 from ppcfetch.reports.report import (
     MAX_DETAILED_RIVALS,
     Report,
@@ -45,6 +54,7 @@ from ppcfetch.reports.report import (
     read_base_report,
     read_ticked_ads,
 )
+from ppcfetch.reports.saved_ads import SavedAd
 from ppcfetch.reports.unticked import Unticked, read_repeats
 
 # The events found after a link was created (:listed_by). An event does not count if it replaces an
@@ -66,6 +76,8 @@ class Example:
     ad: StoredAd
     note: str = ""
     change: RivalChange | None = None
+    revealed_rivals: Sequence[str] = ()
+    """The rivals whose advertiser ran the ad. A secret link loses the ad with any of them."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,6 +113,8 @@ class CompetitorReport:
     """Maps the key of each duplicate (same text or picture) of an unticked ad to that ad's key."""
     early_counts: Mapping[DomainName, EarlyCount] = field(default_factory=dict)
     """Provisional ad counts of the partly checked domains, which have no `facts`."""
+    withheld_news: Mapping[str, str] = field(default_factory=dict)
+    """For each rival whose news of the period may be missing, the sentence that says why."""
 
     @property
     def offered_rows(self) -> Sequence[RivalChange]:
@@ -141,7 +155,7 @@ def read_competitor_report(
         with_feeds=options.is_concise,
         with_payers=options.listed_by is None,
         is_over=is_over,
-        filter_events=hidden.filter_events,
+        filter_events=partial(redact_events, hidden),
     )
     all_changes = [options.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]
     left_out = _read_left_out_keys(connection, options, all_changes)
@@ -149,15 +163,17 @@ def read_competitor_report(
     reported = [rival for rival in ticked if rival.listed or rival.more]
     changes = with_mentions(reported, mentions, options.ticked or ())
     # Read the other sections, in which the news that was left out must not reappear.
+    uses = read_brand_uses(connection, options, options.findings)
     saved = read_ticked_ads(connection, options)
-    ads = read_ads_by_key(connection, {ad.key for ad in saved})
+    if options.listed_by:  # In the form, the author decides on those that reveal a hidden domain.
+        uses, saved = redact_brand_uses(hidden, uses), redact_saved_ads(hidden, saved)
     choices = [with_unticked_keys(rival, options.unticked) for rival in all_changes]
     left_out |= keys_of_offers(all_changes, options.unticked)
     featured = _read_ads_of_rows(connection, changes) if options.is_concise else ()
     quotes = {} if options.listed_by else {rival.domain: rival.unticked for rival in mentions}
     unticked = Unticked(left_out, choices, quotes=quotes)
-    facts = hidden.filter_facts(
-        _read_facts(connection, base, unticked, featured=featured, is_over=is_over)
+    facts = redact_facts(
+        hidden, _read_facts(connection, base, unticked, featured=featured, is_over=is_over)
     )
     # The author of a legacy link never saw the offer table, and could not untick its entries.
     shops = () if options.ticked is None else read_shops_of_report(connection, base)
@@ -165,11 +181,11 @@ def read_competitor_report(
         options=options,
         made_at=base.made_at,
         changes=changes,
-        brand_uses=read_brand_uses(connection, options, options.findings),
+        brand_uses=uses,
         compared=_read_comparison(connection, base),
         unchecked=base.unchecked,
         unchecked_names=base.unchecked_names,
-        examples=[Example(ads[ad.key], ad.note) for ad in saved if ad.key in ads],
+        examples=_read_examples(connection, options, saved),
         is_unfinished=is_unfinished(connection, domains),
         choices=choices,
         names=names,
@@ -179,10 +195,42 @@ def read_competitor_report(
         repeats=read_repeats(
             connection, [ad for entry in facts.values() for ad in entry.ads], options.unticked
         ),
-        shops=unticked.shorten_quotes(connection, hidden.filter_shops(shops)),
+        shops=unticked.shorten_quotes(connection, redact_shops(hidden, shops)),
         more_shops=base.listed - len(shops),
         early_counts=early_counts,
+        withheld_news=_describe_withheld_news(connection, options, names),
     )
+
+
+def _read_examples(
+    connection: Connection, options: ReportOptions, saved: Sequence[SavedAd]
+) -> list[Example]:
+    ads = read_ads_by_key(connection, {ad.key for ad in saved})
+    rivals = [rival.name for rival in options.rivals or ()]
+    revealed = HiddenDomains(connection, options).revealed_by(saved, rivals)
+    return [
+        Example(ads[ad.key], ad.note, revealed_rivals=revealed.get(ad.id, ()))
+        for ad in saved
+        if ad.key in ads
+    ]
+
+
+def _describe_withheld_news(
+    connection: Connection, options: ReportOptions, names: Mapping[str, str]
+) -> Mapping[str, str]:
+    """Return a sentence for each rival, so that a stored link can drop it with that rival.
+
+    A legacy link gets none, since its author never saw them.
+    """
+    if options.listed_by:
+        return {}
+    rivals = names.keys() - {options.client.name}
+    groups = read_withheld_news(connection, rivals, options.period.first, options.period.last)
+    return {
+        domain: group.describe(isolate_bidi(names[domain]))
+        for group in groups
+        for domain in group.domains
+    }
 
 
 def _read_early_counts(connection: Connection, base: Report) -> Mapping[DomainName, EarlyCount]:

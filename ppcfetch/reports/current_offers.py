@@ -40,6 +40,8 @@ SELECT domain, {DATES_AS_OF_SQL} AS checked_at,
 FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND {DATES_AS_OF_SQL} >= :start
 """)
 
+MAIN_OFFERS_PER_BENEFIT = 1
+"""A list's table shows this many offers per shop and benefit: the most advertised ones."""
 _MAX_PER_BENEFIT = 3
 """A report shows at most this many offers per shop and benefit, besides pinned ones."""
 _CATALOGUE_THRESHOLD = 10
@@ -98,6 +100,12 @@ class Shop:
     """The total number of offers per benefit, since `offers` may hold only the first few."""
     has_other_offers: bool = False
     """Whether offers are left out because their accounts do not advertise for the owner."""
+
+    @property
+    def main_offers(self) -> Sequence[CurrentOffer]:
+        """The offers that a list's table shows for the shop."""
+        by_benefit = (self.in_most_ads(benefit, MAIN_OFFERS_PER_BENEFIT) for benefit in Benefit)
+        return [entry for shown, _omitted in by_benefit for entry in shown]
 
     def in_most_ads(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
         """Return a benefit's pinned and most advertised offers, and the number omitted."""

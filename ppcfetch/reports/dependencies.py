@@ -4,7 +4,8 @@ A *dependency* is the key of one such fact, stored as text in the report's HTML:
 
 - `oak.example` is valid while that domain has been in the list without a break.
 - `event:12` is valid until that event is withdrawn, or revised to a weaker claim.
-- `use:AR01…` is valid while that advertiser or domain counts as having used the client's brand.
+- `use:AR01…` is valid while that advertiser or domain counts as having used the client's brand,
+  and gives away no rival that has left the list.
 - `mention:oak.example/mention7` is valid while an ad of that rival has the quoted text.
 - `fall:oak.example` is valid until a stop or cutback of that domain proves to be false.
 - `idle:oak.example/2026-09-22/2026-10-01` says that on the second day, no ad had been shown since
@@ -24,7 +25,9 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.reports.brand_use import read_brand_uses
 from ppcfetch.reports.changes import RivalChange
+from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.mention_rows import is_mention, read_mention_rows
+from ppcfetch.reports.redaction import redact_brand_uses
 from ppcfetch.reports.report import ReportOptions, read_report_domains
 
 FALL, IDLE = "fall", "idle"
@@ -63,8 +66,10 @@ def read_invalid_dependencies(
     """Return a link's invalid dependencies. `reported_kinds` is keyed by event ID."""
     domains = read_report_domains(connection, options)
     valid = set(domains)
-    if uses := keys_of_kind("use", dependencies):
-        valid |= {f"use:{use.target}" for use in read_brand_uses(connection, options, uses)}
+    if targets := keys_of_kind("use", dependencies):
+        uses = read_brand_uses(connection, options, targets)
+        hidden = HiddenDomains(connection, options)
+        valid |= {f"use:{use.target}" for use in redact_brand_uses(hidden, uses)}
     if keys_of_kind("mention", dependencies):
         mentions = read_mention_rows(connection, options, dict.fromkeys(domains, ""))
         valid |= {f"mention:{row.key}" for rival in mentions for row in rival.rows}

@@ -5,7 +5,7 @@ volume changes, such as launches and stops (see `ppcfetch.ad_volume`). `viewer` 
 user whose verdicts apply, which say whether an advertiser belongs to a domain's owner.
 """
 
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from functools import cached_property
@@ -13,15 +13,14 @@ from math import ceil
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.ad_volume.activity import Activity
+from ppcfetch.ad_volume.activity import Activity, rounded
 from ppcfetch.ad_volume.busiest import read_busiest
 from ppcfetch.ad_volume.comparison import (
     Comparison,
-    baseline_for,
     baseline_period,
     compare,
-    rounded,
 )
+from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.ad_volume.store import read_activity, read_each_activity
 from ppcfetch.ad_volume.thresholds import HORIZON
 from ppcfetch.catalogue.extent import Extent, read_extents
@@ -31,9 +30,10 @@ from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import group_events, is_minor
-from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
+from ppcfetch.news.queries.selection import EventFilter, read_ads_by_key, read_events, with_details
 from ppcfetch.news.queries.takedowns import read_takedowns
-from ppcfetch.reports.cards import choose_cards, has_visible_content, read_candidates
+from ppcfetch.reports.card_candidates import read_candidates
+from ppcfetch.reports.cards import add_longest_running, choose_cards, has_visible_content
 from ppcfetch.reports.period import ReportPeriod
 
 _PAGE_SIZE = 10
@@ -83,7 +83,7 @@ class Facts:
     @property
     def is_idle(self) -> bool:
         """Whether the domain is known to have run no ads on `day`."""
-        return self.running_ads == 0 and not self.activity.completeness.is_lower_bound
+        return self.running_ads == 0 and not is_count_minimum(self.activity, self.day)
 
     @property
     def dates_as_of(self) -> date:
@@ -163,13 +163,18 @@ def _read_ad_counts(
 def read_averages(
     connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, *, is_over: bool
 ) -> Mapping[str, Sequence[int | None]]:
-    """Return each counted domain's rounded average of a period, and of the period before."""
+    """Return each counted domain's rounded average of a period, and of the period before.
+
+    An average that lacks many rarely shown ads is None, because no column could mark it.
+    """
     earlier = baseline_period(period.first, period.last, is_over=is_over)
     averages = {}
     for domain, activity in read_each_activity(connection, domains):
-        average = activity.average(period.first, period.last)
-        is_comparable = activity.completeness.covers(*earlier)
-        before = baseline_for(activity, earlier, average or 0) if is_comparable else None
+        average = before = None
+        if not activity.is_undercounted(period.first, period.last):
+            average = activity.average(period.first, period.last)
+        if activity.completeness.covers(*earlier) and not activity.is_undercounted(*earlier):
+            before = activity.average(*earlier)
         averages[domain] = [None if ads is None else rounded(ads) for ads in (average, before)]
     return averages
 
@@ -236,23 +241,26 @@ def with_newest_ads(  # noqa: PLR0913 - options with defaults
     if not domains:
         return facts
     period, result = facts[domains[0]].period, dict(facts)
+    names = [domain.name for domain in domains]
     pools = read_candidates(
-        connection, domains, period, viewer, clients=clients, with_longest=with_longest
+        connection, names, period, viewer, clients=clients, for_report=with_longest
     )
     # Filter all domains' candidates in one call, then choose each domain's ads from what is left.
-    candidates = (card for pool in pools.values() for card in (*pool.newest, *pool.lasting))
-    allowed = {(card.domain, card.ad.creative_id) for card in filter_ads([*featured, *candidates])}
-    for domain, pool in pools.items():
-        newest = [card for card in pool.newest if (domain, card.ad.creative_id) in allowed]
-        lasting = [card for card in pool.lasting if (domain, card.ad.creative_id) in allowed]
-        featured_ads = [
-            card
-            for card in featured
-            if card.domain == domain
-            and (domain, card.ad.creative_id) in allowed
-            and (card.ad.last_shown or period.start) >= period.start
-        ]
-        cards = choose_cards(featured_ads, newest, lasting, facts[domain].day)
+    keys = [key for pool in pools.values() for key in (*pool.newest, *pool.longest_running)]
+    ads = read_ads_by_key(connection, set(keys))
+    allowed_ads = filter_ads([*featured, *(ads[key] for key in keys)])
+    allowed = {(card.domain, card.ad.creative_id) for card in allowed_ads}
+    featured = [card for card in featured if (card.ad.last_shown or period.start) >= period.start]
+
+    def only_allowed(cards: Iterable[StoredAd]) -> list[StoredAd]:
+        return [card for card in cards if (card.domain, card.ad.creative_id) in allowed]
+
+    for domain, pool in zip(domains, pools.values(), strict=True):
+        featured_ads = only_allowed(card for card in featured if card.domain == domain)
+        newest = only_allowed(ads[key] for key in pool.newest)
+        cards = choose_cards(featured_ads, newest, facts[domain].day)
+        if longest := only_allowed(ads[key] for key in pool.longest_running):
+            cards = add_longest_running(cards, longest[0], featured_ads)
         result[domain] = replace(
             facts[domain],
             ads=list(filter(has_visible_content, cards)),

@@ -27,7 +27,9 @@ from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.reports.corrections import Correction, correct_page
 from ppcfetch.reports.dependencies import read_copy_change_kinds
 from ppcfetch.reports.edits import Edits, lock_hidden_names, redact_texts, without_hidden_names
+from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.redaction import redact_stored_page
 from ppcfetch.reports.report import ReportOptions, not_in_list_error, require_rivals
 from ppcfetch.reports.saved_ads import SavedAd, read_saved
 from ppcfetch.reports.stored_page import StoredPage
@@ -261,8 +263,9 @@ def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
     stored = connection.execute(_SELECT_PAGE, {"id": link.id}).one_or_none()
     if stored is None:
         return None
-    page = StoredPage(stored.markup, stored.texts)
-    invalid = read_invalid_parts(connection, _options_from_row(link), page, stored.moves)
+    page, options = StoredPage(stored.markup, stored.texts), _options_from_row(link)
+    invalid = read_invalid_parts(connection, options, page, stored.moves)
+    page = replace(page, texts=redact_stored_page(HiddenDomains(connection, options), page.texts))
     page, corrections = correct_page(page, invalid)
     return _OpenedLink(
         link.user_id, page, stored.style, invalid.removed, stored.pictures, corrections

@@ -12,11 +12,8 @@ from math import ceil
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.brand_alerts.news import read_brand_events
 from ppcfetch.catalogue.extent import read_extents
-from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
-from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.lists.roles import Roles, read_roles
 from ppcfetch.news.event import Event
@@ -25,7 +22,13 @@ from ppcfetch.news.queries.history import is_unfinished
 from ppcfetch.news.queries.ranked_news import BiggestEvents, RankedNews, read_ranked_news
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.reports.active_ads import count_active_ads
-from ppcfetch.reports.current_offers import Shop, fill_shops, read_main_offers
+from ppcfetch.reports.current_offers import (
+    MAIN_OFFERS_PER_BENEFIT,
+    Shop,
+    fill_shops,
+    read_main_offers,
+)
+from ppcfetch.reports.offer_coverage import read_offer_coverage
 from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.reports.offer_steps import OfferInAd, OfferSteps, read_steps
 from ppcfetch.reports.offers import Offer, OfferState, offers_from_rows, read_all_offers
@@ -42,28 +45,6 @@ _MAX_PAGE = 1_000_000
 
 _HAS_PENDING_OFFERS = text("""
 SELECT EXISTS (SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[])))
-""")
-
-# One row: the ads of the domains that ran in a period, and those among them whose words were read.
-_COUNT_READ_ADS = text(f"""
-SELECT (
-    SELECT count(*) FROM (
-        SELECT domain, advertiser_id, creative_id FROM ads
-        -- Listing all formats lets the planner use the index `ads_by_last_shown`.
-        WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = ANY(CAST(:domains AS text[]))
-            AND last_shown >= :start AND (first_shown > :end) IS NOT true
-        -- With a join instead, the planner scans the ads of the whole site.
-        INTERSECT
-        SELECT domain, advertiser_id, creative_id FROM ad_content
-        WHERE domain = ANY(CAST(:domains AS text[]))
-            -- The state 'none' means that the ad has nothing to read. A picture also needs OCR.
-            AND state IN ('read', 'none') AND NOT to_transcribe AND unread IS NULL
-    ) with_words
-) AS read_ads, active AS ads
-FROM (
-    SELECT {RECENT_COUNTS_SQL} FROM ad_days
-    WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = '' AND day > :quiet
-) counted
 """)
 
 
@@ -123,29 +104,23 @@ def read_list_offers(
 ) -> ListOffers:
     """Return all offers of a list in a period."""
     roles = read_roles(connection, list_id)
-    domains = _compared_domains(roles)
+    domains = compared_domains(roles)
     left_out = len(roles.clients) + len(roles.rivals) - len(domains)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
     current = selection.current(domains, None)
     offers = read_all_offers(selection, current)
     shops = fill_shops(connection, domains, period, current=current, offers=offers)
-    parameters = {
-        "domains": list(map(str, domains)),
-        "formats": sorted(FORMATS_BY_CODE),
-        "start": period.start,
-        "end": end_of(period.last),
-    }
-    counts = connection.execute(_COUNT_READ_ADS, parameters | period.values).one()
+    coverages = read_offer_coverage(connection, domains, period).values()
     extents = read_extents(connection, domains).values()
     return ListOffers(
         roles,
         offers,
         left_out,
         shops,
-        is_incomplete=connection.scalar(_HAS_PENDING_OFFERS, parameters),
+        is_incomplete=connection.scalar(_HAS_PENDING_OFFERS, {"domains": list(map(str, domains))}),
         partial_domains=sum(extent.is_lower_bound for extent in extents),
-        ads=counts.ads,
-        read_ads=counts.read_ads,
+        ads=sum(coverage.ads for coverage in coverages),
+        read_ads=sum(coverage.read_ads for coverage in coverages),
     )
 
 
@@ -171,7 +146,7 @@ def read_overview(
         list_offers = _read_top_offers(connection, list_id, period, viewer, limit=offers)
     roles = list_offers.roles
     domains = {*roles.clients, *roles.rivals}
-    compared = _compared_domains(roles)
+    compared = compared_domains(roles)
     rivals = set(roles.rivals)
     # Rank the domains' news together with the findings of the viewer's brand alerts (`beside`).
     span = EventFilter(first_day=period.first, last_day=period.last)
@@ -209,7 +184,7 @@ def read_overview(
 
 def is_list_unfinished(connection: Connection, list_id: int) -> bool:
     """Return `ListOverview.is_unfinished` alone, which is quick enough to be polled."""
-    return is_unfinished(connection, _compared_domains(read_roles(connection, list_id)))
+    return is_unfinished(connection, compared_domains(read_roles(connection, list_id)))
 
 
 def _choose_opening(
@@ -248,9 +223,9 @@ def _read_top_offers(
 ) -> ListOffers:
     """Return the top-ranked offers with their price charts, and counts of the other offers."""
     roles = read_roles(connection, list_id)
-    domains = _compared_domains(roles)
+    domains = compared_domains(roles)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
-    shops = read_main_offers(selection, domains[:_MAX_CHARTS], 1)
+    shops = read_main_offers(selection, domains[:_MAX_CHARTS], MAIN_OFFERS_PER_BENEFIT)
     left_out = len(roles.clients) + len(roles.rivals) - len(domains)
     list_offers = ListOffers(roles, (), left_out, shops)
     rows = selection.stories(limit, roles.rivals)
@@ -269,5 +244,6 @@ def _read_top_offers(
     )
 
 
-def _compared_domains(roles: Roles) -> Sequence[DomainName]:
+def compared_domains(roles: Roles) -> Sequence[DomainName]:
+    """Return the first domains of a list, clients before rivals. Only their offers are shown."""
     return [*roles.clients, *roles.rivals][:MAX_COMPARED]

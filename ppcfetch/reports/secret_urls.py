@@ -18,7 +18,9 @@ _PAGE_SIZE = 30
 
 # `key` is the ID of a report, or of the user who created a CSV URL.
 _SELECT_LINKS = text(f"""
-SELECT kind, key, email AS author, made.created_at, client FROM (
+SELECT kind, key, email AS author, made.created_at, client,
+    disabled_at IS NOT NULL AS is_suspended
+FROM (
     SELECT 'report' AS kind, id AS key, user_id, created_at, client
     FROM reports WHERE list_id = :list
     UNION ALL

@@ -12,6 +12,7 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import Any
 
+from ppcfetch.settings.access import default_access
 from ppcfetch.settings.parsing import (
     SettingLine,
     data_folder,
@@ -143,9 +144,9 @@ def describe_harm(
 
 
 def _opens_site(name: str, settings: Mapping[str, Any], *, is_real: bool) -> bool:
-    if settings[name] is None:  # These defaults mirror `web.config.decide_access`.
-        return not is_real or (name == "readers" and bool(settings["public"]))
-    return str(settings[name]).lower() in _OPEN_VALUES[name]
+    defaults = default_access(is_demo=not is_real, public=settings["public"])
+    value = getattr(defaults, name) if settings[name] is None else settings[name]
+    return str(value).lower() in _OPEN_VALUES[name]
 
 
 def _starts_empty_by_mistake(name: str, intended: str, settings: Mapping[str, Any]) -> bool:

@@ -67,6 +67,18 @@ ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
     verdict = excluded.verdict, set_at = excluded.set_at
 WHERE verdicts.set_at < excluded.set_at  -- A newer copy is never replaced.
 """)
+# Gives each user a private copy of the team's latest verdict on each advertiser of a domain.
+_COPY_TEAM_VERDICTS = text("""
+INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at)
+SELECT DISTINCT ON (domain, advertiser_id, user_id) domain, advertiser_id, verdict, user_id, set_at
+FROM unnest(CAST(:users AS bigint[]), CAST(:domains AS text[])) AS kept (user_id, domain)
+JOIN verdicts USING (domain)
+WHERE by_team ORDER BY domain, advertiser_id, user_id, set_at DESC
+ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
+    verdict = excluded.verdict, set_at = excluded.set_at
+WHERE verdicts.set_at < excluded.set_at AND verdicts.verdict <> excluded.verdict
+    AND NOT verdicts.by_operator  -- Everybody relies on it, so only its author may change it.
+""")
 _DELETE_MARKED_OTHER = text("""
 DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
 RETURNING domain, set_by
@@ -213,6 +225,22 @@ def audit_removed_mark(
 def share_verdicts_with_team(connection: Connection, user_id: int) -> None:
     """Share a team member's existing verdicts with the team."""
     connection.execute(_SHARE_WITH_TEAM, {"user": user_id})
+
+
+def overruled_verdicts_sql(user: str) -> str:
+    """Return a query for an operator's public verdicts that a verdict of their team overrules."""
+    return f"""
+    SELECT domain, advertiser_id FROM verdicts given
+    WHERE set_by = {user} AND by_operator
+        AND verdict <> {own_verdict_sql("given.domain", "given.advertiser_id", user)}
+    """
+
+
+def copy_team_verdicts(connection: Connection, pairs: Collection[tuple[int, str]]) -> None:
+    """Make the team's verdicts on a domain a user's own, for each (user ID, domain) pair."""
+    if pairs:
+        users, domains = map(list, zip(*pairs, strict=True))
+        connection.execute(_COPY_TEAM_VERDICTS, {"users": users, "domains": domains})
 
 
 def verdicts_target(domain: DomainName) -> str:

@@ -32,8 +32,7 @@ complete, or found that almost all running ads had vanished (`shrunk`)."""
 _SELECT_COMPARED_CHECKS = text("""
 SELECT given.domain, latest.id AS latest, latest.checked_at, base.known AS base,
     base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
-    base.id AS compared_id, failing.since AS failing_since,
-    (SELECT running_ads FROM domain_activity WHERE domain = given.domain) AS running_ads
+    base.id AS compared_id, failing.since AS failing_since
 FROM unnest(CAST(:domains AS text[])) AS given (domain)
 LEFT JOIN LATERAL (
     SELECT id, checked_at FROM complete_checks WHERE domain = given.domain ORDER BY id DESC LIMIT 1
@@ -94,7 +93,7 @@ class DomainStatus:
 
     domain: DomainName
     checked_at: datetime | None
-    """The time of the last complete check; None if there was none."""
+    """The time of the complete check that `running_ads` describes; None if there was none."""
     compared: datetime | None
     """End of the baseline check; None if there is nothing to compare with yet."""
     active: int = 0
@@ -170,11 +169,11 @@ def _read_status_batch(
         extent = extents[DomainName(check.domain)]
         yield DomainStatus(
             domain=DomainName(check.domain),
-            checked_at=check.checked_at,
+            checked_at=extent.time_of_count(check.checked_at),
             compared=None if check.is_only else check.compared,
             active=ad_counts.active if ad_counts else 0,
             quiet=extent.gone_quiet(ad_counts.quiet) if ad_counts else 0,
             failing_since=check.failing_since,
-            running_ads=extent.running_ads(check.running_ads),
+            running_ads=extent.running_ads,
             extent=extent,
         )

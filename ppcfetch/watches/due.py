@@ -21,8 +21,8 @@ from datetime import datetime, timedelta
 from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
+from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES, read_allowance
 from ppcfetch.checks.lifecycle.check import IN_THE_FUTURE, IS_OUT_OF_ORDER
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES, read_allowance
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
 from ppcfetch.followed import WANTED_DOMAINS_SQL
@@ -63,8 +63,9 @@ CROSS JOIN LATERAL (
             actual.every, interval '1 day', interval '{FIRST_RETRY.seconds} seconds'
                 * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
         ),
-        -- A whole interval if the listing broke off and a retry has failed.
+        -- A whole interval if the listing broke off and a retry has failed, or a loss must last.
         CASE WHEN bool_or(broke_off) AND count(*) FILTER (WHERE reason = 'schedule') > 1
+                OR bool_or(is_doubted)
             THEN max(finished_at) FILTER (WHERE reason = 'schedule') + actual.every END,
         -- Up to a day after a cancellation.
         max(finished_at) FILTER (WHERE reason <> 'schedule') + least(actual.every, interval '1 day')

@@ -2,7 +2,7 @@
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.permits.forecast import Forecast, read_forecast
 from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL, describe_limits
 

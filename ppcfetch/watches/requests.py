@@ -13,9 +13,10 @@ from datetime import timedelta
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
+from ppcfetch.checks.billing.total_cost import read_cost
+from ppcfetch.checks.billing.user_limits import BudgetUsed, describe_next_check
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.import_domains import request_domains
-from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, describe_next_check
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
 from ppcfetch.checks.lifecycle.request import (
     AlreadyFresh,
@@ -27,11 +28,10 @@ from ppcfetch.checks.lifecycle.request import (
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
 from ppcfetch.lists.cancelling import list_requester
-from ppcfetch.lists.lists import Lists
+from ppcfetch.lists.lists import ListEdit, Lists
 from ppcfetch.lists.roles import Role, read_roles
 from ppcfetch.lists.rows import Standing, read_list_rows
 from ppcfetch.queue.ports import Publisher
-from ppcfetch.watches.budget.cost import read_cost
 from ppcfetch.watches.watches import Watches
 
 
@@ -105,6 +105,12 @@ class UserActions:
         """Add domains and check the outdated ones; return how many are new, and the refusal."""
         added_count = self.lists.add(list_id, user_id, domains, rivals)
         return added_count, self._check_added(list_id, user_id, [*domains, *rivals])
+
+    def edit_list(self, list_id: int, edit: ListEdit, user_id: int, *, accepts_losses: bool) -> str:
+        """Change a list, and check the added domains that are outdated; return the refusal."""
+        self.lists.edit(list_id, user_id, edit, accepts_losses=accepts_losses)
+        added = [*edit.clients, *edit.rivals]
+        return self._check_added(list_id, user_id, added) if added else ""
 
     def check_list(self, list_id: int, user_id: int, *, failed: bool = False) -> None:
         """Check a list's outdated domains, or instead retry the `failed`. Raises: BudgetUsed."""

@@ -10,14 +10,14 @@ from math import ceil
 
 import structlog
 
+from ppcfetch.checks.billing.user_limits import BudgetUsed
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
-from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import Publisher
-from ppcfetch.watches.budget.share import DueDomain
+from ppcfetch.watches.budget.check_plan import DueDomain
 from ppcfetch.watches.watches import Watches
 
 MAX_PER_ROUND = 50
@@ -55,7 +55,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
     # Only `paced` checks use their user's share. Batch the checks by user and request options.
     batches = defaultdict[tuple[int, bool, bool], list[DueDomain]](list)
     for due in (*unpaced, *paced):
-        batches[due.user_id, due in paced, due.postpones_full].append(due)
+        batches[due.user_id, due in paced, due.plan.postpones_full].append(due)
     if not batches:
         return 0
     requested = 0
@@ -70,8 +70,8 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
             page_limit,
             uses_share,
             postpones_full=postpones_full,
-            ceilings={due.domain: due.ceiling for due in batch if due.ceiling},
-            newest_page_only=frozenset(due.domain for due in batch if due.is_newest_page),
+            ceilings={due.domain: due.plan.ceiling for due in batch if due.plan.ceiling},
+            newest_page_only=frozenset(due.domain for due in batch if due.plan.is_newest_page),
         )
         batch_count, batch_jobs = _request_batch(imports, batch, user_id, request)
         requested += batch_count
@@ -86,11 +86,12 @@ def _request_batch(
     imports: BulkChecks, batch: list[DueDomain], user_id: int, request: BulkRequest
 ) -> tuple[int, list[tuple[int, Pool]]]:
     """Continue, replace or start a user's checks; return their number and the jobs to publish."""
-    results = [imports.resume(due.stopped, user_id, request) for due in batch if due.stopped]
+    continued = [due.plan.continues for due in batch if due.plan.continues]
+    results = [imports.resume(check, user_id, request) for check in continued]
     for due in batch:
-        if due.replaces:
-            imports.give_up(due.replaces)
-    new_domains = [due.domain for due in batch if not due.stopped]
+        if due.plan.replaces:
+            imports.give_up(due.plan.replaces)
+    new_domains = [due.domain for due in batch if not due.plan.continues]
     requested = len(batch)
     if new_domains:
         try:

@@ -12,13 +12,13 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.errors import WaitReason
 from ppcfetch.watches.budget.agreements import read_unagreed
 from ppcfetch.watches.budget.attempts import AgreedAttempt
-from ppcfetch.watches.budget.share import DueDomain
+from ppcfetch.watches.budget.check_plan import DueDomain
 from ppcfetch.watches.due import DUE_TIMES_SQL, UNFINISHED_CHECKS_SQL
 
 # One row per stopped check. `limited_by` names the spending limit that it waits at, if any.
@@ -79,7 +79,7 @@ def read_stopped_due(
         candidate = DueDomain(
             check.domain,
             watch.user_id,
-            ceiling=attempt.searches_left if attempt else None,
+            agreed_requests=attempt.searches_left if attempt else None,
             stopped=check,
             may_continue=may_continue and (watch.user_id, watch.domain) not in unagreed,
             may_replace=_may_replace(row, watch),

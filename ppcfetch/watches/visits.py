@@ -35,6 +35,8 @@ WHERE excluded.seen_position > coalesce(visits.seen_position, -1)
 
 _RENEW_FEED_SECRET = text("UPDATE visits SET feed = gen_random_uuid() WHERE user_id = :user")
 
+_COUNT_FEEDS = text("SELECT count(*) FROM visits")
+
 _SELECT_FEED_OWNER = text("""
 SELECT user_id FROM visits JOIN users ON users.id = visits.user_id
 WHERE visits.feed = :feed AND users.disabled_at IS NULL
@@ -56,6 +58,12 @@ class Visit:
 def renew_feed_secret(connection: Connection, user_id: int) -> bool:
     """Give a user's feed a new secret in the caller's transaction. Return whether it had one."""
     return bool(connection.execute(_RENEW_FEED_SECRET, {"user": user_id}).rowcount)
+
+
+def count_feeds(connection: Connection) -> int:
+    """Return the number of users who have a feed."""
+    count: int = connection.execute(_COUNT_FEEDS).scalar_one()
+    return count
 
 
 class Visits:

@@ -8,7 +8,7 @@ interval of watches (None for never), and `pages` is each user's daily allowance
 
 import json
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
 from math import inf
@@ -16,9 +16,9 @@ from math import inf
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.pace import Pace, read_pace
+from ppcfetch.checks.billing.domain_size import read_sizes
+from ppcfetch.checks.billing.user_limits import checks_left, pages_used_sql
 from ppcfetch.checks.lifecycle.check import CheckDepth
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left, pages_used_sql
-from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import WANTED_DOMAINS_SQL, WATCHED_SQL
@@ -31,11 +31,12 @@ from ppcfetch.lists.losses import require_no_paid_check
 from ppcfetch.lists.roles import SET_WATCH_ROLE, Role
 from ppcfetch.watches.budget.agreements import agree_to_first_checks, record_agreement_prompts
 from ppcfetch.watches.budget.attempts import record_attempts
+from ppcfetch.watches.budget.check_plan import CheckBudget, CheckPlan, DueDomain
 from ppcfetch.watches.budget.debts import Debts, update_stretches
-from ppcfetch.watches.budget.fitting import CheckBudget, fit_check
+from ppcfetch.watches.budget.fitting import fit_check
 from ppcfetch.watches.budget.plan_share import update_plan_shares
 from ppcfetch.watches.budget.selection import CheckSelection
-from ppcfetch.watches.budget.share import DueDomain, record_deferred_users, total_daily_share
+from ppcfetch.watches.budget.share import record_deferred_users, total_daily_share
 from ppcfetch.watches.budget.watch_cost import record_watch_costs
 from ppcfetch.watches.due import DUE_TIMES_SQL
 from ppcfetch.watches.lateness.standstills import record_standstill
@@ -312,9 +313,10 @@ def _fit_stopped(
     sizes = read_sizes(connection, {check.domain.name for check in stopped}) if stopped else {}
     selected: dict[DomainName, DueDomain] = {}
     for check in stopped:
-        budget = CheckBudget(share, allowance=checks_left(connection, check.user_id, pages))
-        if fitted := fit_check(check, sizes[check.domain.name], depth, budget):
-            selected.setdefault(check.domain, fitted)
+        left_today = checks_left(connection, check.user_id, pages)
+        budget = CheckBudget(max(share, 1), left_today=left_today)
+        if plan := fit_check(check, sizes[check.domain.name], depth, budget):
+            selected.setdefault(check.domain, replace(check, plan=plan))
     return list(selected.values())
 
 
@@ -351,4 +353,4 @@ def _read_due(
     parameters = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
     exclusions = {"without": list(without), "waiting": json.dumps(dict.fromkeys(waiting))}
     rows = connection.execute(_SELECT_DUE, {**parameters, **exclusions})
-    return [DueDomain(DomainName(row.domain), row.user_id, row.requests) for row in rows]
+    return [DueDomain(DomainName(row.domain), row.user_id, CheckPlan(row.requests)) for row in rows]

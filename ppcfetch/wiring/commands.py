@@ -24,7 +24,9 @@ from ppcfetch.lists.lists import Lists
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.jobs import JobViews
 from ppcfetch.operations.ledger import LedgerSnapshot, read_ledger_snapshot
-from ppcfetch.operations.servers import Diagnosis, database_facts, examine_servers, redis_facts
+from ppcfetch.operations.servers import Diagnosis, examine_servers
+from ppcfetch.operations.servers.postgres import database_facts
+from ppcfetch.operations.servers.redis import redis_facts
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.queue.postgres.dead_jobs import PostgresDeadJobs
 from ppcfetch.queue.postgres.pauses import PostgresPauses

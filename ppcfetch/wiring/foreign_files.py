@@ -1,4 +1,4 @@
-"""Refuse a data folder in which `ppcfetch up` or its servers would overwrite somebody's files.
+"""Keep the files of `ppcfetch up` and its servers apart from other people's, and out of Git.
 
 The data folder may hold other files, as long as they do not have the names that ppcfetch needs. It
 and each server's folder count as ours once ppcfetch has used them.
@@ -17,6 +17,20 @@ _DATA_FOLDER_NAMES = ("lock", "logs", "running.json")
 _SERVER_NAMES = ("lock", "data", "password", "program", "server.log", "socket")
 _POSTGRES_NAMES = (*_SERVER_NAMES, "data.new", "secret")
 _VALKEY_NAMES = (*_SERVER_NAMES, "data.damaged", "valkey.conf")
+# The names are listed, because `*` would also hide other people's files from their repository.
+_GIT_IGNORE = f"""\
+# ppcfetch's data, passwords and keys do not belong in a repository.
+/.gitignore
+/before-upgrade-*
+/demo-*
+/lock
+/logs/
+/postgres/
+/running.json*
+/{SECRET_FILE}*
+/valkey/
+/worker-*.alive
+"""
 
 
 def refuse_foreign_files(data_dir: Path, *, with_postgres: bool, with_valkey: bool) -> None:
@@ -26,6 +40,14 @@ def refuse_foreign_files(data_dir: Path, *, with_postgres: bool, with_valkey: bo
         _refuse_names(data_dir / "postgres", _POSTGRES_NAMES)
     if with_valkey:
         _refuse_names(data_dir / "valkey", _VALKEY_NAMES)
+
+
+def hide_from_git(data_dir: Path) -> None:
+    """Create the data folder with a `.gitignore` for our files, unless it already has that file."""
+    with suppress(OSError):  # The start explains a folder in which we cannot write.
+        data_dir.mkdir(parents=True, exist_ok=True)
+        if not os.path.lexists(data_dir / ".gitignore"):
+            files.write(data_dir / ".gitignore", _GIT_IGNORE)
 
 
 def _refuse_names(folder: Path, names: Sequence[str]) -> None:

@@ -48,7 +48,7 @@ from ppcfetch.wiring.addresses import (
     may_transcribe,
     source_key,
 )
-from ppcfetch.wiring.foreign_files import refuse_foreign_files
+from ppcfetch.wiring.foreign_files import hide_from_git, refuse_foreign_files
 from ppcfetch.wiring.site_server import PROCESSES, THREADS, gunicorn_arguments
 
 READY_SECONDS = 300.0
@@ -195,6 +195,7 @@ class LocalStack:
     def _open_data_folder(self) -> None:
         """Create and lock the data folder, and log to a file in it to keep the terminal clear."""
         self._folder.mkdir(parents=True, exist_ok=True)
+        hide_from_git(self._folder)
         files.lock(self._folder)
         self._logs.mkdir(exist_ok=True)
         self._logs.chmod(0o700)  # The logs reveal who requested which domain.
@@ -290,6 +291,7 @@ def running_database(settings: Settings, *, may_create: bool = True) -> Iterator
         if data_root is None:
             require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
         refuse_foreign_files(settings.data_dir, with_postgres=True, with_valkey=False)
+        hide_from_git(settings.data_dir)
         with server:
             yield server.url
 

@@ -2,13 +2,13 @@
 
 Each kind of request has its own limit: searches, and the pictures and scripts that are the
 *previews* of ads. A limit is a token bucket in Redis, one per *egress* (proxy or direct
-connection). If a paid provider is used (`is_billed`), its quota also limits the searches.
+connection). At a paid provider (`is_billed`), the bucket only keeps a short gap between searches.
+The provider's plan and its hourly limit decide how many are sent.
 """
 
 from collections.abc import Mapping
 from dataclasses import replace
 from datetime import timedelta
-from functools import partial
 
 from ppcfetch.archive.pace import (
     DEFAULT_SEARCH_CEILING,
@@ -18,7 +18,7 @@ from ppcfetch.archive.pace import (
 )
 from ppcfetch.archive.postgres.blocks import forget_search_blocks
 from ppcfetch.archive.postgres.origin import read_origin
-from ppcfetch.archive.postgres.quota import choose_provider, read_quota
+from ppcfetch.archive.postgres.quota import choose_provider
 from ppcfetch.archive.rate_limit.billed import BilledRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
@@ -107,9 +107,7 @@ def publish_limits(
         if is_changed:
             forget_search_blocks(connection)
     if is_changed:
-        _buckets(
-            settings, database, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer
-        ).forget()
+        _buckets(settings, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer).forget()
 
 
 def open_limiters(
@@ -120,7 +118,7 @@ def open_limiters(
     limits = build_pace_limits(settings)
 
     def limiter(kind: RequestKind) -> PoliteRateLimiter:
-        buckets = _buckets(settings, database, redis, clock, kind=kind, consumer=consumer)
+        buckets = _buckets(settings, redis, clock, kind=kind, consumer=consumer)
         if not limits.is_billed:
             return PoliteRateLimiter(buckets, database, kind, limits, clock=clock)
         if kind.is_preview:
@@ -136,24 +134,14 @@ def open_gate(
     settings: Settings, database: Engine, redis: Connections, clock: Clock, *, consumer: str
 ) -> Gate:
     """Return the gate, which decides which waiting job may send the next search."""
-    buckets = _buckets(
-        settings, database, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer
-    )
+    buckets = _buckets(settings, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer)
     return Gate(database, buckets, build_pace_limits(settings))
 
 
 def _buckets(
-    settings: Settings,
-    database: Engine,
-    redis: Connections,
-    clock: Clock,
-    *,
-    kind: RequestKind,
-    consumer: str,
+    settings: Settings, redis: Connections, clock: Clock, *, kind: RequestKind, consumer: str
 ) -> RedisRateLimiter:
     limits = build_pace_limits(settings)
-    rules = _bucket_rules(settings, limits, kind)
-    is_billed = limits.is_billed and not kind.is_preview
     return RedisRateLimiter(
         redis.general,
         _REDIS_KEYS[kind],
@@ -161,28 +149,8 @@ def _buckets(
         rate_per_second=limits.rates[kind],
         clock=clock,
         process_name=consumer,
-        rules=rules,
-        read_limits=partial(_provider_limits, database, limits, rules) if is_billed else None,
+        rules=_bucket_rules(settings, limits, kind),
     )
-
-
-def _provider_limits(
-    database: Engine, limits: PaceLimits, rules: RateRules
-) -> tuple[float | None, RateRules]:
-    """Return the search rate and bucket rules that the provider's quota currently allows.
-
-    The rate is None until the quota is known, since a guess would set the bucket's size. Searches
-    are suspended until then anyway.
-    """
-    with translate_db_errors(), database.connect() as connection:
-        quota = read_quota(connection)
-    if quota is None or quota.ends_at is None:
-        return None, rules
-    allowed = limits.within(quota)
-    # `PaceLimits` counts the reserve in requests, but `RateRules` needs a fraction of the bucket.
-    reserve = allowed.reserve / (allowed.burst or 1)
-    quota_rules = replace(rules, burst=allowed.burst, reserve=reserve, starts_full=True)
-    return allowed.rates[RequestKind.SEARCHES], quota_rules
 
 
 def _bucket_rules(settings: Settings, limits: PaceLimits, kind: RequestKind) -> RateRules:
@@ -201,4 +169,5 @@ def _bucket_rules(settings: Settings, limits: PaceLimits, kind: RequestKind) -> 
         return replace(rules, burst=PICTURE_BURST, reserve=PICTURE_RESERVE, starts_full=True)
     if settings.uses_cautious_rate:
         return replace(rules, burst=SEARCH_BURST, reserve=SEARCH_RESERVE, starts_full=True)
-    return replace(rules, starts_full=(limits.rates[kind] or 0) >= FULL_BUCKET_RATE)
+    is_fast = (limits.rates[kind] or 0) >= FULL_BUCKET_RATE
+    return replace(rules, starts_full=is_fast or limits.is_billed)

@@ -13,16 +13,18 @@ from typing import Any
 
 from ppcfetch.accounts.account_mail import AccountMail
 from ppcfetch.accounts.address_changes import AddressChanges
-from ppcfetch.accounts.administration import delete_user
+from ppcfetch.accounts.administration import change_own_password, delete_user
 from ppcfetch.accounts.keys import ApiKeys
 from ppcfetch.accounts.links import PasswordLinks
 from ppcfetch.accounts.own_data import read_own_data
 from ppcfetch.accounts.passwords import Passwords
+from ppcfetch.accounts.restore_notices import dismiss_user_notice
+from ppcfetch.accounts.revocation import RevokedSecrets
 from ppcfetch.accounts.second_factor import SecondFactors
 from ppcfetch.accounts.sessions import Sessions
 from ppcfetch.accounts.users import EmailAddress, Users
 from ppcfetch.ad_content.request import ContentRequests
-from ppcfetch.brand_alerts.alerts import Alerts
+from ppcfetch.brand_alerts.editing import AlertEditor
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks
 from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
@@ -37,8 +39,9 @@ from ppcfetch.lists.lists import Lists
 from ppcfetch.name_search.request import SuggestionRequests
 from ppcfetch.notifications.subscriptions import Subscriptions
 from ppcfetch.operations.monitoring.metrics import Metrics
-from ppcfetch.operations.servers import DatabaseFacts, database_facts, require_writes
 from ppcfetch.operations.servers.new_connections import ConnectionProbe
+from ppcfetch.operations.servers.postgres import DatabaseFacts, database_facts
+from ppcfetch.operations.servers.redis import require_writes
 from ppcfetch.queue.redis.stream import RedisPublisher
 from ppcfetch.reports.choices import ReportChoices
 from ppcfetch.reports.links import ReportLinks
@@ -73,7 +76,9 @@ class Services:
     passwords: Passwords
     links: PasswordLinks
     keys: ApiKeys
+    change_own_password: Callable[..., RevokedSecrets]
     delete_user: Callable[[EmailAddress], None]
+    dismiss_restore_notice: Callable[[int], None]
     read_own_data: Callable[[int], Mapping[str, Any]]
     """Exports the personal data of the user with this ID."""
     send_mail: Callable[[Mail], None] | None
@@ -98,7 +103,7 @@ class Services:
     """Users' decisions on whether an advertiser is a domain's owner, a partner or somebody else."""
     subscriptions: Subscriptions
     suggestions: SuggestionRequests
-    alerts: Alerts
+    alerts: AlertEditor
     # Reports, secret links and evidence.
     reports: ReportLinks
     report_choices: ReportChoices
@@ -161,7 +166,9 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             passwords=Passwords(),
             links=PasswordLinks(writing),
             keys=ApiKeys(reading, writing),
+            change_own_password=partial(change_own_password, writing),
             delete_user=partial(delete_user, writing, keep_an_operator=True),
+            dismiss_restore_notice=partial(dismiss_user_notice, writing),
             read_own_data=partial(read_own_data, writing),
             send_mail=None if mail_server is None else partial(send, mail_server),
             can_mail=None if mail_server is None else partial(_can_mail, writing, mail_server),
@@ -183,7 +190,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
                 writing, publisher, window=settings.window, networks=settings.private_networks
             ),
             suggestions=SuggestionRequests(writing, publisher, window=settings.window),
-            alerts=Alerts(writing),
+            alerts=AlertEditor(writing),
             # Reports, secret links and evidence.
             reports=ReportLinks(writing),
             report_choices=ReportChoices(writing),

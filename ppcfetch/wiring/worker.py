@@ -35,6 +35,7 @@ from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.sources.source import Feature, Source
 from ppcfetch.archive.transport import Transport
 from ppcfetch.brand_alerts.maintenance import update_alerts
+from ppcfetch.checks.billing.meter import Meter
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks
 from ppcfetch.checks.paging.billing import Provider
@@ -43,7 +44,6 @@ from ppcfetch.checks.paging.postgres.history import read_history
 from ppcfetch.checks.paging.postgres.page_write import PostgresPages
 from ppcfetch.checks.paging.run_job import run_job
 from ppcfetch.checks.permits.gate import Gate
-from ppcfetch.checks.permits.meter import Meter
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnavailable, Unavailable
 from ppcfetch.events.activity import count_queued
 from ppcfetch.events.day_queue import DeferredErrors
@@ -61,8 +61,10 @@ from ppcfetch.notifications.due import MESSAGE, queue_due
 from ppcfetch.operations.clock_change import correct_future_times
 from ppcfetch.operations.idleness import idle_tasks
 from ppcfetch.operations.monitoring.shared_counts import sharing_counts
-from ppcfetch.operations.servers import Severity, database_facts, examine_servers, redis_facts
+from ppcfetch.operations.servers import Severity, examine_servers
 from ppcfetch.operations.servers.new_connections import ConnectionProbe, check_redis_login
+from ppcfetch.operations.servers.postgres import database_facts
+from ppcfetch.operations.servers.redis import redis_facts
 from ppcfetch.operations.shared_settings import record_shared_settings
 from ppcfetch.operations.sweeper import read_sweeper_lock
 from ppcfetch.pool import Pool
@@ -180,10 +182,9 @@ def _open_archive(
     """Return the archive's client, and the rate and spending limits that all searches share."""
     settings = tools.settings
     gate = _gate(tools) if settings.requests_per_second else None
-    default_search_limit = build_pace_limits(settings).ordinary_searches
     meter = None  # Counts the searches that a provider bills.
     if source.is_billed:
-        meter = Meter(tools.database, default_search_limit, settings.pages_per_day)
+        meter = Meter(tools.database, build_pace_limits(settings), settings.pages_per_day)
     archive = open_client(
         tools.stack,
         settings,
@@ -210,6 +211,9 @@ def _check_handler(tools: Tools, source: Source, access: ArchiveAccess) -> Handl
         placements=settings.placements,
     )
     read_check_history = partial(read_history, tools.database)
+    provider = Provider(
+        source.name, read_check_history, build_pace_limits(settings).ordinary_searches
+    )
     return partial(
         run_job,
         archive=access.archive,
@@ -221,7 +225,7 @@ def _check_handler(tools: Tools, source: Source, access: ArchiveAccess) -> Handl
         meter=access.meter,
         gate=access.gate,
         read_history=read_check_history,
-        provider=Provider(source.name, read_check_history) if source.is_billed else None,
+        provider=provider if source.is_billed else None,
     )
 
 

@@ -16,7 +16,7 @@ GUARDED_RELEASE = os.environ.get("GUARDED_RELEASE", "ee7eee30")
 Change it only with a changelog entry that gives the reason.
 """
 MIN_SPEED = 0.8
-"""The part of its speed that pages and the queue must keep. docs/benchmarks.md gives the reason."""
+"""The part of its speed that pages and the queue must keep. The margin allows for noise."""
 
 
 def unpack_baseline(folder, commit=GUARDED_RELEASE):

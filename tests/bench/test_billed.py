@@ -8,9 +8,9 @@ import pytest
 
 from fixtures.emulator.behaviour import Behaviour
 from fixtures.emulator.providers.billing import Plan
+from ppcfetch.checks.billing.domain_size import read_sizes
+from ppcfetch.checks.billing.price import price_check
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
-from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
-from ppcfetch.checks.lifecycle.price import price_check
 from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
@@ -23,6 +23,7 @@ from tests.support.archives.sources import settings_for
 DAY = timedelta(days=1)
 CHECKS = (("first check", DAY, 1.05), ("daily refresh", timedelta(0), 1.10))
 """How long ago each is, and the most that it may be billed, as a ratio to the fewest searches."""
+DOMAINS_WITHOUT_ADS = sum(domain.startswith("none-") for domain in DOMAINS)
 SMALLEST_HOURLY_LIMIT = 50
 FULL = CheckDepth(full=True)
 ACTIVE = """
@@ -57,6 +58,9 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
             settings = settings_for(source, "http://127.0.0.1:1")
             depth = worker.start(**settings, previews=0).read_account().settings.depth
             fewest = sum(fewest_pages(emulator, one, marks, depth.overlap) for one in DOMAINS)
+            if ago:
+                # A first check believes "no ads" only after a second search.
+                fewest += DOMAINS_WITHOUT_ADS
             listed = ads_in(emulator)
             with worker.engine.connect() as connection:
                 sizes = read_sizes(connection, DOMAINS)
@@ -76,7 +80,9 @@ def test_searches_billed_for_200_domains(database_url, redis_url, source, *, per
             missing = listed - set(map(tuple, postgres.run("SELECT domain, creative_id FROM ads")))
             ratio = f"{billed} searches against {fewest}, {billed / fewest:.3f} of the fewest"
             print(f"  {name}: {ratio}; {len(missing)} of {len(listed):,} ads missing", flush=True)
-            assert postgres.run("SELECT DISTINCT state FROM fetches") == [("done",)]
+            # If 6 of 306 ads move, the listing ends on a full page, which counts as a gap.
+            states = {state for (state,) in postgres.run("SELECT state FROM fetches")}
+            assert states <= ({"done", "partial"} if moving else {"done"})
             assert billed <= fewest * most
             if not ago:
                 assert misestimated(postgres, prices) == {}

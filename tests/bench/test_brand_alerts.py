@@ -4,7 +4,7 @@ from datetime import timedelta
 from statistics import median
 from time import perf_counter
 
-from ppcfetch.brand_alerts.alerts import Alerts
+from ppcfetch.brand_alerts.editing import AlertEditor
 from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.news import read_alert_events
 from ppcfetch.domains.domain_name import DomainName
@@ -50,7 +50,7 @@ def fill(rig, ads):
     rig.run("ANALYZE")
     person = rig.person(1)
     for number, words in enumerate(BRANDS):
-        Alerts(rig.engine).save(person, DomainName(f"brand-{number}.example"), words, {})
+        AlertEditor(rig.engine).save(person, DomainName(f"brand-{number}.example"), words, {})
     start = perf_counter()
     update_alerts(rig.engine, UNLIMITED)
     seconds = (perf_counter() - start) / len(BRANDS)

@@ -18,8 +18,10 @@ CASES = {
 WARM_UP, ROUNDS = 6, 31
 LIMIT, UNREAD_LIMIT = 1.2, 3
 COUNTED = """
-INSERT INTO domain_activity (domain, fetch_id, running_ads, checked_on, tracked_from, series)
-SELECT domain, complete_fetch_id, 3, CAST(checked_at AS date), CAST(checked_at AS date) - 7,
+INSERT INTO domain_activity
+    (domain, fetch_id, running_ads, is_minimum, rules, checked_on, tracked_from, series)
+SELECT domain, complete_fetch_id, 3, false, 2, CAST(checked_at AS date),
+    CAST(checked_at AS date) - 7,
     json_build_object(
         'running', json_build_object('text', 3), 'levels', json_build_object('text', year),
         'starts', json_build_object(), 'regular', year

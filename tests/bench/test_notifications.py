@@ -8,8 +8,8 @@ from time import perf_counter
 
 from ppcfetch.days import archive_today
 from ppcfetch.infrastructure.database.snapshot import snapshot
-from ppcfetch.notifications.draft import prepare_notification
 from ppcfetch.notifications.frequency import Frequency
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.running_ads import with_running_ads
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.notifications.writing import NoticeUrls, write_html, write_text
@@ -38,7 +38,7 @@ def subscribed(site, case):
 def write_news(engine, subscription):
     """Write the week's news as a daily e-mail, which has no table."""
     daily = replace(subscription, choice=replace(subscription.choice, frequency=Frequency.DAILY))
-    notice = prepare_notification(engine, daily, is_test=False)[0].notice
+    notice = prepare_notification(engine, daily, is_test=False).notice
     write_text(notice, PLACES)
     write_html(notice, PLACES)
     assert not notice.running

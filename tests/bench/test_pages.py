@@ -35,6 +35,7 @@ WARM_UP = 6
 LIMIT = 48
 DEPTHS = 50
 MAX_GROWTH, MAX_OVER_BARE, MIN_EXPORT_RATE = 3, 5, 0.4
+MAX_CHART_GROWTH = 1.3
 
 Look = Callable[[], object]
 
@@ -68,6 +69,15 @@ def test_pages_over_two_million_ads_against_pages_over_three_hundred(
             f" ({median(many):.1f} against {median(few):.1f} ms)"
         )
     assert {name: ratio for name, ratio in ratios.items() if ratio > MAX_GROWTH} == {}
+
+
+def test_a_years_chart_as_data_for_two_million_ads_against_three_hundred(site):
+    get = partial(open_page, site, site.visitor())
+    small, huge = (partial(get, f"/api/v1/domains/{name}/running-ads") for name in (SMALL, HUGE))
+    few, many = map(median, times(small, huge))
+
+    print(f"\npages, a year's chart: {many / few:.2f} times ({many:.1f} against {few:.1f} ms)")
+    assert many / few <= MAX_CHART_GROWTH
 
 
 def test_a_strangers_view_against_a_page_without_data(site):

@@ -55,10 +55,8 @@ def test_an_empty_folder_and_a_key_lead_to_a_page_with_ads_and_words(window, pro
             )
             assert len(emulator.calls.requests(LARGE)["searches"]) == 3
             page.get_by_role("button", name="Watch as a rival").click()
-            # SearchApi's 20 searches an hour leave none for a watch right after two look-ups.
-            goes_on = "All ads (450)" if provider == "serpapi" else "A check has been requested"
             wait_until(
-                lambda: goes_on in page.request.get(f"/domains/{LARGE}").text(),
+                lambda: "All ads (450)" in page.request.get(f"/domains/{LARGE}").text(),
                 describe="the watch reads the rest",
                 rest=0.5,
             )

@@ -2,6 +2,7 @@
 # Follow docs/install.md on a fresh Debian in a container, and check the site that results.
 # Pebble issues the certificate and the emulator is the provider. It tries the last commit.
 # A user's API key, secret links and subscription must survive each installation and restore.
+# It also follows the procedures for servers in docs/backup.md.
 # SUITE=trixie takes Debian 13 instead of 12. FROM=COMMIT installs that older release first, updates
 # it, and returns to it by a backup in the end. A breaking upgrade is first made to fail, and is then
 # made with one check half done and another queued.
@@ -13,7 +14,7 @@
 set -eu
 cd "$(dirname "$0")/../.."
 
-ports='80 443 5432 6379 6380 8000 12525 14000 15000'
+ports='80 443 5432 6379 6380 8000 8001 12525 14000 15000'
 site=ppc.agency.example email=operator@agency.example user=ann@agency.example password=long-enough-for-a-trial
 suite=${SUITE:-bookworm} source=/opt/ppcfetch/source
 acme=https://localhost:14000/dir
@@ -57,6 +58,14 @@ run_nightly_backup() {
     inside systemctl start ppcfetch-backup || fail "the nightly backup failed"
 }
 
+open_site() {
+    wait_for has_status 503 "$report_link"
+    has_status 503 https://$site/login || fail "the restored site lets people sign in"
+    ! inside ppcfetch db dismiss-restore || fail "the site opens without a choice"
+    inside ppcfetch db dismiss-restore "$1" || fail "the site does not open"
+    wait_for opens_reports
+}
+
 check_site() {
     sign_in $email
     [ "$(visit -o /dev/null -w '%{http_code}' https://$site/ops)" = 200 ] || fail "the operator cannot sign in"
@@ -68,6 +77,7 @@ check_site() {
 
 visit_signed_out() { inside curl -sS -m 30 --cacert /root/issuer.pem "$@"; }
 status_of() { visit_signed_out -o /dev/null -w '%{http_code}' "$@"; }
+has_status() { [ "$(status_of "$2")" = "$1" ]; }
 # Each process of the site learns within seconds that the site is open.
 opens_reports() { for _ in $(seq 20); do [ "$(status_of "$report_link")" = 200 ] || return; done; }
 api() { path=$1 && shift && visit_signed_out --fail -H "Authorization: Bearer $key" "$@" "https://$site/api/v1$path"; }
@@ -97,8 +107,12 @@ check_user_data() {
 
 sql() { inside runuser -u postgres -- psql -XAtq "$@" 2>/dev/null; }
 first_account() { sql ppcfetch -c 'SELECT min(created_at) FROM users'; }
+stop_services() { inside systemctl stop ppcfetch-web.socket ppcfetch-web 'ppcfetch-worker@*' ppcfetch-transcribe; }
+start_services() { inside sh -c "$(manual 'systemctl start' '```' | head -n 1)"; }
+# Print the lines of docs/backup.md from one that begins with the first pattern to one with the second.
+manual() { sed -n "/^$1/,/$2/p" docs/backup.md; }
 drop_database() {
-    inside systemctl stop ppcfetch-web.socket ppcfetch-web 'ppcfetch-worker@*'
+    stop_services
     sql -c 'DROP DATABASE ppcfetch WITH (FORCE)'
 }
 refuses_backup() {
@@ -337,6 +351,7 @@ step "Beginning with a backup, twice"
 drop_database
 for _ in 1 2; do run_installer --restore /root/backup || fail "the restore failed"; done
 [ "$(first_account)" = "$before" ] || fail "the backup's account is missing"
+open_site --keep
 check_site
 
 step "Restoring over the data as the manual says: a damaged backup, then a sound one twice"
@@ -346,14 +361,54 @@ restore_by_manual() {
 ! restore_by_manual /root/damaged || fail "a damaged backup counts as restored"
 check_site
 for _ in 1 2; do restore_by_manual /root/backup || fail "the restore failed"; done
+open_site --keep
 check_site
-
-step "Opening the restored site"
-[ "$(status_of "$report_link")" = 503 ] || fail "the restored site is not closed"
-submit /ops /ops/restore/dismiss >/dev/null
-wait_for opens_reports
 check_user_data
+visit https://$site/account | grep -q 'restored from older data' || fail "the user is not told of the restore"
 run_nightly_backup
+
+step "Listing the lost changes, and undoing the restore"
+kept=$(sql -c "SELECT min(datname) FROM pg_database WHERE datname ~ '^ppcfetch_before'")
+sql "$kept" -c "$(manual 'SELECT at, who' 'ORDER BY' | sed "s/at > '[^']*'/at > '2020-01-01'/")" |
+    grep 'dismiss restore notice' || fail "the query lists nothing"
+stop_services
+inside before="$kept" sh -ec "$(manual 'su postgres.*_undone' 'go-live')"
+start_services
+open_site --keep
+check_user_data
+
+step "Returning to a pg_dump"
+inside su postgres -c 'pg_dump --create ppcfetch >/tmp/dump'
+run_nightly_backup
+of_lost_days=$(inside sh -c "cksum <$(newest_backup)")
+inside ppcfetch user disable $user
+drop_database
+sql -f /tmp/dump >/dev/null
+inside sh -c 'ppcfetch db upgrade && ppcfetch db go-live --restored'
+start_services
+open_site --revoke
+! api /lists || fail "the revoked key works"
+for link in "$csv_link" "$feed_link"; do has_status 404 "$link" || fail "$link still works"; done
+run_nightly_backup
+inside sh -c 'for file in /var/backups/*.kept-*; do cksum <$file; done' | grep -qx "$of_lost_days" ||
+    fail "the backup of the lost days is gone"
+
+step "Rehearsing a restore, and turning the drill into the real site"
+address() { sed -n "s/^PPCFETCH_$1_URL=\(.*\)\/.*/\1/p" "$root/etc/ppcfetch/settings"; }
+drill=$(manual 'su postgres.*createdb.*_drill' 'web --port' | sed -e 's,/var/backups/ppcfetch-1,/root/backup,' \
+    -e "s,postgresql://[^/]*,$(address DATABASE),; s,redis://[^/]*,$(address REDIS),")
+inside systemd-run --quiet --collect --unit drill sh -ec "$(echo "$drill" | sed 's/\$/$$/g')"
+shows_drill() { inside curl -fsS http://localhost:8001/login | grep 'is a copy'; }
+wait_for shows_drill
+check_site
+inside systemctl stop drill
+stop_services
+inside sh -ec "$(manual '   su postgres.*ppcfetch_drill RENAME' '```' | head -n 1)"
+inside ppcfetch db go-live
+start_services
+open_site --keep
+check_user_data
+inside timeout 200 ppcfetch fetch --wait ads-9.example || fail "nothing is checked"
 
 if [ -n "${FROM:-}" ]; then
     step "Returning to $FROM as the manual says"
@@ -362,6 +417,10 @@ if [ -n "${FROM:-}" ]; then
     as_operator sh -ec "$(sed -n "/^git -C .*OLDER-COMMIT/,/deploy.install/ { s/OLDER-COMMIT/$older/; p }" docs/upgrade.md)"
     restore_by_manual "$way_back" || fail "the restore failed"
     [ "$(schema)" = "$old_schema" ] || fail "the schema is not the old one"
+    # Only releases from 0.17.0 close a restored site, and those up to 0.17.1 lack --keep.
+    [ "$(status_of "$report_link")" != 503 ] || inside ppcfetch db dismiss-restore ||
+        inside ppcfetch db dismiss-restore --keep
+    wait_for opens_reports
     if [ -n "$is_breaking" ]; then
         [ "$(ads ads-7.example)" = 7 ] || fail "the backup does not hold the ads from just before the upgrade"
         [ "$(find "$root/var/backups" -name 'ppcfetch-before-upgrade-*' | wc -l)" = 3 ] ||
@@ -369,9 +428,6 @@ if [ -n "${FROM:-}" ]; then
         wait_for_unfinished_checks
     fi
     inside timeout 200 ppcfetch fetch --wait ads-5.example || fail "the old release checks nothing"
-    # Only releases from 0.17.0 close a restored site.
-    [ "$(status_of "$report_link")" != 503 ] || inside ppcfetch db dismiss-restore
-    wait_for opens_reports
     check_settings
     check_user_data
     run_nightly_backup

@@ -39,6 +39,7 @@ def test_a_check_that_was_running_continues_elsewhere_with_nothing_missing(
         name = Keys().consumer("interactive.1")
         wait_until(lambda: not client.exists(name), describe="the worker counts as gone")
     deployment.start_worker()
+    assert deployment.run("db", "dismiss-restore", "--keep")[0] == 0
     assert deployment.wait_for_end(BUSY)["pages"] > pages
     assert_truth(deployment, BUSY)
     assert_truth(deployment, READ)

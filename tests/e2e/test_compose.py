@@ -29,6 +29,11 @@ from tests.support.waiting import wait_until
 SERVICES = yaml.safe_load((ROOT / "docker-compose.yml").read_text("utf-8"))["services"]
 DOCKER = """#!/bin/sh
 cd "$(dirname "$0")"
+# Like the real client, this one copies the container's output to the host, whose disk may be full.
+if [ -e full-disk ] && [ "${7:-} ${8:-}" = "backup -" ]; then
+    ppcfetch backup - >piped && echo "write /dev/stdout: no space left on device" >&2
+    exit 1
+fi
 case $* in
 "compose exec -T postgres psql "*) shift 5 && exec "$PSQL" "$@" -d "$SERVER/postgres?$QUERY" ;;
 "compose run --rm -T --no-deps --entrypoint sh web "*) shift 8 && exec sh "$@" ;;
@@ -65,14 +70,18 @@ class Installation:
     def domains(self):
         return self.sql("SELECT domain FROM domains")
 
-    def run(self, *arguments, code=0):
-        environment = {
+    def environment(self):
+        return {
             "PATH": f"{self.folder}:{os.defpath}",
             "PSQL": postgres_program("psql"),
             "SERVER": self.start,
             "QUERY": self.query,
             "PPCFETCH_DATABASE_URL": f"{self.start}/ppcfetch",
+            "PPCFETCH_REDIS_URL": "redis://127.0.0.1:1",  # No command here connects to it.
         }
+
+    def run(self, *arguments, code=0):
+        environment = self.environment()
         command = [ROOT / "deploy/compose", *arguments]
         ran = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
         assert ran.returncode == code, ran.stderr
@@ -109,6 +118,7 @@ def test_a_restore_checks_first_can_be_repeated_and_has_a_way_back(compose, tmp_
     given_out = compose.sql("SELECT next_position()")
     compose.run(*way_back.split())
     assert compose.sql("SELECT next_position()") > given_out
+    assert '"closes_site":true' in compose.sql("SELECT value FROM facts WHERE name ~ 'notice'")[0]
 
     assert compose.domains() == ["later.example"]
     assert (tmp_path / "restarts").read_text().split() == ["stop", "up"] * 3
@@ -128,6 +138,16 @@ def test_a_new_database_keeps_the_old_one_until_that_is_dropped(compose):
     assert "No database was kept" in compose.run("drop", "ppcfetch", code=1)
     compose.run("drop", kept)
     assert compose.run("list") == ""
+
+
+@pytest.mark.proof
+def test_a_database_that_cannot_be_closed_is_not_switched_to(compose, tmp_path):
+    compose.sql("CREATE DATABASE ppcfetch_before_1", "postgres")
+    compose.sql("ALTER DATABASE ppcfetch_before_1 SET default_transaction_read_only = on")
+
+    assert "keeps its present data" in compose.run("switch", "ppcfetch_before_1", code=1)
+
+    assert not (tmp_path / "restarts").exists()
 
 
 def test_no_backup_is_written_into_the_checkout(compose):

@@ -3,6 +3,8 @@
 `SOAK=1` crashes at all points in all ways, else at those that matter most in two. Each case has
 a database and a Redis database of its own and runs beside others, since it mostly waits.
 Checks of advertisers crash at the same points; without `SOAK=1` only around pages.
+
+To repeat one case, set `SOAK=1 CRASH_CASE=before/pages.write_page:plain:2:stop`.
 """
 
 import inspect

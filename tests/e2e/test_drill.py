@@ -71,12 +71,12 @@ def test_nothing_leaves_a_drill_until_it_goes_live(deployment, databases, releas
         assert deployment.query("SELECT 1 FROM spending") == []
 
         assert deployment.run("db", "go-live")[0] == 0
-        waiting = "SELECT id FROM jobs WHERE error ~ 'notifications wait' AND state = 'queued'"
-        wait_until(lambda: len(deployment.query(waiting)) >= 2, describe="the notifications wait")
         wait_until(lambda: received, describe="an alarm has arrived")
-        assert "/news" not in {path for path, _ in received}
-        assert deployment.run("db", "dismiss-restore")[0] == 0
-        deployment.query(f"UPDATE jobs SET due_at = now() WHERE id IN ({waiting}) RETURNING id")  # noqa: S608 - our own
+        wait_until(lambda: ask(f"{deployment.site}/login").status_code == 503, describe="it closes")
+        assert [worker.events("lease.taken") for worker in workers] == [[], []]
+        assert {path for path, _ in received} == {"/alarms"}
+        assert set(box.recipients) <= {"night@mail.example"}
+        assert deployment.run("db", "dismiss-restore", "--keep")[0] == 0
         wait_until(
             lambda: asked and {path for path, _ in received} == {"/news", "/alarms"},
             describe="both webhooks and the source have been reached",

@@ -35,7 +35,7 @@ MAX_RUN_SECONDS = 600
 """A run without end counts as noticed. Slow tests get three times what they took untouched."""
 COPIED = (
     "ppcfetch", "web", "workers", "migrations", "fixtures", "tests", "docs", "deploy",
-    "pyproject.toml",
+    "pyproject.toml", "Dockerfile", "docker-compose.yml",
 )  # fmt: skip
 RECORD = Path(__file__).with_name("noticed.json")
 NOTICED = re.compile(

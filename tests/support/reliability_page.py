@@ -1,4 +1,4 @@
-"""Write the tables of `docs/reliability.md` from the figures in `docs/reliability.json`.
+"""Write the table of crash tests in `docs/protocol.md` from the figures in `docs/reliability.json`.
 
 `python -m tests.support.reliability_page --chaos FILE --simulation FILE --matrix FILE` first copies
 the figures of these runs, and notes the version of this checkout as their release.
@@ -8,89 +8,47 @@ import argparse
 import json
 import re
 import tomllib
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
 DOCS = Path(__file__).parents[2] / "docs"
-PAGE = DOCS / "reliability.md"
+PAGE = DOCS / "protocol.md"
 FIGURES = DOCS / "reliability.json"
-RUNS = ("simulation", "matrix", "chaos", "steady")
-
-ROWS: dict[str, tuple[tuple[str, str], ...]] = {
+TABLE_PATTERN = re.compile(r"(?<=<!-- soak -->\n).*?(?=<!-- end -->)", re.DOTALL)
+HEADER = "| Test | Release | Size | Result |\n| --- | --- | --- | --- |\n"
+ROWS = {
     "simulation": (
-        ("Seeds", "seeds"),
-        ("Processes killed", "kills"),
-        ("Processes paused past their lease", "pauses"),
-        ("Leases ended early because their worker had died", "leases_ended_by_death"),
-        ("Leases ended early on false evidence", "leases_ended_by_false_evidence"),
-        ("Requests acknowledged", "acknowledged"),
-        ("Requests or ads lost", "lost"),
-        ("Pages or ads doubled", "doubled"),
-        ("Slowest recovery, in leases", "slowest_recovery_in_leases"),
+        "| simulation | {release} | {seeds:,} seeds, with {kills:,} killed processes"
+        " | {lost} requests or ads lost, {doubled} pages or ads doubled |\n"
     ),
     "matrix": (
-        ("Points at which a worker crashed", "points"),
-        ("Crashes (killed, suspended for three leases, stopped)", "crashes"),
-        ("Crashes after which anything was lost, doubled or stuck", "failed"),
+        "| crash matrix | {release} | {crashes:,} crashes at {points} points"
+        " | {failed} crashes after which anything was lost, doubled or stuck |\n"
     ),
     "chaos": (
-        ("Schedules", "schedules"),
-        ("Schedules that failed", "failed"),
-        ("Requests acknowledged", "acknowledged"),
-        ("Requests or ads lost", "lost"),
-        ("Pages or ads doubled", "doubled"),
-        ("Recovery, in leases: half of the schedules within", "median_recovery_leases"),
-        ("Recovery, in leases: 95 % of the schedules within", "recovery_leases_95th"),
-        ("Slowest recovery, in leases", "slowest_recovery_leases"),
-        ("Longest standstill of a pool, in leases", "longest_standstill_leases"),
+        "| chaos | {release} | {schedules:,} schedules"
+        " | {failed} failed; {lost} requests or ads lost, {doubled} pages or ads doubled |\n"
     ),
     "steady": (
-        ("Minutes", "minutes"),
-        ("Checks requested", "checks"),
-        ("Pages visited", "visits"),
-        ("Pages that could not be shown", "failed_visits"),
-        ("Memory of the site, MiB", "site_memory"),
-        ("Memory of the interactive worker, MiB", "interactive_memory"),
-        ("Memory of the bulk worker, MiB", "bulk_memory"),
-        ("Connections to PostgreSQL", "database_connections"),
+        "| steady load | {release} | {checks:,} checks and {visits:,} visits"
+        " | {failed_visits} pages that could not be shown |\n"
     ),
 }
-"""The rows of each table: description, and the name of the figure."""
-
-
-def table(run: str, figures: Mapping[str, Any]) -> str:
-    """Return the table of one run."""
-    lines = [f"| Figure | Release {figures['release']} |", "| --- | ---: |"]
-    lines += [
-        f"| {words} | {_shown(figures[name])} |" for words, name in ROWS[run] if name in figures
-    ]
-    return "\n".join(lines)
-
-
-def replace_table(page: str, name: str, content: str) -> str:
-    """Return the page with other content between its comments `name` and `end`."""
-    return re.sub(
-        f"(<!-- {name} -->\\n).*?(\\n<!-- end -->)",
-        lambda match: f"{match[1]}{content}{match[2]}",
-        page,
-        flags=re.DOTALL,
-    )
+"""The table's row for each run, to be filled with the run's figures."""
 
 
 def main() -> None:
-    """Copy the figures of the named runs and write the tables."""
+    """Copy the figures of the named runs and write the table."""
     parser = argparse.ArgumentParser(description=__doc__)
-    for run in RUNS:
+    for run in ROWS:
         parser.add_argument(f"--{run}", type=Path)
     asked = vars(parser.parse_args())
     kept = json.loads(FIGURES.read_text("utf-8")) if FIGURES.exists() else {}
     kept |= dict(_read(asked))
     FIGURES.write_text(json.dumps(kept, indent=2, sort_keys=True) + "\n", "utf-8")
-    page = PAGE.read_text("utf-8")
-    for run in RUNS:
-        page = replace_table(page, run, table(run, kept[run]) if run in kept else "*Not run yet.*")
-    PAGE.write_text(page, "utf-8")
+    table = HEADER + "".join(row.format(**kept[run]) for run, row in ROWS.items() if run in kept)
+    PAGE.write_text(TABLE_PATTERN.sub(table, PAGE.read_text("utf-8")), "utf-8")
 
 
 def _read(asked: Mapping[str, Path | None]) -> Iterator[tuple[str, Any]]:
@@ -101,13 +59,6 @@ def _read(asked: Mapping[str, Path | None]) -> Iterator[tuple[str, Any]]:
             if "failed_seeds" in figures:
                 figures["failed"] = len(figures["failed_seeds"])
             yield run, figures | {"release": project["project"]["version"]}
-
-
-def _shown(value: float | Sequence[float]) -> str:
-    """Return a number, or one early and one late in the run."""
-    if isinstance(value, Sequence):
-        return " → ".join(map(_shown, value))
-    return f"{value:,}".removesuffix(".0")
 
 
 if __name__ == "__main__":

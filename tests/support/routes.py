@@ -58,11 +58,12 @@ class Route:
     """The tables that change when it is read: a visit of the watchlist, the last use of a key."""
     status: int | None = None
     """The status of a form that the example site refuses: it has no mail and no second factor."""
+    writing_method: str = "POST"
 
     @property
     def method(self) -> str:
         """The method of its requests."""
-        return "GET" if self.changes is None else "POST"
+        return "GET" if self.changes is None else self.writing_method
 
 
 def private(address: str, *changes: str, **fields: str) -> Route:
@@ -91,6 +92,7 @@ ROUTES: Mapping[str, Route] = {
     "accounts.change_password": private(
         "/account/password",
         "address_changes",
+        "audit",
         "users",
         "sessions",
         current=PASSWORD,
@@ -116,6 +118,7 @@ ROUTES: Mapping[str, Route] = {
     "api.get_check": Route(f"/api/v1{ADDRESS}/checks/41"),
     "api.get_domain": Route(f"/api/v1{ADDRESS}"),
     "api.list_ads": Route(f"/api/v1{ADDRESS}/ads"),
+    "api.list_running_ads": Route(f"/api/v1{ADDRESS}/running-ads"),
     "api.list_checks": Route(f"/api/v1{ADDRESS}/checks"),
     "api.look_up": Route(
         "/api/v1/lookup", frozenset({"api_keys"}), question={"domains": [DOMAIN.name]}
@@ -132,6 +135,20 @@ ROUTES: Mapping[str, Route] = {
         frozenset(("api_keys", "domains", "fetches", "jobs", "list_domains", "lists")),
         is_private=True,
         question={"name": "From a script", "domains": ["new.example"]},
+    ),
+    "api.change_list": Route(
+        "/api/v1/lists/5",
+        KEY_USED | {"lists"},
+        is_private=True,
+        question={"name": "Renamed"},
+        writing_method="PATCH",
+    ),
+    "api.delete_list": Route(
+        "/api/v1/lists/5?confirm=true",
+        KEY_USED | {"lists", "list_domains", "offer_links", "reports"},
+        is_private=True,
+        status=204,
+        writing_method="DELETE",
     ),
     "api.get_list": Route("/api/v1/lists/5", is_private=True, notes=KEY_USED),
     "api.get_news": Route("/api/v1/news", is_private=True, notes=KEY_USED),
@@ -150,6 +167,9 @@ ROUTES: Mapping[str, Route] = {
     "brands.show": Route(BRAND, is_private=True),
     "brands.edit": Route(f"{BRAND}/settings", is_private=True),
     "brands.save": private(f"/brands/{BUSY}/settings", "brand_alerts", words="Busy"),
+    "brands.look_up": private(
+        "/brands/brand.example/look-up", "domains", "fetches", "followers", "jobs"
+    ),
     "brands.index": Route("/brands", is_private=True),
     "brands.review": private(
         f"{BRAND}/reviews", "brand_findings", finding="bluebird.example", review="unrelated"
@@ -162,6 +182,7 @@ ROUTES: Mapping[str, Route] = {
     "domains.show": Route(ADDRESS),
     "domains.show_history": Route(f"{ADDRESS}/history"),
     "domains.download": Route(f"{ADDRESS}/ads.csv"),
+    "domains.download_chart": Route(f"{ADDRESS}/running-ads.csv"),
     "domains.list_ads": Route(f"{ADDRESS}/ads"),
     "domains.progress": Route(f"{ADDRESS}/progress"),
     "domains.ask_verdict": Route(f"{ADDRESS}/verdicts/{ADVERTISER}", is_private=True),
@@ -189,11 +210,12 @@ ROUTES: Mapping[str, Route] = {
     "help.index": Route("/help"),
     "help.show": Route("/help/downloads"),
     "own_account.create_key": private("/account/keys", "api_keys", name="reports"),
+    "own_account.dismiss_restore_notice": private("/account/restore-notice/dismiss"),
     "own_account.delete": private(
         "/account/delete",
         *("api_keys", "followers", "list_domains", "lists", "sessions", "subscriptions"),
         *("brand_ads", "brand_alerts", "brand_findings", "reports", "users", "visits", "watches"),
-        *("address_changes", "logos", "offer_links", "domains", "fetches", "jobs"),
+        *("address_changes", "logos", "offer_links", "domains", "fetches", "jobs", "audit"),
         current=PASSWORD,
     ),
     "own_account.delete_key": private("/account/keys/1000/delete", "api_keys"),
@@ -215,7 +237,9 @@ ROUTES: Mapping[str, Route] = {
         *("domains", "fetches", "jobs", "list_domains", "mention_queue"),
         domains="new.example",
     ),
-    "lists.remove": private("/lists/5/remove", "list_domains", domains=BUSY, accept_losses="yes"),
+    "lists.remove": private(
+        "/lists/5/remove", "list_domains", "removed_list_domains", domains=BUSY, accept_losses="yes"
+    ),
     "lists.download_offers": Route("/lists/5/offers.csv", is_private=True),
     "lists.load_offers": Route("/reports/secret/offers.csv"),
     "lists.revoke_address": private("/lists/5/addresses/revoke", "reports", kind="report", key="3"),

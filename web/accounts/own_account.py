@@ -13,6 +13,7 @@ from ppcfetch.formatting import _
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.views import account_page
 from web.http.flash import FlashMessage, set_flash
+from web.http.return_path import return_url
 from web.http.visitor import require_user, services, sign_out
 
 DELETED = _("Your account was deleted.")
@@ -51,6 +52,13 @@ def download() -> BaseResponse:
     response = Response(json.dumps(user_data, indent=2), mimetype="application/json")
     response.headers["Content-Disposition"] = "attachment; filename=ppcfetch-account.json"
     return response
+
+
+@blueprint.post("/account/restore-notice/dismiss")
+def dismiss_restore_notice() -> BaseResponse:
+    """Stop telling the user that the site was restored."""
+    services().dismiss_restore_notice(require_user().id)
+    return redirect(return_url() or url_for("pages.home"), HTTPStatus.SEE_OTHER)
 
 
 @blueprint.post("/account/delete")

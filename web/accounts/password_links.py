@@ -20,7 +20,6 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.mail import parse_address
 from ppcfetch.queue.sweep import try_task
-from web.http.after_restore import require_admission
 from web.http.flash import FlashMessage, set_flash
 from web.http.return_path import return_url
 from web.http.visitor import services, sign_in, site
@@ -68,7 +67,7 @@ def send() -> Response:
 def show_new(token: str) -> Response:
     """Show the form for a new password. The link stays valid until the form is submitted."""
     try:
-        return _new_password_form(_admitted_owner(token))
+        return _new_password_form(services().links.owner(token))
     except LinkExpired as expired:
         return forgotten_form(HTTPStatus.GONE, str(expired))
 
@@ -82,7 +81,7 @@ def set_new(token: str) -> Response:
     passwords, links = services().passwords, services().links
     password = request.form.get("password", "")
     try:
-        user = _admitted_owner(token)
+        user = links.owner(token)
         # The count is None if the user has no second factor.
         needs_code = services().second_factors.recovery_codes_left(user.id) is not None
         method = "password link"  # how the user signed in, for the audit log
@@ -168,13 +167,6 @@ def require_reachable(email: EmailAddress) -> None:
                 " before the @. Please use another address."
             )
         )
-
-
-def _admitted_owner(token: str) -> User:
-    """Return the user whose password a link sets. Raises: LinkExpired, ClosedAfterRestore."""
-    user = services().links.owner(token)
-    require_admission(user)
-    return user
 
 
 def _new_password_form(user: User, problem: str | None = None) -> Response:

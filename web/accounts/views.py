@@ -25,11 +25,11 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, duration
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.password_links import LINK_SENT_MESSAGE, report_revoked, send_link
-from web.http.after_restore import require_admission
 from web.http.return_path import return_url
 from web.http.visitor import (
     await_code,
     current_session,
+    current_user,
     require_user,
     services,
     session_token,
@@ -71,7 +71,13 @@ FORMS = {"accounts.send_sign_in": sign_in_form, "accounts.send_register": regist
 
 @blueprint.get("/login")
 def show_sign_in() -> Response:
-    """Show the form for signing in."""
+    """Show the form for signing in, or send a signed-in user on to the page in `next`.
+
+    Excel and Word follow a link without cookies, and hand its last address to the browser.
+    """
+    next_url = return_url()
+    if next_url and current_user():
+        return redirect(next_url, HTTPStatus.SEE_OTHER)
     return sign_in_form()
 
 
@@ -89,7 +95,6 @@ def send_sign_in() -> Response:
         return sign_in_form(HTTPStatus.UNPROCESSABLE_ENTITY, WRONG_CREDENTIALS)
     if account.is_disabled:
         return sign_in_form(HTTPStatus.FORBIDDEN, DISABLED)
-    require_admission(account.user)
     # Rehash a password that was stored with older hashing parameters.
     if passwords.is_outdated(account.password_hash):
         services().users.rehash(account, passwords.hash(password))
@@ -161,7 +166,7 @@ def change_password() -> Response:
     except NotAllowedNow as error:
         return account_page(str(error))
     revoke = "revoke" in request.form
-    revoked = services().users.set_password(user.id, passwords.hash(new_password), revoke=revoke)
+    revoked = services().change_own_password(user.id, passwords.hash(new_password), revoke=revoke)
     structlog.get_logger().info("user.password_changed", user=user.id)
     response = redirect(url_for("accounts.show", done="password"), HTTPStatus.SEE_OTHER)
     sign_in(response, user, with_code=session is not None and session.with_code)

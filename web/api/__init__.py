@@ -9,9 +9,21 @@ from http import HTTPStatus
 
 from flask import Blueprint, Response
 
-from web.api import advertisers, brands, domains, following, news, offers, others, suggestions
+from web.api import (
+    advertisers,
+    brands,
+    domains,
+    following,
+    list_changes,
+    news,
+    offers,
+    others,
+    running_ads,
+    suggestions,
+)
 from web.api.openapi import build_openapi_document
-from web.api.operations import Operation
+from web.api.operations import Operation, parse_query
+from web.api.questions import Question
 from web.http.visitor import API_PREFIX, site
 
 _OK_OR_ACCEPTED = (HTTPStatus.OK, HTTPStatus.ACCEPTED)
@@ -19,6 +31,7 @@ _OK_OR_ACCEPTED = (HTTPStatus.OK, HTTPStatus.ACCEPTED)
 OPERATIONS = (
     Operation(domains.get_domain, "/domains/{domain}"),
     Operation(domains.list_ads, "/domains/{domain}/ads"),
+    Operation(running_ads.list_running_ads, "/domains/{domain}/running-ads"),
     Operation(domains.list_checks, "/domains/{domain}/checks"),
     Operation(
         domains.request_check, "/domains/{domain}/checks", "POST", _OK_OR_ACCEPTED, needs_key=True
@@ -56,6 +69,14 @@ OPERATIONS = (
     Operation(following.list_lists, "/lists", needs_key=True),
     Operation(following.create_list, "/lists", "POST", (HTTPStatus.CREATED,), needs_key=True),
     Operation(following.get_list, "/lists/{list_id}", needs_key=True),
+    Operation(list_changes.change_list, "/lists/{list_id}", "PATCH", needs_key=True),
+    Operation(
+        list_changes.delete_list,
+        "/lists/{list_id}",
+        "DELETE",
+        (HTTPStatus.NO_CONTENT,),
+        needs_key=True,
+    ),
     Operation(offers.list_offers, "/lists/{list_id}/offers", needs_key=True),
 )
 
@@ -69,4 +90,5 @@ for _operation in OPERATIONS:
 @blueprint.get("/openapi.json")
 def openapi() -> Response:
     """Serve the OpenAPI document."""
+    parse_query(Question)
     return Response(build_openapi_document(OPERATIONS, site().prefix), mimetype="application/json")

@@ -10,7 +10,7 @@ from web.api.domains import (
     start_check,
 )
 from web.api.operations import ApiResponse
-from web.api.questions import AdFilter
+from web.api.questions import AdFilter, CheckOptions
 
 
 def list_advertiser_ads(advertiser: str, params: AdFilter) -> Ads:
@@ -31,13 +31,13 @@ def get_advertiser_check(advertiser: str, check: str) -> Check:
     return read_target_check(parse_advertiser(advertiser), check)
 
 
-def request_advertiser_check(advertiser: str) -> ApiResponse[Check]:
+def request_advertiser_check(advertiser: str, params: CheckOptions) -> ApiResponse[Check]:
     """Request a check of all ads of an advertiser, or join the one that is running.
 
     It works like a check of a domain, and uses the same budget. If the archive does not know the
     ID, the check ends with `is_unknown`.
     """
-    return start_check(parse_advertiser(advertiser))
+    return start_check(parse_advertiser(advertiser), params)
 
 
 def read_all_of_advertiser(advertiser: str, check: str) -> Check:

@@ -23,10 +23,10 @@ from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.views import DomainPage, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, landing_page
 from ppcfetch.catalogue.words import public_error
+from ppcfetch.checks.billing.domain_size import DomainSize
+from ppcfetch.checks.billing.price import CheckPrice, price_remainder
 from ppcfetch.checks.lifecycle.check import Check as StoredCheck
-from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.checks.lifecycle.check import CheckState as StoredCheckState
-from ppcfetch.checks.lifecycle.price import CheckCost, DomainSize, price_check
 from ppcfetch.days import archive_day
 from ppcfetch.verdicts import Verdict
 from web.domain_page.payers import explain_verdict
@@ -53,7 +53,8 @@ IsVerified = Annotated[
     bool | None, Field(description="whether Google marks the advertiser as verified; null: unknown")
 ]
 _CheckedAt = Annotated[
-    datetime | None, Field(description="the time that the last complete check describes")
+    datetime | None,
+    Field(description="the time of the complete check after which `running_ads` was counted"),
 ]
 _ArchiveTotalMin = Annotated[
     int | None, Field(description="the archive's own count of all ads is a range; null: unknown")
@@ -75,12 +76,14 @@ class WithExtent(Answer):
     partial_reason: PartialReason | None = Field(
         default=None,
         description="`unfinished`: no check is complete; `short_list`: the archive's list keeps"
-        " breaking off; `delayed`: the last check was held up; `interrupted`: a check has ended"
-        " midway since the last complete one. With the first three, counts are minimums. Later"
-        " releases may add reasons",
+        " breaking off; `may_be_cut`: the first list ended on a full page; `delayed`: the last"
+        " check was held up; `interrupted`: a check has ended midway since the last complete one."
+        " With all but the last, counts are minimums. Later releases may add reasons",
     )
     is_running_ads_minimum: bool = Field(
-        default=False, description="true if checks may have missed running ads"
+        default=False,
+        description="true if pages say “at least”: checks may have missed running ads, or their"
+        " count has just fallen and the archive may still list ads late",
     )
     early_count_on: date | None = Field(
         default=None, description="the day of `running_ads` while no check is complete; else null"
@@ -123,13 +126,27 @@ class Wording(Answer):
     days_shown: int | None
 
 
+class Completion(Answer):
+    """What a provider bills for the check that would complete a partial domain or advertiser."""
+
+    searches_needed: int = Field(description="an estimate")
+    searches_at_most: int = Field(description="after so many, the check stops and is `asking`")
+
+
+_Completion = Annotated[
+    Completion | None,
+    Field(description="the price of a check with `complete`; null if not partial or not billed"),
+]
+
+
 class Domain(WithExtent):
     """A domain's ad counts, advertisers and most frequent ad texts."""
 
     domain: str
     checked_at: _CheckedAt
-    is_outdated: bool = Field(description="whether a check can be requested")
+    is_outdated: bool = Field(description="whether the usual check can be requested")
     active_check: int | None = Field(description="ID of the check that is running")
+    completion: _Completion = None
     running_ads: RunningAds = None
     active: ActiveCount
     new: NewCount
@@ -292,6 +309,7 @@ class AllAds(WithExtent):
     new: NewCount
     gone_quiet: GoneQuietCount
     ads: int
+    completion: _Completion = None
     named_domains: list[NamedDomain] = Field(description="the 50 with the most active ads")
     domains_known: int = Field(description="ads that `named_domains` are counted over")
 
@@ -456,12 +474,12 @@ def serialise_check(
     is_asking: bool = False,
     is_unknown: bool = False,
     is_political: bool = False,
-    remaining_cost: CheckCost | None = None,
+    remaining_cost: CheckPrice | None = None,
 ) -> Check:
     """Describe a check. If it `is_asking`, include the cost of finishing it."""
     searches_needed = searches_at_most = None
     if is_asking:
-        cost = remaining_cost or price_check(DomainSize(check.asked_at), CheckDepth(), check)
+        cost = remaining_cost or price_remainder(DomainSize(check.asked_at), check)
         searches_at_most = cost.ceiling
         if cost.is_known and check.total:
             searches_needed = cost.estimate
@@ -500,7 +518,7 @@ def page_count_fields(page: DomainPage) -> dict[str, Any]:
         **page.extent.fields,
         "ads": page.ads,
         "running_ads": running.ads if running else None,
-        "checked_at": page.freshness.checked_at,
+        "checked_at": page.extent.time_of_count(page.freshness.checked_at),
     }
 
 

@@ -5,7 +5,7 @@ are published in the OpenAPI document.
 """
 
 from collections.abc import Sequence
-from datetime import date, datetime
+from datetime import date
 from http import HTTPStatus
 
 from flask import url_for
@@ -14,16 +14,16 @@ from pydantic import Field
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain, NotFound
 from ppcfetch.lists.lists import MAX_DOMAINS, MAX_NAME_LENGTH, UserDomainList
-from ppcfetch.lists.roles import Role
-from ppcfetch.lists.rows import ListedDomain, Standing, read_list_rows, with_takedowns
-from ppcfetch.verdicts import Verdict
-from web.api.answers import Answer, RunningAds, WithExtent, day_of
+from ppcfetch.reports.period import ReportPeriod
+from web.api.answers import Answer
+from web.api.list_rows import ListRow, read_api_rows
 from web.api.operations import ApiResponse
-from web.api.questions import Question
+from web.api.questions import Day, Question
 from web.http.problems import InvalidApiRequest, WrongValue
 from web.http.requests import user_actions
 from web.http.visitor import require_user, require_write_key, services
 from web.inbox.selection import parse_whole_number
+from web.lists.periods import parse_list_period
 
 
 class KeptDomains(Answer):
@@ -45,37 +45,26 @@ class Lists(Answer):
     lists: list[KeptDomains]
 
 
-class ListRow(WithExtent):
-    """A domain in a list. Until its first complete check, only `running_ads` has a figure."""
-
-    domain: str
-    state: Standing
-    advertiser_id: str | None = Field(description="who pays, somebody else before the owner")
-    advertiser: str | None
-    account: Verdict | None = Field(description="whose account it is for you; null: not reviewed")
-    running_ads: RunningAds = None
-    active: int | None
-    ads: int | None
-    first_shown: date | None
-    last_shown: date | None
-    checked_at: datetime | None
-    verdict: str | None = Field(default=None, description="`account` as files write it")
-    new: int | None = Field(default=None, description="first shown in the 7 days before the check")
-    unreviewed: int | None = Field(
-        default=None, description="active advertisers that are not reviewed"
-    )
-    unreviewed_advertisers: list[str] = Field(default=[], description="the 20 newest, by name")
-    unreviewed_ids: list[str] = Field(default=[], description="their IDs")
-    role: Role = Role.CLIENT
-    taken_down_on: date | None = Field(default=None, description="day of a takedown that lasts")
-
-
 class ListRows(KeptDomains):
     """A list with its domains."""
 
     rows: list[ListRow]
+    first_day: date | None = Field(default=None, description="of the period; null without one")
+    last_day: date | None = None
     warning: str | None = Field(
-        default=None, description="why not all domains of a new list are being checked"
+        default=None,
+        description="after a change: which domains are not being checked, or were not changed",
+    )
+
+
+class RowPeriod(Question):
+    """The period of the rows' averages and figures about offers. Without one, those are null."""
+
+    first_day: Day = Field(
+        default=None, alias="from", description="a Pacific day; with only `to`, 29 days before it"
+    )
+    last_day: Day = Field(
+        default=None, alias="to", description="a Pacific day; with only `from`, it is today"
     )
 
 
@@ -104,9 +93,14 @@ def list_lists() -> Lists:
     return Lists(lists=[_summarise_list(domain_list, user_id) for domain_list in visible_lists])
 
 
-def get_list(list_id: str) -> ListRows:
-    """Return a list with who pays for ads to each of its domains."""
-    return _read_list_with_rows(parse_list_id(list_id))
+def get_list(list_id: str, params: RowPeriod) -> ListRows:
+    """Return a list with the figures of each of its domains, and who pays for its ads.
+
+    Give `from` or `to` to get the average running ads too, and how much is known about the offers.
+    """
+    days = params.first_day, params.last_day
+    period = parse_list_period(*days) if any(days) else None
+    return read_list_with_rows(parse_list_id(list_id), period=period)
 
 
 def parse_list_id(text: str) -> int:
@@ -123,22 +117,21 @@ def create_list(params: NewList) -> ApiResponse[ListRows]:
     If any domain name is invalid, nothing is created. Needs an API key that may request checks.
     """
     user = require_write_key()
-    domains = _parse_domains(params.domains, "domains")
+    domains = parse_domains(params.domains, "domains")
     if params.read_all and not params.watch:
         raise InvalidApiRequest(WrongValue(name="read_all", problem="needs `watch`"))
-    clients = set(domains)
-    rivals = [rival for rival in _parse_domains(params.rivals, "rivals") if rival not in clients]
+    rivals = parse_rivals(params.rivals, "rivals", clients=domains)
     list_id, warning = user_actions().create_list(params.name, domains, user.id, rivals)
     if params.watch:
         services().lists.watch(list_id, user.id)
     if params.read_all:
         services().watches.agree(user.id, dict.fromkeys([*domains, *rivals]))
     url = url_for("api.get_list", list_id=list_id)
-    body = _read_list_with_rows(list_id, warning)
+    body = read_list_with_rows(list_id, warning)
     return ApiResponse(body, HTTPStatus.CREATED, {"Location": url})
 
 
-def _parse_domains(texts: Sequence[str], field: str) -> Sequence[DomainName]:
+def parse_domains(texts: Sequence[str], field: str) -> Sequence[DomainName]:
     """Parse and deduplicate domains. Raises: InvalidApiRequest, which lists the invalid entries."""
     domains: dict[DomainName, None] = {}
     problems: list[WrongValue] = []
@@ -152,38 +145,26 @@ def _parse_domains(texts: Sequence[str], field: str) -> Sequence[DomainName]:
     return list(domains)
 
 
-def _read_list_with_rows(list_id: int, warning: str = "") -> ListRows:
+def parse_rivals(
+    texts: Sequence[str], field: str, *, clients: Sequence[DomainName]
+) -> Sequence[DomainName]:
+    """Like `parse_domains`, without `clients`: a domain that is given in both roles is a client."""
+    client_set = set(clients)
+    return [rival for rival in parse_domains(texts, field) if rival not in client_set]
+
+
+def read_list_with_rows(
+    list_id: int, warning: str = "", period: ReportPeriod | None = None
+) -> ListRows:
+    """Return a list as the user sees it, to answer a request that reads or changes it."""
     user_id = require_user().id
     domain_list = services().lists.get(list_id, user_id)
-    rows = services().catalogue.read(read_list_rows, list_id, user_id).rows
     return ListRows(
         **_summarise_list(domain_list, user_id).model_dump(),
         warning=warning or None,
-        rows=[_serialise_row(row) for row in services().catalogue.read(with_takedowns, rows)],
-    )
-
-
-def _serialise_row(row: ListedDomain) -> ListRow:
-    return ListRow(
-        **row.extent.fields,
-        domain=row.domain.name,
-        state=row.standing,
-        advertiser_id=row.advertiser_id,
-        advertiser=row.advertiser,
-        account=row.verdict,
-        verdict=(row.verdict or "unknown") if row.advertiser_id else None,
-        running_ads=row.extent.running_ads(row.running_ads),
-        active=row.active,
-        new=row.new,
-        ads=row.ads,
-        first_shown=day_of(row.first_shown),
-        last_shown=day_of(row.last_shown),
-        checked_at=row.checked_at,
-        unreviewed=row.unreviewed,
-        unreviewed_advertisers=list(row.unreviewed_names),
-        unreviewed_ids=list(row.unreviewed_ids),
-        role=row.role,
-        taken_down_on=row.taken_down_on,
+        rows=read_api_rows(list_id, period),
+        first_day=period.first if period else None,
+        last_day=period.last if period else None,
     )
 
 

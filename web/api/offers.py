@@ -62,6 +62,11 @@ class ListOffer(Answer):
     current_since: date | None = None
     is_since_inferred: bool | None = Field(default=None, description="it is before the first check")
     phrase: str = Field(default="", description="the part of `headline` that makes the offer")
+    is_main: bool = Field(
+        default=False,
+        description="true for the domain's current offer with the most ads in each `current_kind`,"
+        " which the list's page shows",
+    )
 
 
 class Offers(Answer):

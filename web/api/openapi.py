@@ -24,11 +24,11 @@ Everything that the pages show. Where pages are public, reading needs no key. Se
 The days on which ads were shown are in Pacific time, as in the archive.
 """
 _ERROR_DESCRIPTIONS = {
-    HTTPStatus.BAD_REQUEST: "That is not a domain.",
+    HTTPStatus.BAD_REQUEST: "The domain or the period is not valid; `detail` says why.",
     HTTPStatus.UNAUTHORIZED: "A key is needed, or this one is not valid.",
     HTTPStatus.FORBIDDEN: "This key may only read.",
     HTTPStatus.NOT_FOUND: "It is not stored here.",
-    HTTPStatus.CONFLICT: "Not possible now; `detail` says why.",
+    HTTPStatus.CONFLICT: "Not possible now, or not without a loss; `detail` says why.",
     HTTPStatus.REQUEST_ENTITY_TOO_LARGE: "The body is too large.",
     HTTPStatus.UNPROCESSABLE_ENTITY: "`errors` names each invalid value.",
     HTTPStatus.TOO_MANY_REQUESTS: "Wait for the number of seconds in `Retry-After`.",
@@ -70,8 +70,8 @@ def _build_schemas(
     operations: Iterable[Operation],
 ) -> tuple[Mapping[Any, Any], Mapping[str, Any]]:
     """Return a `$ref` for each model class, and the referenced schema definitions by name."""
-    response_models = dict.fromkeys(op.response_model for op in operations)
-    request_models = dict.fromkeys(op.request_model for op in operations if op.request_model)
+    response_models = dict.fromkeys(op.response_model for op in operations if op.response_model)
+    request_models = dict.fromkeys(model for op in operations for model in op.request_models)
     models: list[tuple[type[BaseModel], JsonSchemaMode]] = [
         (Problem, "serialization"),
         *((model, "serialization") for model in response_models),
@@ -84,10 +84,12 @@ def _build_schemas(
 def _build_operation(operation: Operation, schemas: Mapping[Any, Any]) -> Mapping[str, Any]:
     responses: dict[str, Any] = {}
     for status in operation.statuses:
-        responses[str(int(status))] = {
-            "description": HTTPStatus(status).phrase,
-            "content": {"application/json": {"schema": schemas[operation.response_model]}},
-        }
+        response: dict[str, Any] = {"description": HTTPStatus(status).phrase}
+        if operation.response_model:
+            response["content"] = {
+                "application/json": {"schema": schemas[operation.response_model]}
+            }
+        responses[str(int(status))] = response
     for status in _ERROR_DESCRIPTIONS:
         responses[str(int(status))] = {"$ref": f"#/components/responses/{int(status)}"}
     spec: dict[str, Any] = {
@@ -103,11 +105,14 @@ def _build_operation(operation: Operation, schemas: Mapping[Any, Any]) -> Mappin
         spec["security"] = [{"key": []}]
     if operation.description:
         spec["description"] = operation.description
-    if operation.request_model is not None and operation.method == "POST":
-        content = {"application/json": {"schema": schemas[operation.request_model]}}
-        spec["requestBody"] = {"required": True, "content": content}
-    elif operation.request_model is not None:
-        spec["parameters"] += _query_parameters(operation.request_model)
+    if operation.body_model:
+        content = {"application/json": {"schema": schemas[operation.body_model]}}
+        spec["requestBody"] = {
+            "required": not operation.body_model.is_optional,
+            "content": content,
+        }
+    if operation.query_model:
+        spec["parameters"] += _query_parameters(operation.query_model)
     return spec
 
 

@@ -4,10 +4,11 @@ An API framework would replace the site's error handling and application class. 
 and the pages share permissions, limits and caching.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import wraps
 from http import HTTPStatus
+from types import NoneType
 from typing import Any, Generic, TypeVar, get_args, get_origin, get_type_hints
 
 from flask import Response, request
@@ -35,8 +36,12 @@ class ApiResponse(Generic[Body]):
 class Operation:
     """An API endpoint: a view and its route. The view's type hints name the Pydantic models."""
 
-    view: Callable[..., Answer | ApiResponse[Any]]
-    """Called with the path parameters by name, and the validated request as `params`."""
+    view: Callable[..., Answer | ApiResponse[Any] | None]
+    """Called with the path parameters by name, and the validated request as `params`.
+
+    If `params` is the body, the view may also take the query string, as `query`. A view that
+    returns None answers with status 204.
+    """
     path: str
     """The path in OpenAPI syntax, such as `/domains/{domain}`."""
     method: str = "GET"
@@ -50,16 +55,34 @@ class Operation:
         return self.view.__name__
 
     @property
-    def request_model(self) -> type[Question] | None:
-        """The model of the query string, or of the body of a POST."""
-        return get_type_hints(self.view).get("params")
+    def body_model(self) -> type[Question] | None:
+        """The model of the request's body."""
+        return get_type_hints(self.view).get("params") if self._has_body else None
 
     @property
-    def response_model(self) -> type[Answer]:
+    def query_model(self) -> type[Question] | None:
+        """The model of the query string; None if the operation has no query parameters."""
+        return get_type_hints(self.view).get(self._query_argument)
+
+    @property
+    def request_models(self) -> Sequence[type[Question]]:
+        """The models of the body and of the query string, as far as the operation has them."""
+        return [model for model in (self.body_model, self.query_model) if model]
+
+    @property
+    def response_model(self) -> type[Answer] | None:
         """The model that the view returns, either directly or in an `ApiResponse`."""
         hint = get_type_hints(self.view)["return"]
         model: type[Answer] = get_args(hint)[0] if get_origin(hint) is ApiResponse else hint
-        return model
+        return None if hint is NoneType else model
+
+    @property
+    def _has_body(self) -> bool:
+        return self.method in {"POST", "PATCH"}
+
+    @property
+    def _query_argument(self) -> str:
+        return "query" if self._has_body else "params"
 
     @property
     def summary(self) -> str:
@@ -79,14 +102,19 @@ class Operation:
 
     def as_view(self) -> Callable[..., Response]:
         """Return the function for Flask. It raises InvalidApiRequest, and what `view` does."""
-        request_model = self.request_model
+        body_model, query_model = self.body_model, self.query_model
 
         @wraps(self.view)
         def respond(**path_arguments: str) -> Response:
-            if request_model is None:
-                result = self.view(**path_arguments)
-            else:
-                result = self.view(**path_arguments, params=_parse_request(request_model))
+            arguments: dict[str, object] = {**path_arguments}
+            query = parse_query(query_model or Question)
+            if query_model:
+                arguments[self._query_argument] = query
+            if body_model:
+                arguments["params"] = _parse_body(body_model)
+            result = self.view(**arguments)
+            if result is None:
+                return Response(status=HTTPStatus.NO_CONTENT, mimetype="application/json")
             if not isinstance(result, ApiResponse):
                 result = ApiResponse(result)
             body = result.body.model_dump_json()
@@ -95,15 +123,23 @@ class Operation:
         return respond
 
 
-def _parse_request(model: type[Question]) -> Question:
-    """Validate the request's JSON body or query string. Raises: InvalidApiRequest."""
+def parse_query(model: type[Question]) -> Question:
+    """Validate the query string, which may have no unknown parameter. Raises: InvalidApiRequest."""
+    repeated = [name for name, values in request.args.lists() if len(values) > 1]
+    if repeated:
+        raise InvalidApiRequest(WrongValue(name=repeated[0], problem="given more than once"))
     try:
-        if request.method == "POST":
-            request.max_content_length = MAX_BODY_BYTES
-            return model.model_validate_json(request.get_data())
-        repeated = [name for name, values in request.args.lists() if len(values) > 1]
-        if repeated:
-            raise InvalidApiRequest(WrongValue(name=repeated[0], problem="given more than once"))
         return model.model_validate(request.args.to_dict())
+    except ValidationError as error:
+        raise InvalidApiRequest.of(error) from None
+
+
+def _parse_body(model: type[Question]) -> Question:
+    """Validate the request's JSON body. Raises: InvalidApiRequest."""
+    request.max_content_length = MAX_BODY_BYTES
+    if model.is_optional and not request.get_data().lstrip().startswith(b"{"):
+        return model()
+    try:
+        return model.model_validate_json(request.get_data())
     except ValidationError as error:
         raise InvalidApiRequest.of(error) from None

@@ -23,6 +23,7 @@ from web.api.answers import (
     page_count_fields,
     serialise_ads,
 )
+from web.api.domains import read_completion
 from web.api.questions import MAX_API_QUERY_LENGTH, Search
 from web.domain_page.reading import read_domain
 from web.http.visitor import current_user, services, site
@@ -65,6 +66,7 @@ def get_advertiser(advertiser: str) -> Advertiser:
 def _advertiser_totals(page: DomainPage) -> AllAds:
     return AllAds(
         **page_count_fields(page),
+        completion=read_completion(page),
         named_domains=[
             NamedDomain(
                 domain=row.domain.name, active=row.active, ads=row.ads, is_exact=row.is_exact

@@ -1,7 +1,7 @@
 """The API's shared request models. An unknown parameter is rejected, and named in the error."""
 
 from datetime import date
-from typing import Annotated, Literal
+from typing import Annotated, ClassVar, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
@@ -22,6 +22,22 @@ class Question(BaseModel):
     """The base class of validated query strings and request bodies."""
 
     model_config = ConfigDict(extra="forbid", frozen=True)
+    is_optional: ClassVar[bool] = False
+    """Whether a POST request may have no JSON object as its body, and then gets the defaults."""
+
+
+class CheckOptions(Question):
+    """Which check to request."""
+
+    # Programs that were written before this operation had a body may send any.
+    model_config = ConfigDict(extra="ignore")
+    is_optional = True
+
+    complete: bool = Field(
+        default=False,
+        description="if `is_partial`: request the check that would complete the ads, even if they"
+        " are up to date",
+    )
 
 
 class AdFilter(Question):

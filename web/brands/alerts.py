@@ -8,9 +8,10 @@ partner or somebody else; the first two may use the brand. See `ppcfetch.brand_a
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from http import HTTPStatus
 
-from flask import Blueprint, make_response, redirect, render_template, request, url_for
+from flask import Blueprint, g, make_response, redirect, render_template, request, url_for
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
@@ -26,6 +27,8 @@ from ppcfetch.brand_alerts.findings import FINDINGS_PER_PAGE, Review
 from ppcfetch.brand_alerts.matching import DISTINCTIVE_LENGTH, MAX_WORDS
 from ppcfetch.brand_alerts.progress import has_pending_search
 from ppcfetch.brand_alerts.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
+from ppcfetch.checks.lifecycle.check import CheckState
+from ppcfetch.checks.lifecycle.request import AlreadyFresh
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_advertiser, parse_target
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow
@@ -38,6 +41,7 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from web.domain_page.selection import parse_enum
 from web.http.flash import FlashMessage, set_flash
+from web.http.requests import request_look_up
 from web.http.visitor import require_user, services, site
 from web.inbox.menu import count_pending_reviews
 from web.review import rows
@@ -69,7 +73,7 @@ def show(domain: str) -> Response:
     brand, read = DomainName.parse(domain), services().catalogue.read
     alert = _find_alert(brand)
     if alert is None:
-        return _render_form(brand)
+        return _render_look_up(brand) or _render_form(brand)
     review_filter = parse_enum(Review, request.args.get("review")) or Review.UNKNOWN
     user_id, page_number = require_user().id, rows.requested_page_number()
     findings = read(read_review, user_id, alert.id, review_filter, page=page_number)
@@ -92,8 +96,20 @@ def show(domain: str) -> Response:
 
 @blueprint.get("/<domain>/settings")
 def edit(domain: str) -> Response:
-    """Show an alert's settings form."""
-    return _render_form(DomainName.parse(domain))
+    """Show an alert's settings form. For a new alert, the domain is looked up first."""
+    brand = DomainName.parse(domain)
+    look_up_page = None if _find_alert(brand) else _render_look_up(brand)
+    return look_up_page or _render_form(brand)
+
+
+@blueprint.post("/<domain>/look-up")
+def look_up(domain: str) -> Response:
+    """Request the check that finds the accounts which a new alert's form offers."""
+    brand = DomainName.parse(domain)
+    g.back = url_for("brands.edit", domain=brand.name)
+    with suppress(AlreadyFresh):
+        request_look_up(brand, require_user().id, agrees_to_cost=False)
+    return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 
 @blueprint.post("/<domain>/settings")
@@ -138,6 +154,20 @@ def delete(domain: str) -> Response:
     return _redirect_with_flash(url_for("brands.index"), _("Deleted."))
 
 
+def _render_look_up(domain: DomainName) -> Response | None:
+    """Return the page that precedes the form until a first check has ended, in whichever way.
+
+    Without the domain's accounts to tick, an alert would accuse the brand's own company.
+    """
+    state = services().catalogue.state(domain)
+    has_ended_check = any(check.state is not CheckState.ACTIVE for check in state.checks)
+    if has_ended_check or "unchecked" in request.args:
+        return None
+    is_waiting = any(check.is_requested_by(require_user().id) for check in state.checks)
+    page = render_template("brands/look_up.html", domain=domain, is_waiting=is_waiting)
+    return make_response(page)
+
+
 def _render_form(domain: DomainName, problem: str | None = None) -> Response:
     alert = _find_alert(domain)
     if alert and not alert.is_own:
@@ -156,6 +186,7 @@ def _render_form(domain: DomainName, problem: str | None = None) -> Response:
         domain=domain,
         alert=alert,
         accounts=accounts,
+        is_checked=services().catalogue.state(domain).complete is not None,
         verdicts=VERDICT_LABELS,
         words=request.form.get("words", words),
         allowed=request.form.getlist("allowed") if problem else allowed,

@@ -19,7 +19,7 @@ from werkzeug.wrappers import Response as BaseResponse
 from ppcfetch.ad_content.request import MAX_DETAILS_ADS
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.sources.source import Feature
-from ppcfetch.checks.lifecycle.price import describe_price, with_margin
+from ppcfetch.checks.billing.price import describe_price, with_margin
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.evidence.gaps import (
     EvidenceGaps,

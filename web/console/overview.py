@@ -15,9 +15,7 @@ from ppcfetch.accounts.undelivered import read_undelivered
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import describe_ad_backlog
 from ppcfetch.formatting import _, format_moment, plural
-from ppcfetch.infrastructure.audit import SIGN_INS, AuditAction
-from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.restored import dismiss_restore_notice
+from ppcfetch.infrastructure.audit import SIGN_INS
 from ppcfetch.operations.alarms import Alarm
 from ppcfetch.operations.console.audit_log import read_audit_log
 from ppcfetch.operations.console.overview import MAX_JOB_ROWS, ConsoleOverview, PoolOverview
@@ -25,10 +23,10 @@ from ppcfetch.operations.doctor import PoolCondition
 from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.operations.status import MAX_COUNTED_JOBS
 from ppcfetch.pool import Pool
-from ppcfetch.watches.spending import read_spending
+from ppcfetch.watches.budget.monthly_report import read_spending
 from web.console import blueprint
-from web.console.requests import console, operator_action, ops_services
-from web.console.responses import page, redirect_with_flash, sentence
+from web.console.requests import console, ops_services
+from web.console.responses import page, sentence
 from web.http.visitor import site
 
 RECENT_ACTIONS = 5
@@ -73,14 +71,6 @@ def show_overview() -> Response:
     )
 
 
-@blueprint.post("/restore/dismiss")
-def _dismiss_restore() -> Response:
-    """Dismiss the checklist that is shown after a restore, which opens the site."""
-    with translate_db_errors(), ops_services().writing.begin() as connection:
-        dismiss_restore_notice(connection, operator_action(AuditAction.DISMISS_RESTORE).record)
-    return redirect_with_flash("ops.show_overview", _("The notice is dismissed."))
-
-
 def _disabled_features() -> Iterator[tuple[str, str]]:
     """Yield (description, setting to change) for each disabled feature that users may expect."""
     if not site().sends_mail:
@@ -92,7 +82,6 @@ def _disabled_features() -> Iterator[tuple[str, str]]:
 def _collect_concerns(overview: ConsoleOverview) -> Iterator[OperatorConcern]:
     """Yield outages before mere delays, omitting alarms that would repeat another concern."""
     alarms = {alarm.name: alarm for alarm in overview.alarms}
-    alarms.pop("closed_after_restore", None)  # The page shows the restore's notice instead.
     if not overview.has_redis:
         alarms.pop("redis_away", None)
         yield OperatorConcern(

@@ -29,6 +29,7 @@ from ppcfetch.accounts.users import EmailAddress, UserAccount
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import AuditAction
+from ppcfetch.lists.losses import describe_suspended
 from web.accounts.own_password import INCORRECT_PASSWORD, knows_password
 from web.accounts.password_links import queue_link
 from web.console import blueprint
@@ -115,6 +116,7 @@ def show_account(person: str, problem: str | None = None) -> Response:
         person=user,
         is_unused=_require_account(user.email).is_unused,
         is_undelivered=_has_failed_invitation(user.id),
+        suspended=ops_services().catalogue.read(describe_suspended, user.id),
         entries=entries,
         sign_ins=ops_services().audit.about(user_target(user.id), count=10, sign_ins=True),
         sends_mail=services().send_mail is not None,
@@ -140,8 +142,11 @@ def change_account(person: str) -> Response:
         return redirect_with_flash("ops.list_accounts", message.format(user.email))
     if audit_entry.action not in CHANGES:
         raise BadRequest
+    sentences = [CHANGES[audit_entry.action].format(user.email)]
+    if audit_entry.action is AuditAction.DISABLE_USER:
+        sentences += ops_services().catalogue.read(describe_suspended, user.id)
     change_user(ops_services().writing, EmailAddress(user.email), audit_entry)
-    return redirect_with_flash("ops.list_accounts", CHANGES[audit_entry.action].format(user.email))
+    return redirect_with_flash("ops.list_accounts", " ".join(sentences))
 
 
 @blueprint.post("/second-factor")

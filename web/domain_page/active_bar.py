@@ -9,9 +9,10 @@ from datetime import timedelta
 from ppcfetch.accounts.users import User
 from ppcfetch.catalogue.views import DomainPage, WaitStatus
 from ppcfetch.catalogue.words import count_ads, public_error
+from ppcfetch.checks.billing.agreement import RemainingCost
+from ppcfetch.checks.billing.allowance import PAYER_LIMITS
+from ppcfetch.checks.billing.page_count import expected_page_range
 from ppcfetch.checks.lifecycle.check import Check
-from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
 from ppcfetch.checks.permits.forecast import Forecast
 from ppcfetch.errors import WaitReason
 from ppcfetch.formatting import (
@@ -29,7 +30,6 @@ from web.domain_page.estimates import (
     PICKUP_TIME,
     describe_queue_wait,
     describe_time_left,
-    expected_page_range,
 )
 from web.rendering.costs import count_searches, describe_hourly_limit, describe_shortfall
 
@@ -141,7 +141,15 @@ def _describe_outlook(page: DomainPage, check: Check, cost: RemainingCost | None
     if not cost:
         return time_left
     outlook = _describe_interruption(page.waiting, cost) or time_left
-    return f"{describe_hourly_limit(pace.quota)} {outlook}".strip() if forecast else outlook
+    sentences = [describe_hourly_limit(forecast), _describe_hourly_wait(forecast), outlook]
+    return " ".join(filter(None, sentences))
+
+
+def _describe_hourly_wait(forecast: Forecast | None) -> str:
+    """Say when a check continues that waits for the provider's next hour."""
+    if forecast is None or not forecast.pause:
+        return ""
+    return _("This check continues in about {}.").format(rough_duration(forecast.next))
 
 
 def _describe_interruption(waiting: WaitStatus, cost: RemainingCost) -> str:
@@ -168,7 +176,7 @@ def _starting_bar(page: DomainPage) -> FreshnessBar:
         return FreshnessBar(BarState.STARTING, _("Asking the archive."), join_details(detail))
     start_notice = _("The check starts in about {}.").format(rough_duration(forecast.next))
     pace = page.waiting.pace
-    detail = join_details(start_notice, describe_hourly_limit(pace.quota), pace.sentence)
+    detail = join_details(start_notice, describe_hourly_limit(forecast), pace.sentence)
     return FreshnessBar(BarState.QUEUED, _("Waiting for its turn at the archive."), detail)
 
 
@@ -176,14 +184,14 @@ def _describe_forecast(forecast: Forecast) -> str:
     """Say when the check will end or, failing that, when its next page is due."""
     if forecast.knows_size:
         return _("Done in about {}.").format(rough_duration(forecast.end))
-    if forecast.ahead:
+    if forecast.ahead and not forecast.pause:
         return _("The next page comes in about {}.").format(rough_duration(forecast.next))
     return ""
 
 
 def _describe_ads_so_far(page: DomainPage, check: Check) -> str:
-    """Count only new ads if an earlier check was complete, and otherwise all ads found."""
-    if page.complete:
+    """Count the new ads, or all ads found if earlier checks may have missed old ones."""
+    if page.complete and not page.extent.is_lower_bound:
         return plural(check.new, "{} new ad so far.", "{} new ads so far.")
     return _("{} so far, the most recently shown first.").format(count_ads(check.found))
 

@@ -72,6 +72,8 @@ class FreshnessBar:
     is_live: bool = False
     """Whether the bar will change soon, so that the page polls for updates."""
     check_id: int | None = None
+    completes: bool = False
+    """Whether the button requests the check that would complete a partial domain."""
     max_searches: int | None = None
     """The maximum cost, in billed requests, that the user accepts by pressing the button."""
     has_end_button: bool = False

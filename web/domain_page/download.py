@@ -27,7 +27,8 @@ _download_slots = BoundedSemaphore(2)
 
 
 def download_ads(domain: DomainName, file_format: FileFormat) -> Response:
-    """Stream the ads that match the URL's filters. Raises: InvalidFilter, NotAllowedNow."""
+    """Stream the ads that the URL selects. Raises: InvalidFilter, NotAllowedNow, NotFound."""
+    services().catalogue.require_checked(domain)
     page_selection = selection_from(domain, {"shown": Shown.ALL, **request.args}, archive_today())
     query = page_selection.query
     if query.on:

@@ -20,12 +20,13 @@ from ppcfetch.catalogue.words import (
     describe_no_ads,
     public_error,
 )
+from ppcfetch.checks.billing.agreement import RemainingCost
+from ppcfetch.checks.billing.page_count import expected_page_range
+from ppcfetch.checks.billing.total_cost import describe_remaining_price
 from ppcfetch.checks.lifecycle.check import Check, CheckState
-from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost
 from ppcfetch.formatting import _, ago, format_moment, number, sanitise_text
-from ppcfetch.watches.budget.cost import describe_remaining_price
 from web.domain_page.bar import EMPTY_HTML, BarState, FreshnessBar, describe_total, join_details
-from web.domain_page.estimates import expected_page_range, format_rough_duration
+from web.domain_page.estimates import format_rough_duration
 from web.rendering.costs import describe_allowance, describe_plan_balance
 from web.rendering.formatting import time_tag
 
@@ -65,10 +66,10 @@ def _describe_remaining_pages(page: DomainPage, check: Check) -> str:
     """Estimate how many pages a stopped check has left and, if possible, how long they take."""
     min_pages, _max_pages = expected_page_range(check)
     pages_left = max(1, min_pages - check.pages)
-    if not (check.pages and check.started_at and page.waiting.stored_at):
+    if not (check.pages and check.started_at and page.waiting.last_page_at):
         return _("The rest takes about {}.").format(count_pages(pages_left))
     # Extrapolate from the time per page so far, but never faster than the rate limit allows.
-    seconds_per_page = (page.waiting.stored_at - check.started_at).total_seconds() / check.pages
+    seconds_per_page = (page.waiting.last_page_at - check.started_at).total_seconds() / check.pages
     min_seconds = page.waiting.pace.time_for(pages_left).total_seconds()
     seconds = max(seconds_per_page * pages_left, min_seconds)
     return _("The rest takes about {}, {} at the current rate.").format(
@@ -148,6 +149,11 @@ def _partial_bar(page: DomainPage, latest: Check) -> FreshnessBar:
         return FreshnessBar(BarState.STOPPED, _("Stopped."), join_details(detail))
     if latest.broke_off:
         ending = _describe_broken_listing(latest)
+    elif latest.is_doubted:
+        ending = _(
+            "The last check got fewer ads than the archive had reported. That is believed only if"
+            " a check a day later agrees."
+        )
     else:
         ending = _("Then the check failed. The most recently shown ads come first.")
     details = join_details(ending, _("Reference {}.").format(latest.id))

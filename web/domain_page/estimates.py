@@ -1,4 +1,4 @@
-"""Estimate the size, start and end of a check.
+"""Estimate the start and end of a check.
 
 The domain page's status bar uses these estimates when the rate limiter has no forecast.
 """
@@ -8,10 +8,10 @@ from math import ceil
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.views import WaitStatus
+from ppcfetch.checks.billing.page_count import expected_page_range
 from ppcfetch.checks.lifecycle.check import Check
 from ppcfetch.formatting import _, duration
 
-ADS_PER_PAGE = 100
 ROUNDING_STEPS = (24 * 3600, 3600, 60)
 """An estimate is rounded up to the largest of these steps (in seconds) that fits at least twice."""
 SMALLEST_STEP = 5
@@ -24,36 +24,26 @@ PICKUP_TIME = timedelta(seconds=3)
 """An idle worker picks up a job within this time."""
 
 
-def expected_page_range(check: Check) -> tuple[int, int]:
-    """Return the minimum and maximum number of pages that a check will read; zeros if unknown.
-
-    A short check reads only recently shown ads, so the archive's total does not apply.
-    """
-    if check.total is None or check.is_short:
-        return 0, 0
-    return ceil(check.total.lower / ADS_PER_PAGE), ceil(check.total.upper / ADS_PER_PAGE)
-
-
 def describe_queue_wait(waiting: WaitStatus, now: datetime) -> str:
     """Return a sentence on when a queued check will start; empty if that is unknown.
 
     In the first seconds it is not yet known whether a worker is idle. The estimate is never shorter
     than the time already waited, since a shorter one has proved too optimistic.
     """
-    if waiting.ahead is None or waiting.since is None:
+    if waiting.ahead is None or waiting.due_since is None:
         return ""
     if not waiting.workers:
         return _("No worker is available, so this check has to wait.")
     if waiting.is_blocked:
         return _("Checks cannot start at the moment. This one will start as soon as possible.")
-    waited = now - waiting.since
+    waited = now - waiting.due_since
     # If no worker has picked the check up promptly, a running job is also ahead of it.
     jobs_ahead = waiting.ahead + (1 if waited > PICKUP_TIME else 0)
     if not jobs_ahead:
         return ""
-    if waiting.typical is None:
+    if waiting.typical_duration is None:
         return _("All workers are busy.")
-    seconds = jobs_ahead / waiting.workers * waiting.typical.total_seconds()
+    seconds = jobs_ahead / waiting.workers * waiting.typical_duration.total_seconds()
     estimate = format_rough_duration(max(seconds * SAFETY_FACTOR, waited.total_seconds()))
     return _("All workers are busy. This check should start within {}.").format(estimate)
 

@@ -7,8 +7,8 @@ requests. `render` calls this module.
 from flask import url_for
 
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.checks.billing.user_limits import describe_next_check, limit_reached
 from ppcfetch.checks.lifecycle.check import CheckState
-from ppcfetch.checks.lifecycle.postgres.budget import describe_next_check, limit_reached
 from ppcfetch.checks.lifecycle.request import TooManyActive
 from ppcfetch.errors import NotAllowedNow, WaitReason
 from ppcfetch.formatting import _

@@ -17,16 +17,17 @@ from ppcfetch.accounts.users import User
 from ppcfetch.ad_volume.thresholds import HORIZON
 from ppcfetch.archive.only_country import no_ads_note
 from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.catalogue.completion import read_completing_price
 from ppcfetch.catalogue.domain_index import read_busiest_listed, read_index_rows
 from ppcfetch.catalogue.domain_page import as_of_page
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import disambiguated_names
 from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.checks.billing.agreement import RemainingCost, read_remaining_cost
+from ppcfetch.checks.billing.price import read_price
 from ppcfetch.checks.lifecycle.check import Check, CheckState
-from ppcfetch.checks.lifecycle.postgres.agreement import RemainingCost, read_remaining_cost
 from ppcfetch.checks.lifecycle.postgres.promotion import promotion_refusal
-from ppcfetch.checks.lifecycle.postgres.spending import read_price
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
@@ -144,9 +145,11 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     starts_billed_check = bar.action is BarAction.CHECK and site().source.is_billed
     if unfinished or not starts_billed_check:
         return bar
-    # `depth` is how far back checks read, and `ordinary` the cost that needs no agreement.
-    price = services().catalogue.read(read_price, page.domain.name, site().depth)
-    return with_price(bar, price, allowance_left(price.ordinary))
+    if bar.completes:
+        price = services().catalogue.read(read_completing_price, page.domain, site().depth)
+    else:
+        price = services().catalogue.read(read_price, page.domain.name, site().depth)
+    return with_price(bar, price, allowance_left(price.default_ceiling))
 
 
 def _read_remaining_cost(unfinished: Check | None, user: User | None) -> RemainingCost | None:
@@ -161,8 +164,7 @@ def _read_remaining_cost(unfinished: Check | None, user: User | None) -> Remaini
 
 def _read_promotion_refusal(check: Check, user: User) -> NotAllowedNow | None:
     """Return the error for a limit that keeps the user from promoting or taking over a check."""
-    limits = {"at_once": site().checks_at_once, "per_day": site().pages_per_day}
-    return services().catalogue.read(promotion_refusal, check.id, user.id, **limits)
+    return services().catalogue.read(promotion_refusal, check.id, user.id, site().check_limits)
 
 
 def _explain_empty_page(bar: FreshnessBar, page: DomainPage, user: User | None) -> FreshnessBar:
@@ -398,7 +400,7 @@ def _busiest_domains(page: DomainPage) -> Sequence[object]:
     if not may_browse():
         return ()
     read, today = services().catalogue.read, archive_day(page.now)
-    return read(read_index_rows, read(read_busiest_listed, _MAX_SUGGESTIONS, today), today)
+    return read(read_index_rows, read(read_busiest_listed, _MAX_SUGGESTIONS, today))
 
 
 def _history_url(page: DomainPage, past_day: date | None) -> str:
@@ -446,7 +448,7 @@ def _render_chart(
     section_macro = get_template_attribute("domain_page/chart.html", "section")
     notes_macro = get_template_attribute("domain_page/chart.html", "notes")
     section = section_macro(page, year, past_day, _awaits_count(page), request.script_root)
-    explanations = notes_macro(year, request.script_root)
+    explanations = notes_macro(page, year, request.script_root)
     cache.put(key, version, (section, explanations), len(section) + len(explanations))
     return section, explanations
 

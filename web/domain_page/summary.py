@@ -8,8 +8,9 @@ from datetime import date, timedelta
 
 from markupsafe import Markup
 
+from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.archive.only_country import country_phrase
-from ppcfetch.catalogue.running_count import RunningCount
+from ppcfetch.catalogue.extent import RunningCount
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.days import archive_day
 from ppcfetch.formatting import _, day, plural
@@ -135,7 +136,7 @@ def _describe_past_day(page: DomainPage, domain: str, past_day: date) -> str:
     if not ads:
         return _("no Google ads are known to have run to {} on {}").format(domain, day(past_day))
     template = _("on {}, about {} ran to {}")
-    if page.extent.is_lower_bound:
+    if page.activity and is_count_minimum(page.activity, past_day):
         template = _("on {}, at least {} ran to {}")
     return template.format(day(past_day), _count_google_ads(ads), domain)
 

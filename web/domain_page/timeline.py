@@ -6,6 +6,7 @@ from http import HTTPStatus
 from flask import Response, make_response, render_template, request, url_for
 
 from ppcfetch.catalogue.domain_page import as_of_page
+from ppcfetch.catalogue.pages.check import read_first_complete_id
 from ppcfetch.catalogue.period import Period
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
@@ -56,6 +57,8 @@ def render_history(domain: DomainName) -> Response:
         page_link=lambda page: history_url(period.first, period.last, page),
         earlier=earlier_url,
         later=later_url,
-        checks=check_rows(state, viewer, read(read_check_events, state)),
+        checks=check_rows(
+            state, viewer, read(read_check_events, state), read(read_first_complete_id, domain)
+        ),
     )
     return make_response(html, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK)

@@ -54,7 +54,7 @@ def reading_form(
     if current_user() is None or is_requested:
         return None
     wanted = [stored for stored in shown if lacks_preview(stored)]
-    if page.backlog.words and page.backlog.is_transcribing:
+    if page.backlog.ads_to_transcribe and page.backlog.has_transcriber:
         # Include text ads whose screenshot still awaits OCR.
         text_ads = (stored for stored in shown if stored.ad.format is AdFormat.TEXT)
         wanted += [
@@ -62,7 +62,7 @@ def reading_form(
         ]
     wanted += [stored for stored in others if stored.content.state is ContentState.WAITING]
     # Even a form without ads is useful: it speeds up the domain's pending background downloads.
-    if not (wanted or page.backlog.previews or page.previews.pool is Pool.BULK):
+    if not (wanted or page.backlog.ads_to_download or page.previews.pool is Pool.BULK):
         return None
     keys = dict.fromkeys(f"{stored.ad.advertiser_id} {stored.ad.creative_id}" for stored in wanted)
     return ReadingForm(" ".join(list(keys)[:MAX_ADS_PER_FORM]))

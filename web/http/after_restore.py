@@ -1,57 +1,48 @@
-"""Admit only operators while the site is closed after a restore.
+"""Refuse everybody while the site is closed after a restore, and tell users of it afterwards.
 
-A restore brings back accounts, API keys and secret links that were revoked after the backup. So an
-operator first repeats those changes, and then opens the site by dismissing the restore's notice.
-Even an operator's API keys and secret links are refused meanwhile, since they too may have leaked.
+A restore brings back accounts, roles, passwords, API keys and secret links that were revoked after
+the backup. So nobody is trusted until an operator has opened the site from a shell.
+
+The refusal does not mention the restore, which would tell intruders that old passwords work again.
 """
 
-from flask import Flask, request
+from flask import Flask, g, request
 
-from ppcfetch.accounts.users import User
+from ppcfetch.accounts.restore_notices import UserRestoreNotice
 from ppcfetch.errors import ClosedAfterRestore
 from ppcfetch.formatting import _
-from web.http.visitor import current_user, is_api, site
+from web.http.visitor import current_user, site
 
-_REFUSAL = _(
-    "This site was restored from a backup, and is closed until an operator has reviewed it. An"
-    " operator opens it with Dismiss on the Operations page, or with: ppcfetch db dismiss-restore"
+_REFUSAL = _("This site is closed for maintenance. Please try again later.")
+_REPORT_REFUSAL = _(
+    "This report cannot be shown at the moment, because the site is closed for maintenance. Please"
+    " open your link again later, or ask the person who sent it to you."
 )
 _OPEN_ENDPOINTS = frozenset(
     {
-        "accounts.send_sign_in",
-        "accounts.send_sign_out",
-        "accounts.show_sign_in",
         "health.livez",
         "health.metrics",
         "health.readyz",
         "messages.ask_stop",
         "messages.stop",
         "pages.favicon",
-        "passwords.send",
-        "passwords.set_new",
-        "passwords.show_forgotten",
-        "passwords.show_new",
-        "second_factor.ask_code",
-        "second_factor.send_code",
-        "second_factor.show",
-        "second_factor.turn_on",
     }
 )
-"""What monitoring, unsubscribing and an operator's sign-in need.
-
-The views that accept a password or a password link call `require_admission`."""
+"""What monitoring and unsubscribing need."""
 
 
 def install(app: Flask) -> None:
-    """Refuse requests while `web.http.origin` sets `is_closed`. Install this after permissions."""
+    """Refuse requests while `web.http.origin` sets `is_closed`. Install this before permissions."""
+    app.context_processor(lambda: {"restore_notice": _current_notice()})
 
     @app.before_request
     def refuse_if_closed() -> None:
         if site().is_closed and request.endpoint not in _OPEN_ENDPOINTS:
-            require_admission(None if is_api() else current_user())
+            is_report = request.endpoint == "reports.show"
+            raise ClosedAfterRestore(_REPORT_REFUSAL if is_report else _REFUSAL)
 
 
-def require_admission(user: User | None) -> None:
-    """Raise ClosedAfterRestore if the site is closed and `user` is no operator."""
-    if site().is_closed and not (user and user.operator):
-        raise ClosedAfterRestore(_REFUSAL)
+def _current_notice() -> UserRestoreNotice | None:
+    """Return the signed-in user's notice. An error page must not look the session up for it."""
+    session = g.get("session") if current_user() else None
+    return session.restore_notice if session else None

@@ -17,7 +17,6 @@ from ppcfetch.archive.postgres.origin import AdKind, DataOrigin, read_origin
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.releases import why_outdated
-from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.wiring.addresses import PUBLIC_ARCHIVE
 from web.config import SiteConfig
 from web.domain_page.cache import PageCache
@@ -38,10 +37,8 @@ def install(app: Flask, catalogue: Catalogue) -> None:
     recheck_at: float | None = None  # None until the database has been read once
 
     def update_config() -> None:
-        origin, outdated, is_closed = catalogue.read(
-            lambda db: (read_origin(db), why_outdated(db), is_closed_after_restore(db))
-        )
-        config = replace(_apply_origin(initial, origin), outdated=outdated, is_closed=is_closed)
+        origin, outdated = catalogue.read(lambda db: (read_origin(db), why_outdated(db)))
+        config = replace(_apply_origin(initial, origin), outdated=outdated)
         if config != app.extensions["ppcfetch.site"]:
             app.extensions["ppcfetch.site"] = config
             app.extensions["ppcfetch.pages"] = PageCache(catalogue)
@@ -74,6 +71,7 @@ def _apply_origin(initial: SiteConfig, origin: DataOrigin) -> SiteConfig:
         source_advice=origin.advice,
         only_country=origin.only_country,
         is_drill=origin.drill is not None,
+        is_closed=origin.closed_since is not None,
     )
     if origin.kind is AdKind.INVENTED:
         return replace(config, invented=True, archive_site=None)

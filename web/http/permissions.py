@@ -53,12 +53,14 @@ PUBLIC = ALWAYS_OPEN | frozenset(
         "api.get_check",
         "api.get_domain",
         "api.list_ads",
+        "api.list_running_ads",
         "api.list_advertiser_ads",
         "api.list_advertiser_checks",
         "api.list_checks",
         "api.look_up",
         "api.search",
         "domains.download",
+        "domains.download_chart",
         "domains.list_ads",
         "domains.progress",
         "domains.show",
@@ -82,7 +84,7 @@ PUBLIC = ALWAYS_OPEN | frozenset(
         "pages.terms",
     }
 )
-"""Endpoints open to anonymous visitors, subject to the settings; see `_allows_anonymous`."""
+"""Endpoints open to anonymous visitors, subject to the settings; see `allows_anonymous`."""
 BROWSING = frozenset(
     {
         "api.get_advertiser",
@@ -102,7 +104,9 @@ SIGNED_IN = frozenset(
         "address.confirm",
         "address.request_change",
         "address.show_confirmation",
+        "api.change_list",
         "api.create_list",
+        "api.delete_list",
         "api.get_list",
         "api.get_news",
         "api.get_suggestions",
@@ -117,6 +121,7 @@ SIGNED_IN = frozenset(
         "brands.delete",
         "brands.edit",
         "brands.index",
+        "brands.look_up",
         "brands.review",
         "brands.save",
         "brands.show",
@@ -175,6 +180,7 @@ SIGNED_IN = frozenset(
         "own_account.create_key",
         "own_account.delete",
         "own_account.delete_key",
+        "own_account.dismiss_restore_notice",
         "own_account.download",
         "pages.name_search",
         "pages.request_details",
@@ -239,7 +245,7 @@ def _authorise_request() -> Response | None:
             return None
         return _redirect_window(url_for("second_factor.show"))
     # Without an endpoint, Flask reports its own routing error.
-    if endpoint is None or _allows_anonymous(endpoint):
+    if endpoint is None or allows_anonymous(endpoint):
         return None
     keep_private()
     if _allows_current_user(endpoint):
@@ -253,7 +259,7 @@ def _authorise_request() -> Response | None:
 
 def _check_api_key(endpoint: str | None) -> None:
     user = current_user()  # This refuses an invalid key, even where no key is needed.
-    if user is None and endpoint is not None and not _allows_anonymous(endpoint):
+    if user is None and endpoint is not None and not allows_anonymous(endpoint):
         raise unauthorized("This needs an API key. Create one on your account page.")
 
 
@@ -283,13 +289,13 @@ def _needs_second_factor_setup(endpoint: str | None) -> bool:
 
     This includes the public start page, which would otherwise look as if signing in had failed.
     """
-    if endpoint is None or (_allows_anonymous(endpoint) and endpoint != "pages.home"):
+    if endpoint is None or (allows_anonymous(endpoint) and endpoint != "pages.home"):
         return False
     session = current_session()
     return session is not None and session.awaits_setup
 
 
-def _allows_anonymous(endpoint: str) -> bool:
+def allows_anonymous(endpoint: str) -> bool:
     """Return whether the site's settings allow this request without signing in."""
     if endpoint in ALWAYS_OPEN:
         return True

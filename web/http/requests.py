@@ -3,9 +3,12 @@
 The work is queued for the workers: a check, or a search by name.
 """
 
+from dataclasses import replace
+
 from flask import request
 
 from ppcfetch.archive.sources.source import Feature
+from ppcfetch.catalogue.completion import read_completing_depth
 from ppcfetch.checks.lifecycle.check import Check, CheckReason
 from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.domains.domain_name import DomainName
@@ -19,19 +22,25 @@ def request_look_up(
     user_id: int,
     *,
     force: bool = False,
+    completes: bool = False,
     agrees_to_cost: bool | None = None,
     is_visit: bool = False,
 ) -> Check:
     """Start a check, or join the running one. `CheckRequest` explains the options.
 
+    With `completes`, a partial domain gets the check that would complete it, however fresh it is.
+
     Raises: AlreadyFresh, TooManyActive, BudgetUsed.
     """
+    limits, read = site().check_limits, services().catalogue.read
+    if completes and (depth := read(read_completing_depth, domain, limits.depth)):
+        force, limits = True, replace(limits, depth=depth)
     check_request = CheckRequest(
         domain,
         CheckReason.PERSON,
         asked_by=user_id,
         force=force,
-        limits=site().check_limits,
+        limits=limits,
         agrees_to_cost=agrees_to_cost,
         accepts=_accepted_searches(),
         is_unattended=_is_api_request(),

@@ -26,7 +26,7 @@ from ppcfetch.notifications.subscriptions import (
     Subscriptions,
     describe_frequency,
 )
-from ppcfetch.notifications.webhook import mask_webhook_url
+from ppcfetch.notifications.webhook import mask_webhook_url, needs_secret
 from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import require_user, services, site
 from web.rendering.formatting import safe_path
@@ -89,17 +89,17 @@ def add() -> Response:
         secret = _subscriptions().add(require_user().id, options, None if by_mail else webhook)
     except NotAllowedNow as error:
         return _settings_page(problem=str(error))
-    # Chat services verify no signatures and need no secret, but a Teams workflow might.
-    if secret is None or service_of(webhook) not in {Service.OTHER, Service.TEAMS}:
+    if secret is None or not needs_secret(webhook):
         return _redirect_with_flash(_("Saved."))
     return _settings_page(secret=secret)
 
 
 @blueprint.post("/<int:number>/change")
 def change(number: int) -> Response:
-    """Change a subscription's domain list and schedule."""
-    _subscriptions().change(require_user().id, number, _parse_options())
-    return _redirect_with_flash(_("Saved."))
+    """Change a subscription's domain list, schedule or webhook URL."""
+    webhook = request.form.get("webhook", "").strip()
+    secret = _subscriptions().change(require_user().id, number, _parse_options(), webhook)
+    return _settings_page(secret=secret) if secret else _redirect_with_flash(_("Saved."))
 
 
 @blueprint.post("/<int:number>/pause")

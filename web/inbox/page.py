@@ -14,9 +14,10 @@ from flask import render_template, request, url_for
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.brand_alerts.alerts import read_full_alerts
 from ppcfetch.catalogue.titles import read_titles
+from ppcfetch.catalogue.withheld_news import describe_withheld_news
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.catalogue.words import count_targets
-from ppcfetch.checks.lifecycle.postgres.budget import pages_read
+from ppcfetch.checks.billing.user_limits import pages_read
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
@@ -110,6 +111,7 @@ def show() -> str:
         found=followed,
         late=overdue,
         news=news,
+        withheld_news=_describe_withheld(followed, table_domains, since, now),
         busiest=busiest,
         now=now,
         chosen_list=chosen_list,
@@ -178,6 +180,16 @@ def _explain_overdue_checks(user_id: int, followed: FollowedDomains) -> Sequence
     return [stoppage for stoppage in stoppages if not stoppage.interval]
 
 
+def _describe_withheld(
+    followed: FollowedDomains, shown: Sequence[str], since: datetime, now: datetime
+) -> Sequence[str]:
+    """Say which of the `shown` domains may have news that cannot be reported."""
+    domains = set(followed.may_withhold_news).intersection(shown)
+    if not domains:
+        return ()
+    return services().catalogue.read(describe_withheld_news, domains, since.date(), now.date())
+
+
 def _title(selection: NewsSelection, since: datetime, now: datetime) -> str:
     if selection.span.first_day:
         return _("New since {}").format(name_day(selection.span.first_day, archive_day(now)))
@@ -191,7 +203,6 @@ def _selects_unread(selection: NewsSelection) -> bool:
 def _news_context(
     news: InboxNews, followed: FollowedDomains, selection: NewsSelection, now: datetime
 ) -> dict[str, object]:
-    """Return the template variables of the news section."""
     unchecked, is_all_lists = followed.unchecked_names, selection.list_id is None
     requested = (
         services().requesters.requested_domains(require_user().id, MAX_WATCHES) if unchecked else ()

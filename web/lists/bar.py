@@ -11,6 +11,7 @@ from zlib import crc32
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.catalogue.backlog import Backlog, describe_ad_backlog
+from ppcfetch.checks.permits.forecast import Forecast
 from ppcfetch.formatting import _, ago, number, plural, rough_duration
 from ppcfetch.lists.choice import Tab
 from ppcfetch.lists.table import Totals
@@ -59,8 +60,7 @@ def build_list_bar(
     backlog: Backlog,
     pace: Pace | None,
     *,
-    forecast: timedelta | None = None,
-    requests: int = 0,
+    forecast: Forecast | None = None,
     waiting: str = "",
     is_paused: bool = False,
 ) -> ListBar:
@@ -70,8 +70,7 @@ def build_list_bar(
         totals: the counts of the list's domains and checks.
         backlog: the list's ads that are still to be read.
         pace: the state of the rate limit, which may slow down or suspend checks.
-        forecast: the time until the last check ends, if the rate limit determines it.
-        requests: how many archive requests will be sent until then, or 0 if unknown.
+        forecast: the forecast of the check that ends last, if the rate limit determines it.
         waiting: a sentence about checks that wait for a user's agreement or search budget.
         is_paused: whether the pool that runs the checks of lists is paused.
     """
@@ -85,15 +84,15 @@ def build_list_bar(
         details = [outlook, _("You may close this page.")]
     elif running:
         headline = _running_headline(totals)
-        hourly = describe_hourly_limit(pace.quota) if pace and forecast else ""
-        eta = _describe_time_left(totals, pace, forecast, requests, is_waiting=bool(waiting))
+        hourly = _describe_hourly_wait(forecast)
+        eta = _describe_time_left(totals, pace, forecast, is_waiting=bool(waiting))
         details = [pace.sentence if pace else "", hourly, eta, _("You may close this page.")]
     else:
         headline = _idle_headline(totals, backlog) if total else ""
         if totals.oldest and totals.now and not unchecked:
             details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
-    # Also mention ads that await OCR (`words`): the backlog ignores them while OCR is not running.
-    if not running and (backlog or backlog.words):  # Show only one estimate at a time.
+    # Also mention ads that await OCR: the backlog ignores them while OCR is not running.
+    if not running and (backlog or backlog.ads_to_transcribe):  # Show only one estimate.
         details.append(describe_ad_backlog(backlog))
     return ListBar(
         headline,
@@ -127,17 +126,21 @@ def _estimate_from_recent_rate(totals: Totals) -> str:
     return _("About {}–{} min left.").format(max(1, int(low)), ceil(high))
 
 
+def _describe_hourly_wait(forecast: Forecast | None) -> str:
+    """Name the provider's hourly limit if it delays the list, and say when the checks continue."""
+    limit = describe_hourly_limit(forecast)
+    if forecast is None or not forecast.pause:
+        return limit
+    return f"{limit} {_('The checks continue in about {}.').format(rough_duration(forecast.pause))}"
+
+
 def _describe_time_left(
-    totals: Totals,
-    pace: Pace | None,
-    forecast: timedelta | None,
-    requests: int,
-    *,
-    is_waiting: bool,
+    totals: Totals, pace: Pace | None, forecast: Forecast | None, *, is_waiting: bool
 ) -> str:
     """Say when the running checks will end, or that the provider's quota will not cover them."""
     if pace and (pace.continues_at or pace.outage):  # Requests are suspended or failing.
         return ""
+    requests = forecast.requests if forecast else 0
     if shortfall := describe_shortfall(pace.quota if pace else None, max(requests, totals.running)):
         return shortfall
     if not forecast:
@@ -146,7 +149,7 @@ def _describe_time_left(
     template = _("Done in about {}.")
     if totals.unread:  # The size of an unchecked domain is unknown.
         template = _("Done in about {}, or later if the remaining domains are large.")
-    return template.format(rough_duration(forecast))
+    return template.format(rough_duration(forecast.end))
 
 
 def _running_headline(totals: Totals) -> str:
@@ -179,6 +182,6 @@ def _idle_headline(totals: Totals, backlog: Backlog) -> str:
             "All domains have been checked, but ads of {} of them may be missing.",
             "All domains have been checked, but ads of {} of them may be missing.",
         )
-    if backlog or backlog.words:
+    if backlog or backlog.ads_to_transcribe:
         return _("All domains have been checked.")
     return _("All domains have been checked and their ads read.")

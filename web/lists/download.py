@@ -3,56 +3,39 @@
 import csv
 import json
 from collections.abc import Iterable, Mapping, Sequence
-from datetime import UTC, datetime
+from datetime import UTC
 from io import StringIO
+from typing import Any
 
-from flask import Response
+from flask import Response, request
 
 from ppcfetch.catalogue.export import FileFormat, escape_csv_cell, format_cell
-from ppcfetch.catalogue.extent import EXTENT_FIELDS
-from ppcfetch.days import archive_day
-from ppcfetch.lists.rows import ListedDomain, with_countries, with_takedowns
-from ppcfetch.reports.facts import read_averages
-from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.list_records import RECORD_COLUMNS, read_list_records
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
-from web.http.visitor import services
+from web.http.visitor import require_user, services
+from web.lists import blueprint
+from web.lists.periods import is_over, parse_list_period
+from web.lists.table import parse_row_choice
 
-_DOMAINS_PER_QUERY = 500
-
-COLUMNS = (
-    *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
-    *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
-    *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids", "role"),
-    *("taken_down_on", "running_ads", "average_running_ads", "average_running_ads_before"),
-    *EXTENT_FIELDS,
-)
+_SEPARATORS = {"countries": " ", "unreviewed_advertisers": "; ", "unreviewed_ids": "; "}
+"""The columns with several values, and what stands between the values in a cell."""
 
 
-def export_list_rows(
-    rows: Sequence[ListedDomain],
-    name: str,
-    file_format: FileFormat,
-    period: ReportPeriod,
-    *,
-    is_over: bool,
-) -> Response:
-    """Return a download of the rows, with a file name derived from `name`.
-
-    The average numbers of running ads cover `period` and the period before it.
-    `is_over` says whether the period has ended in the user's time zone.
-    """
+@blueprint.get("/lists/<int:list_id>/domains.<any(csv, jsonl):file_format>")
+def download(list_id: int, file_format: str) -> Response:
+    """Send a list's rows as a file, filtered and sorted like the table."""
+    user_id = require_user().id
+    name = services().lists.get(list_id, user_id).name
+    choice = parse_row_choice(list_id, request.args)
+    period = parse_list_period(request.args.get("from"), request.args.get("to"))
     read = services().catalogue.read
-    averages = read(read_averages, [row.domain for row in rows], period, is_over=is_over)
-    rows = read(with_takedowns, rows)
-    records: list[Mapping[str, object]] = []
-    for start in range(0, len(rows), _DOMAINS_PER_QUERY):
-        for row in read(with_countries, rows[start : start + _DOMAINS_PER_QUERY]):
-            running_averages = averages.get(row.domain.name, (None, None))
-            records.append(_export_record(row, running_averages))
-    if file_format is FileFormat.CSV:
-        return csv_file(COLUMNS, (map(format_cell, record.values()) for record in records), name)
-    body = "".join(f"{json.dumps(record, ensure_ascii=False)}\n" for record in records).encode()
-    return _attachment(body, name, file_format)
+    rows = read(read_list_records, choice, user_id, period, is_over=is_over(period))
+    records = (_flatten(record) for _row, record in rows)
+    if file_format == FileFormat.CSV:
+        cells = ((format_cell(record[key]) for key in RECORD_COLUMNS) for record in records)
+        return csv_file(RECORD_COLUMNS, cells, name)
+    lines = (json.dumps(record, ensure_ascii=False, default=str) for record in records)
+    return _attachment("".join(f"{line}\n" for line in lines).encode(), name, FileFormat.JSONL)
 
 
 def csv_file(
@@ -74,35 +57,11 @@ def _attachment(body: bytes, name: str, file_format: FileFormat) -> Response:
     return response
 
 
-def _export_record(row: ListedDomain, averages: Iterable[int | None]) -> Mapping[str, object]:
-    """Return a row's cells by column name. Unknown values are None."""
-    verdict = row.verdict.value if row.verdict else "unknown"
-    cells = (
-        row.domain.name,
-        row.standing.value,
-        row.advertiser or row.advertiser_id,
-        None if row.advertiser_id is None else verdict,
-        row.payers if row.checked_at else None,
-        row.active,
-        row.ads,
-        row.active_of_other,
-        " ".join(row.countries) or None,
-        _format_day(row.first_shown),
-        _format_day(row.last_shown),
-        f"{row.checked_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}" if row.checked_at else None,
-        row.new,
-        row.unreviewed,
-        "; ".join(row.unreviewed_names) or None,
-        row.advertiser_id,
-        "; ".join(row.unreviewed_ids) or None,
-        row.role.value,
-        row.taken_down_on.isoformat() if row.taken_down_on else None,
-        row.extent.running_ads(row.running_ads),
-        *averages,
-        *row.extent.fields.values(),
-    )
-    return dict(zip(COLUMNS, cells, strict=True))
-
-
-def _format_day(when: datetime | None) -> str | None:
-    return archive_day(when).isoformat() if when else None
+def _flatten(record: Mapping[str, Any]) -> Mapping[str, object]:
+    """Return a record with its time and its lists as text, as both kinds of file have them."""
+    cells = dict(record)
+    if checked_at := record["checked_at"]:
+        cells["checked_at"] = f"{checked_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
+    for column, separator in _SEPARATORS.items():
+        cells[column] = separator.join(record[column]) or None
+    return cells

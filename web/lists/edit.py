@@ -16,6 +16,7 @@ from ppcfetch.formatting import _, plural
 from ppcfetch.lists.attached_alerts import read_list_alerts
 from ppcfetch.lists.rivalries import MAX_SOUGHT_CLIENTS, read_shows_mentions
 from ppcfetch.lists.roles import Role, read_rivals, read_roles
+from ppcfetch.lists.team import read_stopped_webhook_authors
 from ppcfetch.reports.secret_urls import SecretUrlKind
 from web.domain_page.selection import parse_enum
 from web.http.confirmation import accepts_losses, ask_to_accept
@@ -43,6 +44,7 @@ def edit(list_id: int) -> str:
         roles=read(read_roles, list_id),
         most=_MAX_ROWS_PER_ROLE,
         alerts=read(read_list_alerts, list_id, user.id),
+        stopped_webhook_authors=read(read_stopped_webhook_authors, list_id, user.id),
         shows_mentions=read(read_shows_mentions, list_id),
         most_sought=MAX_SOUGHT_CLIENTS,
         addresses=services().list_addresses.page(list_id, user.id, requested_page_number()),

@@ -28,7 +28,7 @@ _COLUMNS = (
     *("is_doubted", "ads", "first_shown", "last_shown", "has_ended", "by_somebody_else"),
     *("advertiser_id", "creative_id", "url", "amount_role", "move", "found_in"),
     *("current_kind", "current_rank", "current_value", "current_unit"),
-    *("current_since", "is_since_inferred", "phrase"),
+    *("current_since", "is_since_inferred", "phrase", "is_main"),
 )
 
 _Cell = str | int | bool | Decimal | date | None
@@ -66,6 +66,7 @@ def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
     current = {
         (shop.domain, entry.offer.topic): entry for shop in listed.shops for entry in shop.offers
     }
+    main = {(shop.domain, entry.offer.topic) for shop in listed.shops for entry in shop.main_offers}
     rows = []
     for offer in listed.offers:
         old_amount, new_amount = offer.values
@@ -91,6 +92,7 @@ def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
             "move": offer.copy_change.kind if offer.copy_change else None,
             "found_in": offer.place,
             "phrase": offer.phrase,
+            "is_main": (offer.domain, offer.topic) in main,
         }
         if entry := current.get((offer.domain, offer.topic)):
             row["current_kind"] = entry.benefit

@@ -1,9 +1,10 @@
-"""Views that show domain lists: the index, one list with its table, and the table's download.
+"""Views that show domain lists: the index, and one list with its table.
 
 While checks are running or ads are still being read, a list's page polls `progress` to update its
 progress bar. Templates know the list as `kept`.
 """
 
+from collections.abc import Mapping, Sequence
 from http import HTTPStatus
 from math import ceil
 from urllib.parse import urlencode
@@ -12,35 +13,31 @@ from flask import make_response, render_template, request, url_for
 from werkzeug.wrappers import Response
 
 from ppcfetch.archive.pace import read_pace
-from ppcfetch.catalogue.export import FileFormat
-from ppcfetch.catalogue.running_count import read_running_counts
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.days import archive_today
 from ppcfetch.formatting import _
 from ppcfetch.lists.choice import RowChoice, Tab
-from ppcfetch.lists.headlines import read_headlines, read_taken_down
+from ppcfetch.lists.headlines import describe_withheld_news_of_list, read_headlines, read_taken_down
 from ppcfetch.lists.lists import UserDomainList
-from ppcfetch.lists.rows import backlog_of_list, read_list_rows
+from ppcfetch.lists.rows import backlog_of_list
 from ppcfetch.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
+from ppcfetch.lists.team import read_stopped_webhook_authors
 from ppcfetch.lists.third_parties import has_disputed_account
 from ppcfetch.pool import Pool
-from ppcfetch.reports.overview import is_list_unfinished
+from ppcfetch.reports.overview import ListOverview, is_list_unfinished
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.watches.finishing import describe_waiting_checks, read_last_forecast
 from web.domain_page.views import FULL_UPDATE_HEADERS
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.bar import ListBar, build_list_bar
-from web.lists.download import export_list_rows
 from web.lists.overview import overview_context
-from web.lists.periods import is_over, parse_list_period
 from web.lists.saved_ads import saved_ads_context
 from web.lists.table import (
     COLUMNS,
     TABS,
     describe_list_totals,
     parse_row_choice,
-    select_list_rows,
 )
 from web.rendering.costs import cost_of_watching_list
 from web.rendering.uncharted import read_uncharted
@@ -100,16 +97,11 @@ def progress(list_id: int) -> Response:
     )
 
 
-@blueprint.get("/lists/<int:list_id>/domains.<any(csv, jsonl):file_format>")
-def download(list_id: int, file_format: str) -> Response:
-    """Send a list's rows as a file, filtered and sorted like the table."""
-    domain_list = services().lists.get(list_id, require_user().id)
-    full_list = services().catalogue.read(read_list_rows, list_id, require_user().id)
-    rows = select_list_rows(full_list.rows, parse_row_choice(list_id, request.args))
-    period = parse_list_period(request.args.get("from"), request.args.get("to"))
-    return export_list_rows(
-        rows, domain_list.name, FileFormat(file_format), period, is_over=is_over(period)
-    )
+def _read_stopped_webhook_authors(domain_list: UserDomainList) -> Sequence[str]:
+    if not domain_list.for_team:
+        return ()
+    read = services().catalogue.read
+    return read(read_stopped_webhook_authors, domain_list.id, require_user().id)
 
 
 def _read_table_page(choice: RowChoice, count: int = LIST_PAGE_SIZE) -> ListTable:
@@ -123,8 +115,7 @@ def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
     # If a rate limit (the pace) applies, it predicts when the list's last check will end.
     pace = read(read_pace) if totals.running else None
     is_rate_limited = pace is not None and pace.per_second
-    last_check = read(read_last_forecast, list_id) if is_rate_limited else None
-    forecast, requests = (last_check.end, last_check.requests) if last_check else (None, 0)
+    forecast = read(read_last_forecast, list_id) if is_rate_limited else None
     waiting = ""
     if site().source.is_billed:
         # A scheduled list already mentions stopped checks in the sentence about its next check.
@@ -135,7 +126,6 @@ def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
         backlog,
         pace,
         forecast=forecast,
-        requests=requests,
         waiting=waiting,
         is_paused=read(read_any_pause, Pool.BULK) is not None,
     )
@@ -155,15 +145,15 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
     tabs = {**TABS, Tab.UNREAD: _("No complete check")} if has_partial else TABS
     is_scheduled = domain_list.watched or domain_list.refresh_every
     has_overview = domain_list.rivals and bar.checked
-    domains = [row.domain for row in table.rows]
+    overview = overview_context(domain_list) if has_overview else {"overview": None}
     return render_template(
         "lists/show.html",
+        stopped_webhook_authors=_read_stopped_webhook_authors(domain_list),
         is_update=is_update,
         watch_cost="" if is_scheduled else cost_of_watching_list(domain_list.id),
         choice=choice,
         rows=table.rows,
         unread_rows=read_uncharted([row.domain for row in table.rows if row.is_partly_read]),
-        running_counts=read(read_running_counts, domains, archive_today()),
         count=table.count,
         totals=table.totals,
         pages=ceil(table.count / LIST_PAGE_SIZE),
@@ -174,12 +164,24 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         and read(has_disputed_account, domain_list.id, user_id),
         headlines=read(read_headlines, table.rows, user_id),
         taken_down=read(read_taken_down, domain_list.id),
+        withheld_news=_describe_withheld_news(domain_list, overview) if bar.checked else (),
         sentence=describe_list_totals(table.totals),
         overview_update=_poll_url(domain_list, part="overview"),
         **_bar_context(domain_list, bar, shown_count=bar.checked),
         **saved_ads_context(domain_list),
-        **(overview_context(domain_list) if has_overview else {"overview": None}),
+        **overview,
     )
+
+
+def _describe_withheld_news(
+    domain_list: UserDomainList, context: Mapping[str, object]
+) -> Sequence[str]:
+    """Say whose news may be missing in the period of the list's overview, or else today."""
+    overview, today = context["overview"], archive_today()
+    period = (today, today)
+    if isinstance(overview, ListOverview):
+        period = (overview.period.first, overview.period.last)
+    return services().catalogue.read(describe_withheld_news_of_list, domain_list.id, *period)
 
 
 def _poll_url(domain_list: UserDomainList, part: str = "bar", **state: object) -> str:

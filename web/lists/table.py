@@ -3,7 +3,7 @@
 The selected tab, sort order, search text and page are kept in the URL's query string.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -11,12 +11,10 @@ from flask import url_for
 
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.formatting import _, plural
-from ppcfetch.lists.choice import RowChoice, Sort, Tab, filter_and_sort
-from ppcfetch.lists.rows import ListedDomain
+from ppcfetch.lists.choice import RowChoice, Sort, Tab
 from ppcfetch.lists.table import Totals
 from ppcfetch.reports.period import ReportPeriod
 from web.domain_page.selection import parse_enum
-from web.http.visitor import services
 
 MAX_FILTER_LENGTH = 100
 MAX_PAGE_DIGITS = 4
@@ -87,13 +85,6 @@ def parse_row_choice(list_id: int, arguments: Mapping[str, str]) -> LinkedRowCho
         text=arguments.get("q", "").strip()[:MAX_FILTER_LENGTH],
         page=max(1, int(page)) if page.isascii() and page.isdigit() else 1,
     )
-
-
-def select_list_rows(
-    rows: Sequence[ListedDomain], choice: LinkedRowChoice
-) -> Sequence[ListedDomain]:
-    """Filter and sort rows as the user selected, without paginating."""
-    return services().catalogue.read(filter_and_sort, rows, choice)
 
 
 def describe_list_totals(totals: Totals) -> str:

@@ -5,7 +5,7 @@ from contextlib import suppress
 from flask import render_template
 
 from ppcfetch.ad_content.model import install_command
-from ppcfetch.catalogue.backlog import read_awaited_models, read_transcriber
+from ppcfetch.catalogue.transcriber import count_pictures_awaiting_models, read_transcriber
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.operations.verification import last_verification
 from web.http.visitor import services, site
@@ -20,7 +20,7 @@ def about() -> str:
     with suppress(DatabaseUnavailable):
         verification = services().catalogue.read(last_verification)
         transcriber = services().catalogue.read(read_transcriber)
-        missing_ocr_models = services().catalogue.read(read_awaited_models)
+        missing_ocr_models = services().catalogue.read(count_pictures_awaiting_models)
     return render_template(
         "pages/about.html",
         window=site().stale_window,

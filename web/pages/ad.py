@@ -103,7 +103,7 @@ def ad(advertiser_id: str, creative_id: str) -> str:
         earlier_ad=_compared_ad(page, request.args.get("before", "")),
         stage=stage,
         is_unlisted=is_unlisted,
-        resumes_at=backlog.resumes_at if stage == "resting" else None,
+        resumes_at=backlog.downloads.resumes_at if stage == "resting" else None,
         is_unread=page.lacks_words or catalogue.read(unread_among, domain, [ad_key]),
         is_htmx=is_htmx,
         expanded_versions=MAX_EARLIER,
@@ -151,9 +151,9 @@ def _awaited_stage(page: AdPage, backlog: Backlog) -> str:
     """Return the name of what the page is waiting for."""
     if page.lacks_words:
         return "words"  # OCR of the ad's picture
-    if backlog.outage:
+    if backlog.downloads.outage:
         return "outage"
-    if backlog.resumes_at:
+    if backlog.downloads.resumes_at:
         return "resting"  # the end of a pause in requests to the archive
     return "preview"
 

@@ -10,7 +10,13 @@ from dataclasses import dataclass
 from flask import render_template
 
 from ppcfetch.catalogue.extent import describe_missed_ads, has_missed_ads
-from ppcfetch.catalogue.pages.check import CheckAds, CheckOutcome, read_check, read_outcome
+from ppcfetch.catalogue.pages.check import (
+    CheckAds,
+    CheckOutcome,
+    read_check,
+    read_first_complete_id,
+    read_outcome,
+)
 from ppcfetch.catalogue.profiles import read_profiles
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.wordings import SameAds, group_into_cards
@@ -75,7 +81,6 @@ def fetch(domain: str, fetch_id: int) -> str:
     return render_template(
         "pages/check.html",
         check=check,
-        page=page,
         domain=target.name,
         title=catalogue.read(read_titles, [target])[target],
         searched=target.unicode,
@@ -103,7 +108,8 @@ def _describe_outcome(check: Check, outcome: CheckOutcome) -> str:
         return describe_loss(check.lost)
     if outcome.before is None:  # there is no earlier check that read all running ads
         ads = count_ads(check.found)
-        if has_missed_ads(check) or check.is_short:
+        is_first = check.id == services().catalogue.read(read_first_complete_id, check.domain)
+        if has_missed_ads(check) or check.is_short or not is_first:
             return _("This check found {}.").format(ads)
         return _("This was the first complete check. It found {}.").format(ads)
     since = _("the previous check, on {} (Pacific time)").format(shown_day(outcome.before))

@@ -8,7 +8,6 @@ from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.domain_index import read_by_name, read_by_running_ads, read_index_rows
-from ppcfetch.days import archive_day
 from ppcfetch.watches.domain_status import read_now
 from web.http.return_path import return_url
 from web.http.visitor import may_browse, services
@@ -22,7 +21,6 @@ _CURSOR_PATTERN = re.compile(r"(?:(?P<running>[0-9]{1,18}):)?(?P<domain>[\w.-]{0
 
 @blueprint.get("/domains", endpoint="domain_index")
 def _show() -> Response:
-    """Show a page of the index."""
     if not may_browse():
         return redirect(url_for("accounts.show_sign_in", next=return_url()), HTTPStatus.SEE_OTHER)
     catalogue = services().catalogue
@@ -30,7 +28,7 @@ def _show() -> Response:
     cursor = request.args.get("after", "")
     domains = _read_domains_after(cursor, is_by_name=is_by_name)
     now = catalogue.read(read_now)
-    rows = catalogue.read(read_index_rows, domains[:_PAGE_SIZE], archive_day(now))
+    rows = catalogue.read(read_index_rows, domains[:_PAGE_SIZE])
     next_cursor = None
     if len(domains) > _PAGE_SIZE:
         last_row = rows[-1]

@@ -83,7 +83,7 @@ def _is_demo_loading() -> bool:
     """
     read = services().catalogue.read
     domains = {*DEMO_RIVALS, *site().examples}
-    return read(awaits_count, domains) or read(read_backlog, domains).previews > 0
+    return read(awaits_count, domains) or read(read_backlog, domains).ads_to_download > 0
 
 
 def _has_demo_list() -> bool:

@@ -1,8 +1,7 @@
 """Show the cost of large first checks in a form, and record the user's agreement to it.
 
-A domain's first check reads all of its ads, and a provider such as SerpApi bills each request as a
-"search", so watching a large domain needs the user's agreement. The form sends the displayed cost
-back, so that the user agrees only to what they saw.
+`ppcfetch.watches.budget.agreements` says when an agreement is needed. The form sends the displayed
+cost back, so that the user agrees only to what they saw.
 """
 
 import re

@@ -15,12 +15,13 @@ from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.brand_alerts.suspects import MAX_CHECKED_SUSPECTS
-from ppcfetch.checks.lifecycle.postgres.budget import describe_next_check, describe_used_allowance
-from ppcfetch.checks.lifecycle.postgres.spending import read_allowance
+from ppcfetch.checks.billing.allowance import read_allowance
+from ppcfetch.checks.billing.total_cost import read_cost
+from ppcfetch.checks.billing.user_limits import describe_next_check, describe_used_allowance
+from ppcfetch.checks.permits.forecast import Forecast
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, number, plural
 from ppcfetch.lists.rows import Standing, domains_of_list, read_list_rows
-from ppcfetch.watches.budget.cost import read_cost
 from ppcfetch.watches.budget.watch_cost import describe_watch_cost
 from web.http.visitor import current_user, services, site
 from web.rendering.agreements import watch_limit
@@ -54,14 +55,12 @@ def describe_shortfall(quota: Quota | None, needed: int) -> str:
     return text.format(count_searches(quota.searches_left))
 
 
-def describe_hourly_limit(quota: Quota | None) -> str:
-    """Explain that queued checks are slow because of the provider's hourly limit."""
-    # `hold()` returns a reason if searches are stopped altogether, rather than merely slow.
-    if quota is None or not quota.per_hour or quota.hold():
+def describe_hourly_limit(forecast: Forecast | None) -> str:
+    """Name the provider's hourly limit, if a check will have to wait for it."""
+    if forecast is None or forecast.hourly_limit is None:
         return ""
-    return _("The provider’s hourly limit of {} sets the pace.").format(
-        count_searches(quota.per_hour)
-    )
+    template = _("This site may use {} an hour, and look-ups come first.")
+    return template.format(count_searches(forecast.hourly_limit))
 
 
 def allowance_left(ordinary: int) -> int | None:

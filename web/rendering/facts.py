@@ -7,14 +7,14 @@ from about 28". The chart marks volume changes, such as launches and stops (see
 """
 
 from collections.abc import Collection, Iterator, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from statistics import median_low
 
 from babel.lists import format_list
 
-from ppcfetch.ad_volume.activity import Activity, is_big_difference
-from ppcfetch.ad_volume.comparison import Comparison, measure_difference, rounded
+from ppcfetch.ad_volume.activity import Activity, is_big_difference, rounded
+from ppcfetch.ad_volume.comparison import Comparison, measure_difference
 from ppcfetch.ad_volume.comparison_sentences import (
     count_date_suffix,
     describe_before,
@@ -23,8 +23,11 @@ from ppcfetch.ad_volume.comparison_sentences import (
     format_ad_count,
     remark_on,
 )
+from ppcfetch.ad_volume.minimums import is_average_minimum, minimum_days
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, HORIZON
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
+from ppcfetch.archive.ad import AdFormat
+from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, day_in_words, isolate_bidi, number, plural
@@ -99,6 +102,14 @@ class ShownFacts:
         caveat = _("A fall in the chart may be due to missed ads.") if may_fake_fall else ""
         return f"{self.facts.extent.note} {caveat}".strip()
 
+    def format_average(self, first: date, last: date) -> str:
+        """Format the average count of some days, such as "22" or "at least 10"."""
+        activity = self.facts.activity
+        ads = activity.average(first, last)
+        if ads is None or not is_average_minimum(activity, first, last):
+            return format_ad_count(ads)
+        return format_minimum(rounded(ads), is_lower_bound=True)
+
     @property
     def difference(self) -> float:
         """The change from the baseline in ads, in total or for one format; 0 if it is small."""
@@ -123,7 +134,7 @@ def show_facts(
     archive, so the disclaimer about missing ads is omitted.
     """
     comparison, activity = facts.numbers, facts.activity
-    chart = _build_chart(facts, axis or _year_axis(facts.day), today)
+    chart = _build_chart(facts, axis or year_axis(facts.day), today)
     qualifier = _count_suffix(facts, today)
     # There is nothing to compare if the day is too far back, or its count unknown or outdated.
     if facts.day < activity.first_day:
@@ -197,7 +208,7 @@ def _count_suffix(facts: Facts, today: date) -> str:
 def axis_of_report(period: ReportPeriod, today: date) -> TimeAxis:
     """Return the axis of a report's charts: its period and the two or three months before."""
     last = min(period.last, today)
-    first = max((period.first - _REPORT_LEAD_IN).replace(day=1), _year_axis(last).first)
+    first = max((period.first - _REPORT_LEAD_IN).replace(day=1), year_axis(last).first)
     return TimeAxis(min(first, period.first), last)
 
 
@@ -211,7 +222,7 @@ def show_side_by_side(
 
     `reported_stops` are the domains whose stop is already a news item on the same page.
     """
-    axis = _year_axis(min(last, today))
+    axis = year_axis(min(last, today))
     return {
         domain: show_facts(facts, today, axis, is_stop_reported=domain in reported_stops)
         for domain, facts in facts_by_domain.items()
@@ -280,29 +291,40 @@ def _explain_mismatch(facts: Facts) -> str:
     return ""
 
 
-def _year_axis(last: date) -> TimeAxis:
+def year_axis(last: date) -> TimeAxis:
+    """Return the axis of the 365 days that end on `last`."""
     return TimeAxis(last - (HORIZON - 1) * _DAY, last)
 
 
 def _build_chart(facts: Facts, axis: TimeAxis, today: date) -> ActivityChart:
-    activity, completeness = facts.activity, facts.activity.completeness
+    volume_changes = (event for event in facts.volume_changes if not event.is_correction)
+    marks = (mark for mark in map(_event_marker, volume_changes) if mark.day <= axis.last)
+    return replace(
+        plot_counts(facts.activity, axis),
+        events=[*marks, *_removal_markers(facts.activity, axis, today)],
+        averages=list(_average_lines(facts.numbers)),
+    )
+
+
+def plot_counts(activity: Activity, axis: TimeAxis) -> ActivityChart:
+    """Return the chart of a domain's daily counts, without markers and averages."""
+    completeness = activity.completeness
     # Drawing the days in a gap would show a rise or a fall that never happened.
     first = max(axis.first, activity.first_day, completeness.first_day)
     last = min(axis.last, completeness.last_known_day)
     visible = slice((first - activity.first_day).days, max((last - activity.first_day).days + 1, 0))
     unseen_days = (activity.first_day + index * _DAY for index in activity.unseen)
-    volume_changes = (event for event in facts.volume_changes if not event.is_correction)
-    marks = (mark for mark in map(_event_marker, volume_changes) if mark.day <= axis.last)
+    # A domain without ads has no formats, but its days are known to have a count of 0.
+    by_format = activity.counts or {AdFormat.UNKNOWN: [*activity.totals, 0]}
     return ActivityChart(
         axis,
         first,
-        {ad_format: counts[visible] for ad_format, counts in activity.counts.items()},
+        {ad_format: counts[visible] for ad_format, counts in by_format.items()},
         activity.tracked_from,
         _provisional_from(activity),
-        [*marks, *_removal_markers(activity, axis, today)],
         unknown={day for day in unseen_days if activity.running_on(day) is None},
-        averages=list(_average_lines(facts.numbers)),
         is_minimum=completeness.is_lower_bound,
+        minimum_days=minimum_days(activity),
         gaps=list(_gap_spans(activity, axis)),
     )
 

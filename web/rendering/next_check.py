@@ -4,8 +4,8 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from ppcfetch.catalogue.views import DomainPage
+from ppcfetch.checks.billing.user_limits import read_used_up_until
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
-from ppcfetch.checks.lifecycle.postgres.budget import read_used_up_until
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
 from ppcfetch.lists.lists import UserDomainList

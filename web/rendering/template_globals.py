@@ -9,7 +9,7 @@ from datetime import datetime
 from flask import Flask, current_app, request
 from jinja2 import StrictUndefined
 
-from ppcfetch.ad_volume.comparison_sentences import LATE_ADS_NOTE, format_ad_count
+from ppcfetch.ad_volume.comparison_sentences import LATE_ADS_NOTE
 from ppcfetch.archive.only_country import (
     country_note,
     country_phrase,
@@ -21,6 +21,7 @@ from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.catalogue.words import AD_KIND_LABELS, FORMAT_LABELS, count_ads, public_error
+from ppcfetch.checks.permits.hourly_limit import read_look_up_wait
 from ppcfetch.days import archive_day, archive_today
 from ppcfetch.formatting import (
     TRANSLATIONS,
@@ -31,6 +32,7 @@ from ppcfetch.formatting import (
     duration,
     number,
     plural,
+    rough_duration,
     sanitise_text,
 )
 from ppcfetch.news.sentences.line import DOUBT_NOTE
@@ -38,6 +40,7 @@ from ppcfetch.reports.user_text import direction_of
 from ppcfetch.wiring.addresses import is_local_link
 from web.http.flash import pop_flash
 from web.http.forms import form_token
+from web.http.permissions import allows_anonymous
 from web.http.return_path import return_url
 from web.http.visitor import may_browse, services, site
 from web.pages.pictures import picture_address
@@ -112,13 +115,14 @@ def install(app: Flask) -> None:
         next_check_of_page=next_check_of_page,
         no_ads_label=_no_ads_label,
         no_ads_note=lambda: no_ads_note(site().only_country),
+        look_up_wait=_describe_look_up_wait,
         number=number,
-        write_ads=format_ad_count,
         outage=_describe_outage,
         picture_address=picture_address,
         plain=sanitise_text,
         plural=plural,
         public_error=public_error,
+        has_open_feed=_has_open_feed,
         shown_tag=shown_tag,
         source_lacks=source_lacks,
         staircase=staircase,
@@ -154,11 +158,25 @@ def _describe_outage(request_kind: str = RequestKind.SEARCHES) -> str:
     return services().catalogue.read(read_pace, RequestKind(request_kind)).outage
 
 
+def _describe_look_up_wait() -> str:
+    """Say how long a user's request waits for a provider's next hour; empty if it need not."""
+    wait = services().catalogue.read(read_look_up_wait)
+    if not wait:
+        return ""
+    template = _("This hour’s searches are used up. The archive is asked in about {}.")
+    return template.format(rough_duration(wait))
+
+
 def _no_ads_label() -> str:
     """Return the short label for an empty chart."""
     if code := site().only_country:
         return _("No ads listed for {}").format(country_phrase(code))
     return _("No ads in the archive")
+
+
+def _has_open_feed() -> bool:
+    """Return whether a feed reader, which cannot sign in, may follow the page's subject."""
+    return allows_anonymous("pages.domain_feed")
 
 
 def archive_name() -> str:

@@ -313,13 +313,15 @@ def _uncounted_names(report: CompetitorReport) -> Sequence[str]:
 
 
 def _caption(period: ReportPeriod, stored: StoredAd, until: date) -> str:
-    """Return a caption such as "“Spring Sale”, since 3 May", or with the ad's format as name."""
+    """Return a caption such as "“Spring Sale”, since 3 May", or with the ad's format as name.
+
+    An edited ad shows its latest words, so the caption dates those apart from the ad itself.
+    """
     ad = stored.ad
     if ad.first_shown is None or ad.last_shown is None:
         return AD_KIND_LABELS[ad.format]
     first, last = archive_day(ad.first_shown), archive_day(ad.last_shown)
-    ended = _("{}, on {}") if first == last else _("{}, {} to {}")
-    template = _("{}, since {}") if last >= until - ARCHIVE_LAG else ended
+    is_running = last >= until - ARCHIVE_LAG
     headline = sanitise_text(stored.content.words.headline, _MAX_QUOTE_LENGTH)
     is_picture_ad = stored.content.picture and ad.format is not AdFormat.TEXT
     name = (
@@ -327,7 +329,15 @@ def _caption(period: ReportPeriod, stored: StoredAd, until: date) -> str:
     )
     # If the years differ, both days get a year.
     last_period = period if first.year == last.year else ReportPeriod(first, last)
-    return template.format(name, _short_day(period, first), _short_day(last_period, last))
+    days = _short_day(period, first), _short_day(last_period, last)
+    if edited_at := stored.content.edited_at:
+        edit = _("{}, first seen in this version on {}.")
+        run = _("The ad itself began on {}") if is_running else _("The ad itself ran {} to {}")
+        return (
+            f"{edit.format(name, _short_day(period, archive_day(edited_at)))} {run.format(*days)}"
+        )
+    ended = _("{}, on {}") if first == last else _("{}, {} to {}")
+    return (_("{}, since {}") if is_running else ended).format(name, *days)
 
 
 def _short_day(period: ReportPeriod, day: date) -> str:

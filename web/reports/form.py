@@ -28,9 +28,10 @@ from ppcfetch.news.queries.selection import read_ads_by_key
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.choices import Choices
 from ppcfetch.reports.edits import Edits, check_pin_limit, parse_edits
-from ppcfetch.reports.hidden_domains import read_revealing
+from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.mention_rows import read_mentions_of_client
 from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.redaction import redact_brand_uses, redact_saved_ads
 from ppcfetch.reports.report import (
     MAX_COMPARED,
     ReportOptions,
@@ -149,6 +150,14 @@ def rivals_in(form: MultiDict[str, str]) -> Sequence[str]:
     return split_entries(" ".join(form.getlist("rival") + form.getlist("rivals")))
 
 
+def _revealing(
+    hidden: HiddenDomains, uses: Mapping[str, BrandUse], saved: Mapping[str, SavedAd]
+) -> set[str]:
+    harmless = {use.target for use in redact_brand_uses(hidden, list(uses.values()))}
+    harmless |= {str(ad.id) for ad in redact_saved_ads(hidden, list(saved.values()))}
+    return {*uses, *saved} - harmless
+
+
 def read_checkboxes(
     options: ReportOptions, form: MultiDict[str, str], unticked: Collection[str], *, suggests: bool
 ) -> CheckboxState:
@@ -166,7 +175,7 @@ def read_checkboxes(
 
     # A target that reveals an unticked rival gets a different key, so that a tick given while the
     # report still named that rival does not count.
-    revealing = read(read_revealing, options, list(uses.values()), list(saved.values()))
+    revealing = read(lambda connection: _revealing(HiddenDomains(connection, options), uses, saved))
     opt_in_keys = {target: _opt_in_key(options.client, "use", target) for target in uses}
     opt_in_keys |= {target: _opt_in_key(options.client, "hidden", target) for target in revealing}
     # Findings accuse somebody, so only those marked "somebody else" are ticked by default.

@@ -5,7 +5,8 @@ copy change leads to, and `old_topic` the one replaced. Only endings have `away_
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from typing import Any
+from datetime import datetime
+from typing import Any, NamedTuple
 
 import msgspec
 from sqlalchemy import Connection, text
@@ -68,7 +69,7 @@ INSERT INTO events (
     domain, kind, fetch_id, known_at, position, is_news, day, away_since, advertiser_id, ads,
     creative_ids, old_creative_id, read_ads, is_offer, is_doubted, move
 ) VALUES (
-    :domain, :kind, :fetch, :known_at, :position, :is_news, :day, :away_since, :advertiser, :ads,
+    :domain, :kind, :check_id, :known_at, :position, :is_news, :day, :away_since, :advertiser, :ads,
     CAST(:creatives AS text[]), :old, :read_ads, :is_offer, :is_doubted, CAST(:move AS jsonb)
 )
 """)
@@ -79,6 +80,22 @@ UPDATE events SET kind = :kind, day = :day, away_since = :away_since, advertiser
     is_offer = :is_offer, is_doubted = :is_doubted, move = CAST(:move AS jsonb)
 WHERE id = :id
 """)
+
+
+class Origin(NamedTuple):
+    """The check and the time with which an event is stored."""
+
+    check_id: int
+    known_at: datetime
+    position: int | None = None  # Its serial number in the news. None gives news the next one.
+
+
+class NewEvent(NamedTuple):
+    """An event to insert. Users are only notified of news."""
+
+    event: CopyEvent
+    is_news: bool
+    origin: Origin
 
 
 def read_topic_events(
@@ -97,11 +114,18 @@ def event_from_row(row: Sequence[Any]) -> CopyEvent:
 
 def insert_events(
     connection: Connection,
-    events: Iterable[tuple[CopyEvent, Mapping[str, Any]]],
+    domain: str,
+    events: Iterable[NewEvent],
     phrases: Mapping[int, Phrase],
+    *,
+    read_ads: int | None,
 ) -> None:
-    """Insert an event for each pair of a copy change and its extra columns, such as `is_news`."""
-    if rows := [_event_parameters(event, phrases) | {**extra} for event, extra in events]:
+    """Insert events. `read_ads` is how many of the domain's active ads were read, if not all."""
+    shared = {"domain": domain, "read_ads": read_ads}
+    if rows := [
+        _event_parameters(event, phrases) | origin._asdict() | shared | {"is_news": is_news}
+        for event, is_news, origin in events
+    ]:
         connection.execute(_INSERT_EVENT, rows)
 
 

@@ -45,7 +45,8 @@ FROM (
 LEFT JOIN complete_checks own ON own.id = waiting.fetch_id
 LEFT JOIN LATERAL (
     SELECT id, finished_at FROM complete_checks
-    WHERE domain = :domain AND id < waiting.fetch_id AND NOT has_recent_gap
+    WHERE domain = :domain AND id < waiting.fetch_id
+        AND (NOT has_recent_gap OR id = :first_check) -- As in `wording_queue`.
     ORDER BY id DESC LIMIT 1
 ) base ON true
 ORDER BY pending = 'past' DESC, fetch_id, pending
@@ -100,7 +101,7 @@ class PendingGroup(NamedTuple):
     """Pending versions whose copy changes are reported in the same way."""
 
     pending: str
-    check_id: int
+    check_id: int = 0
     found_at: datetime | None = None
     """When their check ended."""
     news_check: int | None = None
@@ -114,30 +115,29 @@ class Readiness(NamedTuple):
     """The groups of versions that can be evaluated now."""
 
     groups: Sequence[PendingGroup]
-    is_all: bool
+    is_everything_read: bool
     """Whether all active ads are read and no other version waits, so that endings are certain."""
     read_ads: int | None = None
     """How many of the active ads count as read, if not all."""
 
 
-def read_readiness(connection: Connection, active_ads: NewAds, domain_row: Row[Any]) -> Readiness:
+def read_readiness(
+    connection: Connection, active_ads: NewAds, now: datetime, first_check_id: int
+) -> Readiness:
     """Return the groups that are ready, in the order in which to evaluate them.
 
     `active_ads` has the domain's name, and cut-offs by which all its active ads count as older.
-    `domain_row` supplies the current time as `now`.
     """
-    parameters = {"domain": active_ads.domain}
+    parameters = {"domain": active_ads.domain, "first_check": first_check_id}
     # This mapping has an entry for the domain only if enough of its active ads are read.
     ready_domains = read_ready_domains(connection, [active_ads])
     group_rows = connection.execute(_SELECT_PENDING_GROUPS, parameters).all()
     ready = list(
-        _ready_groups(
-            connection, group_rows, active_ads, domain_row, is_all_read=bool(ready_domains)
-        )
+        _ready_groups(connection, group_rows, active_ads, now, is_all_read=bool(ready_domains))
     )
     # Query this last, so that all text that was counted as read is also stored as versions.
     if not (ready or ready_domains) or has_unrecorded(connection, active_ads.domain):
-        return Readiness((), is_all=False)
+        return Readiness((), is_everything_read=False)
     is_all = bool(ready_domains) and len(ready) == len(group_rows)
     return Readiness(
         list(_order_groups(ready, group_rows)), is_all, ready_domains.get(active_ads.domain)
@@ -162,7 +162,7 @@ def _ready_groups(
     connection: Connection,
     group_rows: Sequence[Row[Any]],
     active_ads: NewAds,
-    domain_row: Row[Any],
+    now: datetime,
     *,
     is_all_read: bool,
 ) -> Iterator[Row[Any]]:
@@ -175,7 +175,7 @@ def _ready_groups(
             older = replace(active_ads, base=check.base, start=_new_ad_cutoff(check))
         if not (is_all_read or read_ready_domains(connection, [older])):
             break
-        is_recent = (check.found_at or domain_row.now) > domain_row.now - OCR_RETRY_TIMEOUT
+        is_recent = (check.found_at or now) > now - OCR_RETRY_TIMEOUT
         if check.pending == "news" and is_recent:
             models = connection.scalars(
                 _SELECT_OCR_MODELS, {"domain": active_ads.domain, "fetch": check.fetch_id}
@@ -185,7 +185,7 @@ def _ready_groups(
         checks.append(check)
     # Inferred versions are the history that news is compared with, so a ready check frees them.
     inferred = [row for row in group_rows if row.pending in INFERRED]
-    has_timed_out = any(row.recorded_at <= domain_row.now - _PAST_TIMEOUT for row in inferred)
+    has_timed_out = any(row.recorded_at <= now - _PAST_TIMEOUT for row in inferred)
     if checks or is_all_read or has_timed_out:
         yield from inferred
     yield from checks

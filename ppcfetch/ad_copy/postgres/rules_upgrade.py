@@ -1,10 +1,9 @@
 """Reprocess a domain's ad text after the detection rules change, in batches and without news.
 
 1. Each *version* (an ad's text over a range of days) is parsed into new phrases.
-2. The versions are evaluated again for copy changes, such as price cuts. A copy change that matches
-   a *claim* (a copy change stored by earlier rules) updates that event in place, so no notification
-   is lost or repeated.
-3. Every other claim is kept if it is still valid, and withdrawn otherwise.
+2. `redetection` detects the copy changes again. Each updates a matching *outdated* event, which
+   earlier rules have stored.
+3. Every other outdated event is kept if it is still valid, and withdrawn otherwise.
 
 Meanwhile the domain's new text waits, as do notifications of its old copy changes. `state` is its
 row of `phrase_rules`; phrase IDs below `state.first_phrase_id` belong to earlier rules.
@@ -19,9 +18,9 @@ from zlib import crc32
 
 from sqlalchemy import Connection, Engine, Row, text
 
-from ppcfetch.ad_copy.claims import ClaimReview, StoredClaim
-from ppcfetch.ad_copy.detector import CopyChangeDetector
+from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.history import AdVersion
+from ppcfetch.ad_copy.outdated_events import OutdatedEvent
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.postgres.event_store import event_from_row, update_events
 from ppcfetch.ad_copy.postgres.phrase_store import (
@@ -32,8 +31,10 @@ from ppcfetch.ad_copy.postgres.phrase_store import (
     store_phrases,
 )
 from ppcfetch.ad_copy.postgres.stored_history import StoredHistory
+from ppcfetch.ad_copy.revalidation import Revalidator
 from ppcfetch.ad_copy.splitting import Piece
 from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.events.day_queue import Progress
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.text.languages import vocab_checksum
@@ -42,7 +43,7 @@ REVISION = 7
 """Raise this with every change to `text.prices` or `ad_copy` that should reach stored phrases."""
 
 _MAX_VERSIONS_PER_AD = 400
-"""A claim is verified against this many of the latest versions of each of its ads."""
+"""An outdated event is checked against this many of the latest versions of each of its ads."""
 
 _SELECT_STATE = text("SELECT * FROM phrase_rules WHERE domain = :domain")
 
@@ -103,7 +104,7 @@ UPDATE phrases SET former_topics = CAST(:topics AS integer[]) WHERE domain = :do
 """)
 
 # One row per event from earlier rules, followed by the texts of its new and old phrase.
-_SELECT_CLAIMS = text("""
+_SELECT_OUTDATED_EVENTS = text("""
 SELECT CAST(move AS text), day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
     away_since, id,
     (
@@ -207,50 +208,48 @@ def inherit_topics(connection: Connection, state: Row[Any], new: Sequence[Phrase
         connection.execute(_SAVE_FORMER_TOPICS, changed)
 
 
-def read_claims_near(
+def read_outdated_near(
     connection: Connection, state: Row[Any], versions: Sequence[AdVersion]
-) -> list[StoredClaim]:
-    """Return the claims dated within a week of the period in which the versions began."""
+) -> list[OutdatedEvent]:
+    """Return the outdated events within a week of the period in which the versions began."""
     days = [version.first_day for version in versions]
-    return _read_claims(
+    return _read_outdated(
         connection, state, min(days) - RECENT_PERIOD, max(days) + RECENT_PERIOD, limit=None
     )
 
 
-def settle_claims(connection: Connection, state: Row[Any], today: date, limit: int) -> bool:
-    """Keep or withdraw up to `limit` remaining claims; return whether the upgrade is done."""
-    claims = _read_claims(connection, state, date.min, date.max, limit=limit)
+def settle_outdated(connection: Connection, state: Row[Any], today: date, limit: int) -> Progress:
+    """Keep or withdraw up to `limit` outdated events, and end the upgrade after the last."""
+    outdated = _read_outdated(connection, state, date.min, date.max, limit=limit)
     loader = StoredHistory(connection, state.domain, today)
     by_ad = defaultdict(list)
-    ads = {ad for claim in claims for ad in _ads_of(claim)}
+    ads = {ad for event in outdated for ad in _ads_of(event.stored)}
     for version in loader.read_ads(ads, _MAX_VERSIONS_PER_AD).values():
         by_ad[version.ad].append(version)
     history, log = loader.load_around([version for group in by_ad.values() for version in group])
-    detector = CopyChangeDetector(history, log, date.min)
-    review, upheld = ClaimReview(detector, history, log), {}
-    for claim in claims:
-        versions = [version for ad in _ads_of(claim) for version in by_ad[ad]]
-        upheld[claim.event.event_id] = review.uphold(claim, versions)
+    revalidator, upheld = Revalidator(history, log), {}
+    for event in outdated:
+        versions = [version for ad in _ads_of(event.stored) for version in by_ad[ad]]
+        upheld[event.stored.event_id] = revalidator.revalidate(event, versions)
     update_events(connection, filter(None, upheld.values()), history.phrases)
     connection.execute(
         _WITHDRAW_EVENTS, {"ids": [key for key, event in upheld.items() if event is None]}
     )
-    if len(claims) < limit:
+    if len(outdated) < limit:
         connection.execute(_FINISH_UPGRADE, state._asdict())
-    return len(claims) < limit
+    return Progress.after_batch(len(outdated), limit)
 
 
-def _ads_of(claim: StoredClaim) -> set[tuple[str, str]]:
-    stored = claim.event
+def _ads_of(stored: CopyEvent) -> set[tuple[str, str]]:
     creatives = (*stored.creative_ids, stored.old_creative_id)
     return {(stored.advertiser_id, creative) for creative in creatives if creative}
 
 
-def _read_claims(
+def _read_outdated(
     connection: Connection, state: Row[Any], first: date, last: date, *, limit: int | None
-) -> list[StoredClaim]:
+) -> list[OutdatedEvent]:
     parameters = state._asdict() | {"first_day": first, "last_day": last, "most": limit}
     return [
-        StoredClaim(event_from_row(row[:-2]), *row[-2:])
-        for row in connection.execute(_SELECT_CLAIMS, parameters)
+        OutdatedEvent(event_from_row(row[:-2]), *row[-2:])
+        for row in connection.execute(_SELECT_OUTDATED_EVENTS, parameters)
     ]

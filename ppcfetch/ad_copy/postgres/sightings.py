@@ -170,29 +170,23 @@ def read_due_reviews(connection: Connection, domain: str, today: date, limit: in
 
 
 def mark_reviewed(
-    connection: Connection,
-    versions: Mapping[int, AdVersion],
-    today: date,
-    history: PhraseHistory | None = None,
+    connection: Connection, versions: Mapping[int, AdVersion], history: PhraseHistory
 ) -> None:
     """Schedule each version's next review, or clear it if none is needed."""
     rows = [
-        {"id": version_id, "review_on": _next_review(version, today, history)}
+        {"id": version_id, "review_on": _next_review(version, history)}
         for version_id, version in versions.items()
     ]
     connection.execute(_SET_NEXT_REVIEW, rows)
 
 
-def _next_review(version: AdVersion, today: date, history: PhraseHistory | None) -> date | None:
+def _next_review(version: AdVersion, history: PhraseHistory) -> date | None:
     """Return the next day on which a version counts as gone, or its phrases as ended."""
-    if version.is_current and version.last_day > today - ARCHIVE_LAG:
+    if version.is_current and version.last_day > history.today - ARCHIVE_LAG:
         return None
     days = [version.last_day + ARCHIVE_LAG + _DAY, version.last_day + PHRASE_END_AGE]
-    if history:
-        samples = (history.sample(offer.topic) for offer in history.offers_in(version))
-        days += (
-            day_of_end(sample)
-            for sample in samples
-            if sample and last_seen(sample) == version.last_day
-        )
-    return min((day for day in days if day > today), default=None)
+    samples = (history.sample(offer.topic) for offer in history.offers_in(version))
+    days += (
+        day_of_end(sample) for sample in samples if sample and last_seen(sample) == version.last_day
+    )
+    return min((day for day in days if day > history.today), default=None)

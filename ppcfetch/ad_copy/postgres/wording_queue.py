@@ -75,14 +75,15 @@ LIMIT 1
 
 # One row per queued ad. `fetch_id` is the first complete check since the ad was found, and ended at
 # `found_at`. `base` is the complete check before that, and ended at `compared`. A check with a
-# recent gap is neither, because it cannot tell which texts have stopped. `is_past` marks
+# recent gap is normally neither, because it cannot tell which texts have stopped. `is_past` marks
 # text that cannot be news, such as a picture read again. `OFFSET 0` forces one lookup per ad.
 _SELECT_QUEUED_ADS = text("""
 SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past, first_shown,
     last_shown, first_fetch_id,
     least(queued_at, (SELECT coalesce(as_of, finished_at) FROM fetches WHERE id = last_fetch_id))
         AS seen_at,
-    own.id AS fetch_id, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared
+    own.id AS fetch_id, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared,
+    base.has_recent_gap AS base_has_gap
 FROM wording_queue queued
 CROSS JOIN LATERAL (
     SELECT * FROM ads
@@ -91,8 +92,10 @@ CROSS JOIN LATERAL (
     OFFSET 0
 ) ad
 LEFT JOIN LATERAL (
-    SELECT id, finished_at FROM complete_checks
-    WHERE domain = ad.domain AND id < first_fetch_id AND NOT has_recent_gap
+    SELECT id, finished_at, has_recent_gap FROM complete_checks
+    WHERE domain = ad.domain AND id < first_fetch_id
+        -- The first check counts even with a gap, or nothing after it would ever be news.
+        AND (NOT has_recent_gap OR id = :first_check)
     ORDER BY id DESC LIMIT 1
 ) base ON true
 LEFT JOIN LATERAL (
@@ -186,7 +189,9 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
     if domain_row is None:
         connection.execute(_RELEASE_INHERITED, parameters)  # Notifications keep waiting for them.
         return 0
-    rows = connection.execute(_SELECT_QUEUED_ADS, parameters).all()
+    rows = connection.execute(
+        _SELECT_QUEUED_ADS, parameters | {"first_check": domain_row.fetch_id}
+    ).all()
     waiting = {
         row.id for row in rows if row.fetch_id is None and row.first_fetch_id > domain_row.fetch_id
     }
@@ -253,6 +258,8 @@ def _is_news(row: Row[Any], now: datetime) -> bool:
         return False
     is_recent = row.is_inherited or row.found_at > now - ACTIVE_PERIOD
     compared = min(row.compared, row.found_at)  # The clock may have been set back.
+    if row.base_has_gap:  # An older ad was probably not listed late, but missed by that check.
+        return bool(is_recent and row.first_shown >= start_of(archive_day(compared)))
     # An ad is new if it began in the week up to the previous check, or later. Google lists some ads
     # late, so an ad that ran until that check or beyond may also be up to 30 days old.
     compared_day, earliest = archive_day(compared), new_ad_cutoff(compared)

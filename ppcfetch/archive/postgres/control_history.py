@@ -12,11 +12,8 @@ from sqlalchemy import Engine, text
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.facts import write_fact_if_changed
 
-_UPSERT_PAIR = text("""
-INSERT INTO facts (name, value) VALUES ('control domain with ads', :found)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
-""")
 _PAIR_EXISTS = text("""
 SELECT EXISTS (SELECT FROM facts WHERE name = 'control domain with ads' AND value = :found)
 """)
@@ -36,7 +33,7 @@ class PostgresControlHistory:
             translate_db_errors(),
             self._database.begin() as connection,
         ):
-            connection.execute(_UPSERT_PAIR, {"found": f"{domain} {country}"})
+            write_fact_if_changed(connection, "control domain with ads", f"{domain} {country}")
 
     def __contains__(self, pair: tuple[DomainName, str], /) -> bool:
         """Return whether the domain has had ads in the country. Raises: DatabaseUnavailable."""

@@ -7,7 +7,7 @@ worker reads the country after leasing a job, and the country cannot change whil
 
 from sqlalchemy import Connection, text
 
-_SELECT_COUNTRY = text("SELECT value FROM facts WHERE name = 'only country'")
+from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact
 
 # A queued check does not count, because it has read nothing yet.
 _HAS_HAD_CHECK = text("""
@@ -20,18 +20,10 @@ SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
 
 _STOP_LEASING = text("LOCK TABLE jobs IN EXCLUSIVE MODE")
 
-_SET_COUNTRY = text("""
-INSERT INTO facts (name, value) VALUES ('only country', :country)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
-
-_UNSET_COUNTRY = text("DELETE FROM facts WHERE name = 'only country'")
-
 
 def read_only_country(connection: Connection) -> str | None:
     """Return the ISO code of the database's country; None for all countries."""
-    code: str | None = connection.scalar(_SELECT_COUNTRY)
-    return code
+    return read_fact(connection, "only country")
 
 
 def is_country_final(connection: Connection) -> bool:
@@ -59,5 +51,8 @@ def choose_country(connection: Connection, code: str | None, *, replaces: bool) 
     if may_change():  # Test before locking, so that a database in use is never locked.
         connection.execute(_STOP_LEASING)
         if may_change():
-            connection.execute(_SET_COUNTRY if code else _UNSET_COUNTRY, {"country": code})
+            if code:
+                write_fact(connection, "only country", code)
+            else:
+                delete_fact(connection, "only country")
     return read_only_country(connection)

@@ -7,10 +7,10 @@ so backups include them. A database without ads may switch from invented to real
 forgotten setting must not fill a real site with invented ads.
 
 Work is also suspended if a worker is configured for a different country than the database, or if
-the database was restored for a drill (a rehearsal of disaster recovery).
+the database was restored: for a drill (a rehearsal of disaster recovery), or until the site opens.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
 
@@ -21,12 +21,18 @@ from ppcfetch.archive.only_country import country_phrase
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.facts import (
+    upsert_fact_sql,
+    write_fact,
+    write_fact_if_missing,
+)
 from ppcfetch.infrastructure.database.restored import RestoreNotice
 
 _SELECT_ORIGIN = text("""
 SELECT clock_timestamp() AS now,
     (SELECT value FROM facts WHERE name = 'kind of ads') AS kind,
     (SELECT value FROM facts WHERE name = 'drill') AS drill,
+    (SELECT value FROM facts WHERE name = 'restore notice') AS restore_notice,
     (SELECT value FROM facts WHERE name = 'only country') AS only_country,
     (SELECT value FROM facts WHERE name = 'source of workers') AS source
 """)
@@ -38,23 +44,11 @@ SELECT DISTINCT CASE WHEN domain LIKE '%.example' THEN 'invented' ELSE 'real' EN
 FROM domains WHERE ads > 0 AND domain LIKE '%.%' AND domain <> 'google.com'
 """)
 
-_SET_KIND_IF_MISSING = text("""
-INSERT INTO facts (name, value) VALUES ('kind of ads', :kind) ON CONFLICT (name) DO NOTHING
-""")
-
-_SET_KIND = text("""
-INSERT INTO facts (name, value) VALUES ('kind of ads', :kind)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
-
 # Stores which workers might write invented ads, so that the database is not relabelled as real
 # while they run. All registered workers are listed. That misses no worker with the emulator,
 # because each registers before it runs this statement.
-_RECORD_DEMO_WORKERS = text("""
-INSERT INTO facts (name, value)
-SELECT 'demo workers', CAST(coalesce(array_agg(process), '{}') AS text) FROM workers
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
+_PROCESSES_SQL = "(SELECT CAST(coalesce(array_agg(process), '{}') AS text) FROM workers)"
+_RECORD_DEMO_WORKERS = text(upsert_fact_sql("'demo workers'", _PROCESSES_SQL))
 
 _IS_DEMO_IN_USE = text("""
 SELECT EXISTS (SELECT FROM ads) OR EXISTS (SELECT FROM domains WHERE ads > 0) OR EXISTS (
@@ -64,14 +58,11 @@ SELECT EXISTS (SELECT FROM ads) OR EXISTS (SELECT FROM domains WHERE ads > 0) OR
 )
 """)
 
-_RECORD_SOURCE = text("""
-INSERT INTO facts (name, value)
-VALUES ('source of workers', json_build_object(
+_SOURCE_SQL = """json_build_object(
     'name', CAST(:name AS text), 'title', CAST(:title AS text), 'kind', CAST(:kind AS text),
     'at', clock_timestamp(), 'only_country', CAST(:only_country AS text)
-)::text)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
+)::text"""
+_RECORD_SOURCE = text(upsert_fact_sql("'source of workers'", _SOURCE_SQL))
 
 _COUNTRY_ADVICE = _(
     "Remove PPCFETCH_ONLY_COUNTRY and start it again. Until the first check, ppcfetch setup can"
@@ -115,6 +106,8 @@ class DataOrigin:
     """The restore that made this database a copy for a drill."""
     only_country: str | None = None
     """The ISO code of the country whose ads are stored; None for all countries."""
+    closed_since: datetime | None = None
+    """The time of the restore after which the site is still closed; None if it is open."""
 
     def accepts(self, source: Source) -> bool:
         """Return whether a source has the database's kind of ads, and names no other country."""
@@ -182,10 +175,13 @@ def read_origin(connection: Connection) -> DataOrigin:
     row = connection.execute(_SELECT_ORIGIN).one()
     kind = AdKind(row.kind) if row.kind else None
     drill = RestoreNotice.parse(row.drill)
+    notice = RestoreNotice.parse(row.restore_notice)
+    closed_since = notice.restored_at if notice and notice.closes_site else None
+    origin = DataOrigin(kind, drill=drill, only_country=row.only_country, closed_since=closed_since)
     if row.source is None:
-        return DataOrigin(kind, drill=drill, only_country=row.only_country)
+        return origin
     source = msgspec.json.decode(row.source, type=RecordedSource)
-    return DataOrigin(kind, source, row.now - source.at, drill, row.only_country)
+    return replace(origin, source=source, source_age=row.now - source.at)
 
 
 def read_kind(connection: Connection) -> AdKind | None:
@@ -209,7 +205,7 @@ def record_source(connection: Connection, source: Source) -> DataOrigin:
     is reported by `DataOrigin.problem`.
     """
     kind = AdKind.of(source)
-    connection.execute(_SET_KIND_IF_MISSING, {"kind": str(read_kind(connection) or kind)})
+    write_fact_if_missing(connection, "kind of ads", str(read_kind(connection) or kind))
     if kind is AdKind.INVENTED:
         connection.execute(_RECORD_DEMO_WORKERS)
     elif not is_demo_in_use(connection):
@@ -228,4 +224,4 @@ def record_source(connection: Connection, source: Source) -> DataOrigin:
 
 def set_kind(connection: Connection, kind: AdKind) -> None:
     """Label the database's ads as real or invented, without changing any ad."""
-    connection.execute(_SET_KIND, {"kind": str(kind)})
+    write_fact(connection, "kind of ads", str(kind))

@@ -19,6 +19,7 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.formatting import _, day, format_moment
+from ppcfetch.infrastructure.database.facts import delete_fact, write_fact
 
 _AUTOMATIC_FRACTION = 0.8
 """Automatic checks together may use this fraction of a period's initial searches."""
@@ -34,7 +35,11 @@ _COUNT_TOLERANCE = 10
 """Providers count approximately, so only a larger rise in searches left starts a new period."""
 
 # The table `quota` has one row while a provider is in use, and otherwise none.
-_SELECT_QUOTA = text("SELECT *, clock_timestamp() AS now FROM quota")
+_SELECT_QUOTA = text("""
+SELECT *, clock_timestamp() AS now,
+    (SELECT value FROM facts WHERE name = 'account error') AS poll_error
+FROM quota
+""")
 
 _DELETE_OTHER_ACCOUNT = text("""
 DELETE FROM quota WHERE source IS DISTINCT FROM CAST(:source AS text) OR key_hash <> :key
@@ -75,11 +80,6 @@ _BEGIN_PERIOD = text("""
 UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start = searches_left,
     automatic = 0
 """)
-
-# Deleting the users' budgets makes the scheduler divide the new period's searches among the users.
-# The check intervals that it had lengthened to fit the old budgets stay until then. Otherwise a
-# rarely checked domain would look as if its checks had stopped.
-_DELETE_USER_BUDGETS = text("DELETE FROM facts WHERE name = 'shares'")
 
 _SUBTRACT_SEARCHES = text("""
 UPDATE quota SET searches_left = greatest(searches_left - :searches, 0),
@@ -131,6 +131,8 @@ class Quota:
     began_at: datetime | None = None
     renews_early: bool = False
     """Whether the provider sells another month as soon as the searches are used up."""
+    poll_error: str | None = None
+    """Why the last poll of the account has failed, if it has."""
 
     @property
     def days_left(self) -> float:
@@ -240,11 +242,17 @@ def reserve_account_poll(connection: Connection, *, force: bool = False) -> bool
     return bool(connection.execute(_RESERVE_POLL, {"force": force}).rowcount)
 
 
+def record_poll_error(connection: Connection, error: str) -> None:
+    """Store why the provider's account could not be read, until a poll succeeds."""
+    write_fact(connection, "account error", error)
+
+
 def record_provider_account(connection: Connection, account: ProviderAccount) -> None:
     """Store the result of a poll, and begin a new period if the plan has renewed or changed."""
     quota = read_quota(connection)
     if quota is None:
         return
+    delete_fact(connection, "account error")
     renews_on = _plausible_renewal_date(account, today=quota.now.astimezone(UTC).date())
     reported_left = max(account.searches_left, 0)
     is_new_period = (
@@ -267,7 +275,10 @@ def record_provider_account(connection: Connection, account: ProviderAccount) ->
         if renews_on is not None:
             ends_at = datetime.combine(renews_on, time.max, UTC)
         connection.execute(_BEGIN_PERIOD, {"ends_at": ends_at})
-        connection.execute(_DELETE_USER_BUDGETS)
+        # Deleting the users' budgets makes the scheduler divide the new period's searches among the
+        # users. The check intervals that it had lengthened to fit the old budgets stay until then.
+        # Otherwise a rarely checked domain would look as if its checks had stopped.
+        delete_fact(connection, "shares")
     else:
         connection.execute(_REFUND_FAILED_SEARCHES)
 

@@ -1,4 +1,4 @@
-"""The rate limiter for paid providers, whose plan sets the rate and the number of searches left."""
+"""The rate limiter for paid providers, which sends nothing while their plan allows no search."""
 
 from collections.abc import Callable
 from contextlib import suppress
@@ -10,6 +10,7 @@ from ppcfetch.archive.egress import Permit
 from ppcfetch.archive.postgres.quota import (
     QuotaPause,
     read_quota,
+    record_poll_error,
     record_provider_account,
     record_provider_refusal,
     reserve_account_poll,
@@ -23,8 +24,11 @@ from ppcfetch.errors import (
     DatabaseUnavailable,
     HourlyLimitReached,
     KeyRefused,
+    NoPermit,
+    PpcFetchError,
     ProviderRefused,
     Retryable,
+    WaitReason,
 )
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.pool import Pool
@@ -37,7 +41,7 @@ class BilledRateLimiter(PoliteRateLimiter):
     """A thread-safe `RateLimiter` that grants permits only while the provider's quota allows."""
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
-        """Return a permit, or how long to wait. `permits.meter` counts the search."""
+        """Return a permit, or how long to wait. `billing.meter` counts the search."""
         try:
             with translate_db_errors(), self._database.connect() as connection:
                 quota = read_quota(connection)
@@ -49,8 +53,9 @@ class BilledRateLimiter(PoliteRateLimiter):
 
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failed call. A provider's refusal causes no cooldown; the job queues again."""
-        if isinstance(error, AgreementNeeded | AllowanceUsed):
-            return None  # our own spending limits say nothing about the connection
+        is_rate_limited = isinstance(error, NoPermit) or error.reason is WaitReason.RATE_LIMIT
+        if is_rate_limited or isinstance(error, AgreementNeeded | AllowanceUsed):
+            return None  # our own limits say nothing about the connection
         if not isinstance(error, ProviderRefused):
             return super().failed(permit, error)
         self.succeeded(permit)  # The provider has responded, so the connection works.
@@ -74,6 +79,10 @@ def update_quota(
     except ProviderRefused as refusal:
         _record_refusal(database, refusal)
         return
+    except PpcFetchError as error:  # `doctor` and the alarm quote it.
+        with translate_db_errors(), database.begin() as connection:
+            record_poll_error(connection, str(error))
+        raise
     with translate_db_errors(), database.begin() as connection:
         record_provider_account(connection, account)
 

@@ -9,10 +9,10 @@ from contextlib import suppress
 from datetime import UTC, date, datetime
 from typing import NoReturn
 
-from ppcfetch.archive.ad import ArchivePage, Preview, PreviewKind, Query
+from ppcfetch.archive.ad import PAGE_SIZE, ArchivePage, Preview, PreviewKind, Query
 from ppcfetch.archive.preview.hosts import PREVIEW_URL_PREFIXES
 from ppcfetch.archive.wire.anomalies import Anomalies
-from ppcfetch.archive.wire.page import PAGE_SIZE, build_archive_page
+from ppcfetch.archive.wire.page import build_archive_page
 from ppcfetch.archive.wire.preview import checked_preview
 from ppcfetch.archive.wire.response import Moment, WirePage, WireRow
 from ppcfetch.archive.wire.rows import FORMATS, RowReader

@@ -8,7 +8,7 @@ rows.
 import re
 from datetime import datetime
 
-from ppcfetch.archive.ad import ArchivePage, Query, TotalRange
+from ppcfetch.archive.ad import PAGE_SIZE, ArchivePage, Query, TotalRange
 from ppcfetch.archive.regions import REGIONS
 from ppcfetch.archive.wire.anomalies import Anomalies
 from ppcfetch.archive.wire.request import REQUEST_CONTEXT, encode_form
@@ -23,7 +23,6 @@ from ppcfetch.errors import (
 )
 
 PATH = "/anji/_/rpc/SearchService/SearchCreatives?authuser=0"
-PAGE_SIZE = 100
 MAX_ROWS = 1_000
 MAX_CURSOR_LENGTH = 4_096
 PLATFORM_CODES = {"play": 1, "maps": 2, "search": 3, "shopping": 4, "youtube": 5}

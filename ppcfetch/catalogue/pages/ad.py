@@ -14,8 +14,8 @@ from sqlalchemy import Connection, text
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.catalogue.ads import newest_ads, read_ad_records
-from ppcfetch.catalogue.backlog import read_transcriber
 from ppcfetch.catalogue.profiles import read_profiles
+from ppcfetch.catalogue.transcriber import read_transcriber
 from ppcfetch.catalogue.views import AdQuery, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import public_error

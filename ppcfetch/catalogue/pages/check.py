@@ -12,10 +12,9 @@ from sqlalchemy import Connection, Row, TextClause, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
-from ppcfetch.catalogue.progress import SELECT_CHECK
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.checks.lifecycle.check import Check, CheckState
-from ppcfetch.checks.lifecycle.postgres.checks import check_from_row
+from ppcfetch.checks.lifecycle.postgres.checks import find_check
 from ppcfetch.days import archive_day, first_new_day, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
@@ -32,6 +31,17 @@ _SELECT_PREVIOUS_CHECK = text("""
 SELECT id, checked_at, (SELECT fills_gap FROM fetches WHERE id = :id) AS had_gap
 FROM complete_checks WHERE domain = :domain AND id < :id AND NOT has_recent_gap
 ORDER BY id DESC LIMIT 1
+""")
+
+# The ID of a domain's first complete check, or no row.
+_SELECT_FIRST_COMPLETE_CHECK = text("""
+SELECT id FROM (
+    SELECT id, found FROM fetches
+    WHERE id = (SELECT min(id) FROM complete_checks WHERE domain = :domain AND NOT has_recent_gap)
+) oldest
+-- Retention may have deleted earlier checks. Then the checks that are left do not account for the
+-- ads which this check found.
+WHERE found <= (SELECT sum(new) FROM fetches WHERE domain = :domain AND id <= oldest.id)
 """)
 
 # Selects the ads that the checks :first_id to :id added or changed; {column} holds that check's ID.
@@ -118,10 +128,9 @@ class CheckPage:
 
 def read_check(connection: Connection, domain: DomainName, check_id: int) -> CheckPage:
     """Load a check with its new and changed ads. Raises: NotFound."""
-    row = connection.execute(SELECT_CHECK, {"id": check_id}).one_or_none()
-    if row is None or row.domain != domain.name:
+    check = find_check(connection, check_id)
+    if check is None or check.domain.name != domain.name:
         raise NotFound(f"there is no check {check_id} of {domain}")
-    check = check_from_row(row)
     previous = connection.execute(
         _SELECT_PREVIOUS_CHECK, {"domain": domain.name, "id": check_id}
     ).one_or_none()
@@ -155,6 +164,12 @@ def read_outcome(connection: Connection, check: Check) -> CheckOutcome:
     new_ads = sum(row.new_ads for row in format_rows)
     reached_limit = any(row.looked_at == MAX_SCANNED_PER_FORMAT for row in format_rows)
     return CheckOutcome(previous.checked_at, new_ads, reached_limit and new_ads < added_count)
+
+
+def read_first_complete_id(connection: Connection, domain: DomainName) -> int | None:
+    """Return the ID of a domain's first complete check; None if there is none, or it is deleted."""
+    check_id: int | None = connection.scalar(_SELECT_FIRST_COMPLETE_CHECK, {"domain": domain.name})
+    return check_id
 
 
 def _new_ads_parameters(check: Check, previous: Row[Any]) -> dict[str, object]:

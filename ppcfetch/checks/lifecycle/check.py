@@ -74,7 +74,7 @@ class CheckTask:
       page is restored if that user withdraws and no other account takes over the cost.
     - `pages_per_day` is the daily allowance of pages of the requester that joined last. It is not
       written if a provider bills the requests.
-    - `handover` and `resumed` divide the pages between two users; see `postgres.handover`.
+    - `handover` and `resumed` divide the pages between two users; see `billing.handover`.
     """
 
     check_id: int
@@ -165,6 +165,8 @@ class Check:
     """The time that the result describes, if the check was delayed; see `checked_at`."""
     has_recent_gap: bool = False
     """Whether the check may have missed running ads."""
+    is_doubted: bool = False
+    """Whether the check found a loss of ads, large or small, that a later check must confirm."""
 
     @property
     def checked_at(self) -> datetime | None:
@@ -175,6 +177,11 @@ class Check:
         """Return whether the user requested the check, rather than their schedule."""
         is_charged = user_id is not None and self.asked_by == user_id
         return is_charged and self.reason is not CheckReason.SCHEDULE
+
+    @property
+    def began_short(self) -> bool:
+        """Whether the check was requested as short, even if an unsorted listing made it full."""
+        return self.until is not None
 
     @property
     def is_short(self) -> bool:
@@ -189,6 +196,12 @@ class Check:
 
 IS_OUT_OF_ORDER = "(NOT fetches.in_order AND (fetches.pages > 1 OR fetches.state <> 'done'))"
 """`Check.is_out_of_order` in SQL."""
+
+RECENTLY_STOPPED_SQL = """
+SELECT id, domain FROM stopped_checks
+WHERE finished_at > statement_timestamp() - CAST(:window AS interval)
+"""
+"""The stopped checks that requests reuse, because a new check would pay for the same pages."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,6 +236,8 @@ IN_THE_FUTURE = f"> clock_timestamp() + interval '{_CLOCK_TOLERANCE.seconds} sec
 # `has_shrunk` is true if fewer than 5% of at least 20 expected ads remain.
 MIN_TAKEDOWN_ADS = 20
 TAKEDOWN_FRACTION = 0.05
+CONFIRM_LOSS_AFTER = timedelta(days=1)
+"""A fault of the archive can outlast a user's retries. A loss that lasts this long is believed."""
 
 
 def choose_check_kind(

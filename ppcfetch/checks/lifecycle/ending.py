@@ -5,13 +5,27 @@ This is pure logic: `postgres.ended_checks` gathers the facts into an `EndedChec
 """
 
 from dataclasses import dataclass, field
-from datetime import datetime
+from datetime import datetime, timedelta
 from enum import Enum, auto
 
-from ppcfetch.checks.lifecycle.check import CheckKind, CheckState, Shrinkage, outcome_of
+from ppcfetch.archive.ad import TotalRange
+from ppcfetch.checks.lifecycle.check import (
+    CONFIRM_LOSS_AFTER,
+    CheckKind,
+    CheckState,
+    Shrinkage,
+    outcome_of,
+)
+from ppcfetch.checks.lifecycle.coverage import Coverage
 from ppcfetch.checks.lifecycle.gaps import Gaps, gaps_after_check
-from ppcfetch.checks.lifecycle.reading import Knowledge, is_below_total
+from ppcfetch.checks.lifecycle.remainder import is_below_total
 from ppcfetch.queue.job import JobState
+
+_TOTAL_VALID_FOR = timedelta(days=7)
+"""An older total says too little about how many ads the archive should list now."""
+_UNCONFIRMED_LOSS = (
+    "the archive listed fewer ads than before, which a check a day later must confirm"
+)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -26,7 +40,9 @@ class EndedCheck:
     new: int = 0
     total_lower: int | None = None
     until: datetime | None = None
-    knowledge: Knowledge
+    coverage: Coverage
+    is_by_user: bool = False
+    """Whether a user has requested the check on the site or in the API."""
 
     # Its job.
     job_state: JobState | None
@@ -47,9 +63,12 @@ class EndedCheck:
     """Whether the listing of the previous check broke off."""
     last_full_check_id: int | None = None
     """The ID of the last full check whose result was accepted."""
-    was_doubted: bool = False
-    """Whether the previous check suspected a takedown of the ads shown since `doubted_from`."""
+    doubted_for: timedelta | None = None
+    """For how long checks have suspected a loss of the ads shown since `doubted_from`."""
     doubted_from: datetime | None = None
+    earlier_total: TotalRange | None = None
+    """The archive's total at the last check that suspected no loss, `earlier_total_age` ago."""
+    earlier_total_age: timedelta = timedelta(0)
 
     # How it compares with earlier checks. That is looked up only if it `may_find_losses`.
     shrinkage: Shrinkage = field(default_factory=Shrinkage)
@@ -63,15 +82,53 @@ class EndedCheck:
     @property
     def may_find_losses(self) -> bool:
         """Whether the check has read, without a gap, all that it had to."""
-        return self.job_state is JobState.DONE and not self.at_ceiling and self.knowledge.is_exact
+        return self.job_state is JobState.DONE and not self.at_ceiling and self.coverage.is_exact
+
+    @property
+    def was_partial(self) -> bool:
+        """Whether the domain's stored ads were only a part of its ads before this check."""
+        return self.checked_at is None or self.gaps.exist
+
+    @property
+    def may_confirm_loss(self) -> bool:
+        """Whether a loss is believed if this check finds it too.
+
+        A user can repeat a check at once, and so can anybody who wants to complete a partial
+        domain. Such a retry would often meet the same fault of the archive again, so it confirms
+        only a loss that has lasted.
+        """
+        if self.doubted_for is None:
+            return False
+        is_retry = self.is_by_user or self.was_partial
+        return not is_retry or self.doubted_for >= CONFIRM_LOSS_AFTER
+
+    @property
+    def would_complete_with_less(self) -> bool:
+        """Whether the check would complete a partial domain, although it has found too little.
+
+        That means fewer ads than the archive had announced, and fewer than are stored, or none.
+        """
+        if not (self.was_partial and self.kind is CheckKind.FULL):
+            return False
+        if self.earlier_total is None or self.earlier_total_age > _TOTAL_VALID_FOR:
+            return False
+        has_lost_ads = self.found == 0 or is_below_total(self.found, self.ads)
+        return has_lost_ads and is_below_total(self.found, self.earlier_total.lower)
+
+    @property
+    def doubts_partial_domain(self) -> bool:
+        """Whether the check found an unconfirmed loss, and must leave a partial domain partial."""
+        return self.shrinkage.is_doubted and self.was_partial
 
     @property
     def gaps_afterwards(self) -> Gaps:
         """The domain's gaps, if this check counts as complete."""
+        if self.doubts_partial_domain:
+            return self.gaps
         return gaps_after_check(
             self.gaps,
-            self.knowledge,
-            is_full=self.kind is CheckKind.FULL and not self.shrinkage.shrunk,
+            self.coverage,
+            is_full=self.kind is CheckKind.FULL,
             mark=self.mark,
             checked_at=self.checked_at,
             lacks_ads=is_below_total(self.ads, self.total_lower or 0),
@@ -109,11 +166,15 @@ def decide_ending(check: EndedCheck) -> Ending:
         error = check.error if check.job_state is JobState.DEAD else None
         return Ending(outcome_of(check.job_state, check.pages), error)
     # The next check reads the same pages again. If that does not help, more checks will not either.
-    if check.knowledge.broke_off and not (check.broke_off_before or check.gaps.stays_short):
+    if check.coverage.broke_off and not (check.broke_off_before or check.gaps.stays_short):
         return _partial_ending(_describe_break(check), since=check.checked_at or partly_read_at)
-    if check.shrinkage.shrunk:  # Almost all ads have vanished: report nothing until confirmed.
+    if check.shrinkage.is_doubted and check.checked_at is None:
+        return Ending(CheckState.PARTIAL, _UNCONFIRMED_LOSS)
+    if check.shrinkage.shrunk or check.doubts_partial_domain:  # Report nothing until confirmed.
         return Ending(CheckState.DONE)
     since = check.gaps.gap_after or check.checked_at
+    if check.shrinkage.lost:  # A takedown is dated by the previous check, which found it too.
+        since = check.checked_at
     return Ending(CheckState.DONE, events=EventScope.EVERYTHING, since=since)
 
 

@@ -1,14 +1,19 @@
 """Keep track of what a domain's stored ads lack, from one check to the next.
 
-`lifecycle.reading` decides what a single check knows, and explains gaps. The first check whose
+`lifecycle.coverage` decides what one check has read, and explains gaps. The first check whose
 listing breaks off is incomplete, so the next check reads the same pages again. If that listing
 breaks off too, the check counts as complete, and the domain keeps the gap until a check fills it.
+
+A first listing that ends after 200 of "200 to 300" ads may be whole or cut. Its check is complete,
+so nothing is read again, but the domain keeps a gap until a full check has found a different end,
+or the same end a day later.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 
-from ppcfetch.checks.lifecycle.reading import Knowledge
+from ppcfetch.checks.lifecycle.coverage import Coverage
+from ppcfetch.checks.lifecycle.remainder import Remainder
 
 HAS_GAP_SQL = "(stays_short OR gap_after IS NOT NULL)"
 """`Gaps.exist` for a row of `domains`: the domain's counts are only lower bounds."""
@@ -25,13 +30,15 @@ class Gaps:
     """What a domain's complete checks have missed. The fields are columns of `domains`."""
 
     stays_short: bool = False
-    """Whether the listing keeps breaking off. Only a whole, full check ends that."""
+    """Whether the listing keeps breaking off, or may be cut. Only a whole, full check ends that."""
     gap_before: datetime | None = None
     """Ads that were last shown before this time may never have been read.
 
     Without `stays_short`, the next check will show whether a delay explains the missing ads."""
     gap_after: datetime | None = None
     """The checks after this time have recent gaps. For a first check it is that check's time."""
+    may_be_cut_since: datetime | None = None
+    """The time of the first check, if `stays_short` is only due to a listing that may be cut."""
 
     @property
     def exist(self) -> bool:
@@ -46,7 +53,7 @@ class Gaps:
 
 def gaps_after_check(
     gaps: Gaps,
-    knowledge: Knowledge,
+    coverage: Coverage,
     *,
     is_full: bool,
     mark: datetime | None,
@@ -59,12 +66,20 @@ def gaps_after_check(
     ads which are stored now still fall short of the archive's total.
     """
     gap_after = None
-    if knowledge.has_recent_gap:
-        gap_after = gaps.gap_after or checked_at or knowledge.as_of
+    if coverage.has_recent_gap:
+        gap_after = gaps.gap_after or checked_at or coverage.as_of
 
-    if knowledge.gap_at is not None:
+    if coverage.remainder is Remainder.UNKNOWN:
+        since = gaps.may_be_cut_since or coverage.as_of
+        return Gaps(
+            stays_short=True,
+            gap_before=coverage.gap_before,
+            gap_after=gap_after,
+            may_be_cut_since=since,
+        )
+    if coverage.gap_before is not None:
         if mark is None:
-            return Gaps(gaps.stays_short or knowledge.broke_off, knowledge.gap_at, gap_after)
+            return Gaps(gaps.stays_short or coverage.broke_off, coverage.gap_before, gap_after)
         # Earlier checks have read the older ads. A recent gap leaves the mark where it is, so any
         # check that gets past the break fills that gap.
         return Gaps(gaps.stays_short or gap_after is None, gaps.gap_before, gap_after)
@@ -73,4 +88,4 @@ def gaps_after_check(
     if gaps.gap_before and not gaps.stays_short and gap_after is None:
         # A delayed full check has lacked ads. If they had moved to the top, this check has them.
         return Gaps(stays_short=True, gap_before=gaps.gap_before) if lacks_ads else Gaps()
-    return Gaps(gaps.stays_short, gaps.gap_before, gap_after)
+    return replace(gaps, gap_after=gap_after)

@@ -8,6 +8,8 @@ check reads only recent pages, so it expects only the running ads.
    more running ads that raised the suspicion.
 3. If a watcher cannot afford the full check, a short check looks for the same running ads. It can
    clear the suspicion, but cannot confirm it.
+
+`EndedCheck.may_confirm_loss` says which checks may confirm a takedown only after a day.
 """
 
 from dataclasses import dataclass
@@ -15,8 +17,6 @@ from datetime import timedelta
 
 from ppcfetch.checks.lifecycle.check import Shrinkage
 
-LISTED_FOR = timedelta(days=358)
-"""How long an ad is expected after it was last shown. The archive drops it after about a year."""
 RUNNING_FOR = timedelta(hours=72)
 """A full check counts the ads as running that were shown this long before the last check."""
 

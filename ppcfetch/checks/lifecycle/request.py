@@ -59,6 +59,11 @@ class CheckRequest:
     """Whether the request was triggered by opening the domain's page, rather than by a button."""
 
     @property
+    def is_explicit(self) -> bool:
+        """Whether the request comes from a button, the API or a command, and so is urgent."""
+        return self.reason in {CheckReason.PERSON, CheckReason.COMMAND} and not self.is_visit
+
+    @property
     def requester(self) -> str:
         """The name under which the job takes its turn in the queue, such as `user:7`."""
         return str(self.reason) if self.asked_by is None else f"user:{self.asked_by}"

@@ -5,9 +5,9 @@ by rereading the top. That would add a tenth to the bill, so it may be skipped. 
 those ads on its first page, or else does reread the top. Until then they are missing, and an
 advertiser with no other ad is reported one check late.
 
-A check that was delayed among the running ads spends one search on the top. If that page does not
-reach back to where the check began, its count is a lower bound until the next check. It reads no
-further, because those pages would wait at the provider's hourly limit too, and can use up a plan.
+A check that was delayed among the running ads, as at the provider's hourly limit, does reread the
+top. `passes` limits how far. If it does not catch up, its count is a lower bound until the next
+check.
 """
 
 from collections.abc import Callable
@@ -16,6 +16,8 @@ from datetime import datetime
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.order import listed_back_to
+from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING
+from ppcfetch.checks.billing.allowance import job_ceiling
 from ppcfetch.checks.lifecycle.check import CheckTask
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.suspicious_pages import is_retrying
@@ -32,11 +34,15 @@ class CheckHistory:
     mark: datetime | None = None
     """The newest last-shown time when the last check began. Any ad it missed was shown later."""
     has_waited: bool = False
-    """Whether this check stored its last page over an hour ago."""
+    """Whether this check stored its last page over three hours ago."""
     found: int = 0
     """The ads that this check has found so far, each counted once."""
     now: datetime | None = None
     """The database's time."""
+    searches: int = 0
+    """The searches that the check's job has used."""
+    max_searches: int | None = None
+    """The job's ceiling, if it is not the default."""
 
     def query_for(self, query: Query, job: Job, before: Checkpoint) -> Query:
         """Return the query for the next page, bypassing the provider's cache if it is a repeat."""
@@ -71,3 +77,8 @@ class Provider:
     """Only compared, to notice a cursor that another source has issued."""
     read_history: Callable[[CheckTask], CheckHistory]
     """Raises: DatabaseUnavailable."""
+    default_ceiling: int = DEFAULT_SEARCH_CEILING
+
+    def searches_left(self, history: CheckHistory) -> int:
+        """Return how many more searches a check may use before it reaches its ceiling."""
+        return job_ceiling(history.max_searches, self.default_ceiling) - history.searches

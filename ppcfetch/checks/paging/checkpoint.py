@@ -71,7 +71,7 @@ class Checkpoint:
     leaves_top: bool = False
     """Whether to save billed requests by not rereading the top after a short pass."""
     is_held_up: bool = False
-    """Whether the check was interrupted, so that it reads only one page of any further pass."""
+    """Whether the check was interrupted, so that further passes may read only a few pages."""
     is_old: bool = False
     """Whether the cursor may have expired, because the check was interrupted for a while."""
 
@@ -99,7 +99,7 @@ class Checkpoint:
     @property
     def saw_all(self) -> bool:
         """Whether this finished check is certain to have found every ad in the listing."""
-        has_caught_up = not self.lap or self.reading.top_at == self.rereading.top_at
+        has_caught_up = not self.lap or self.reading.top_read_at == self.rereading.top_read_at
         return self.whole and not self.dirty and self.lap_pages == 1 and has_caught_up
 
     @property

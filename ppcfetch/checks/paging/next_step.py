@@ -9,6 +9,7 @@ ads to store, and otherwise in its `wait_reason`.
 """
 
 from dataclasses import dataclass, replace
+from math import inf
 
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.checks.lifecycle.check import REREAD_TOP_AFTER
@@ -55,6 +56,8 @@ class PagingState:
     found: int = 0
     """The ads found so far."""
     times: RequestTimes = RequestTimes()  # noqa: RUF009 - it is frozen
+    searches_left: float = inf
+    """How many more searches the check's ceiling allows, after the response has arrived."""
 
     @property
     def was_interrupted(self) -> bool:
@@ -147,7 +150,12 @@ def _accept_page(state: PagingState, page: ArchivePage) -> Store:
         page = replace(page, warnings=(*page.warnings, warning))
     before = replace(before, is_held_up=state.was_interrupted)
     after = checkpoint_after(
-        before, page, total_pages=state.job.pages + 1, found=state.found, times=state.times
+        before,
+        page,
+        total_pages=state.job.pages + 1,
+        found=state.found,
+        times=state.times,
+        searches_left=state.searches_left,
     )
     return Store(page, replace(after, provider=state.provider) if after.cursor else after)
 

@@ -7,16 +7,18 @@ check ends once a pass fits on one page, which is a consistent snapshot.
 
 Only after such a pass are stored ads reported as unseen. If ads move as fast as the check reads, it
 gives up. The ads that it missed were shown after it began, so the domain's next check finds them.
-An interrupted check (`is_held_up`) does not try to catch up: it reads only the first page again.
+
+An interrupted check (`is_held_up`) may have missed hours or weeks of showings. It reads the first
+page again, and goes on only if that page shows that a few more will catch up.
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from datetime import datetime
-from math import ceil
+from math import ceil, inf
 
-from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.archive.ad import PAGE_SIZE, ArchivePage
 from ppcfetch.archive.order import last_shown_times, listed_back_to, without_strays
-from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.checks.lifecycle.reading import ListingEnd
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.notes import RequestTimes, note_page
@@ -33,6 +35,9 @@ if all the ads move during an outage.
 """
 _GIVE_UP_EXTRA_PAGES = 20
 """The fewest pages that a check reads beyond those that its ads fill, before it may give up."""
+_CATCH_UP_PAGES = 10
+"""An interrupted check may reread this many pages, or a tenth of its pages if that is more. It
+never rereads more than half of its pages."""
 _CATCH_UP_RATIO = 0.75
 """A pass shorter than this fraction of the average pass shows that the check is catching up."""
 
@@ -44,6 +49,7 @@ def checkpoint_after(
     total_pages: int = 0,
     found: int = 0,
     times: RequestTimes = RequestTimes(),  # noqa: B008 - it is frozen
+    searches_left: float = inf,
 ) -> Checkpoint:
     """Return the checkpoint after a page that is about to be stored.
 
@@ -51,6 +57,7 @@ def checkpoint_after(
 
     `total_pages` counts the pages of all passes, including this page, and `found` the distinct ads
     so far. With both, a check that cannot catch up with the top ends before `MAX_EXTRA_PASSES`.
+    `searches_left` is how many more searches the check may use at a provider.
     """
     is_first_pass = before.lap == 0
     pages_in_pass = before.lap_pages + 1
@@ -67,7 +74,6 @@ def checkpoint_after(
     # Brent's cycle detection: a cursor is remembered whenever the page count is a power of two. Any
     # cycle of cursors then meets that cursor within two rounds, however long the listing is.
     remembers_cursor = pages_in_pass.bit_count() == 1
-    is_last_reread = before.is_held_up and not is_first_pass and pages_in_pass == 1
     after = Checkpoint(
         cursor=page.next_cursor,
         mark=page.next_cursor if remembers_cursor else before.mark,
@@ -81,12 +87,17 @@ def checkpoint_after(
         restarted=before.restarted,
         restarts=before.restarts,
         rejected_after=before.rejected_after,
-        ended=is_listing_end or is_far_enough or is_last_reread,
+        ended=is_listing_end or is_far_enough,
         leaves_top=before.leaves_top,
         is_held_up=before.is_held_up,
         read_at=times.received_at,
     )
     after = note_page(before, after, page, times, found=found)
+    if after.is_held_up and not is_first_pass and not after.ended:
+        affordable_pages = min(_catch_up_pages_left(total_pages, found), searches_left)
+        is_worthwhile = after.reading.may_lack_running_ads and not after.dirty
+        is_in_reach = _estimate_pages_left(after, page) <= affordable_pages
+        return replace(after, ended=not (is_worthwhile and is_in_reach))
     if _cannot_catch_up(after, total_pages, found) or not _needs_another_pass(after):
         return after
     return _start_next_pass(after)
@@ -108,6 +119,24 @@ def keeps_order(before: Checkpoint, page: ArchivePage) -> bool:
     if max_time and not max_time.microsecond:  # Perhaps from a provider, which drops the fraction.
         max_time = max_time.replace(microsecond=999_999)
     return without_strays(last_shown_times(page.ads), max_time) is not None
+
+
+def _estimate_pages_left(after: Checkpoint, page: ArchivePage) -> float:
+    """Return how many more pages a pass needs, if each covers as much time as `page` does.
+
+    If the page covers 20 minutes, and the pass must read back a further hour, it needs 3 pages.
+    """
+    newest = newest_on(page)
+    if not (newest and after.oldest and after.until and newest > after.oldest):
+        return inf
+    return max((after.oldest - after.until) / (newest - after.oldest), 1)
+
+
+def _catch_up_pages_left(total_pages: int, found: int) -> int:
+    """Return how many more pages an interrupted check may read, after `total_pages`."""
+    filled_pages = ceil(found / PAGE_SIZE)
+    extra_pages = min(max(_CATCH_UP_PAGES, filled_pages // 10), ceil(filled_pages / 2))
+    return filled_pages + extra_pages - total_pages
 
 
 def _cannot_catch_up(after: Checkpoint, total_pages: int, found: int) -> bool:

@@ -35,6 +35,7 @@ from ppcfetch.checks.paging.next_step import (
 from ppcfetch.checks.paging.notes import RequestTimes
 from ppcfetch.errors import (
     AgreementNeeded,
+    AllowanceUsed,
     ArchiveChanged,
     ArchiveThrottled,
     ArchiveUnavailable,
@@ -146,6 +147,8 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
         history = latest_history()
         times = RequestTimes(sent_at, history.now)
         state = replace(state, had_ads=history.had_ads, found=history.found, times=times)
+        if provider:
+            state = replace(state, searches_left=provider.searches_left(history))
 
         step = (
             Store(_NO_PAGE, before.finish())
@@ -210,7 +213,7 @@ def _send_request(
     except NoPermit:
         # Pass the checkpoint along, because a restart from the first page has not been stored yet.
         raise NoPermit(state.checkpoint.to_json()) from None
-    except AgreementNeeded:
+    except (AgreementNeeded, AllowanceUsed):
         if state.checkpoint.is_held_up and state.checkpoint.lap:
             return None
         raise

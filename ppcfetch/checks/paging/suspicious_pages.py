@@ -2,8 +2,7 @@
 
 from dataclasses import replace
 
-from ppcfetch.archive.ad import ArchivePage
-from ppcfetch.archive.wire.page import PAGE_SIZE
+from ppcfetch.archive.ad import PAGE_SIZE, ArchivePage
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.passes import checkpoint_after
 from ppcfetch.errors import WaitReason

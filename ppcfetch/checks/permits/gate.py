@@ -4,8 +4,12 @@ A worker calls `Gate.acquire` for a permit just before each search, so a late st
 burst. If it is not the job's turn, the job frees its thread and joins the permit queue, from which
 `Gate.wake_next` wakes it. That wait counts neither as an attempt nor as running time.
 
+At a provider, running jobs keep their threads for the short gaps between searches, unless a job in
+the queue goes before them. Otherwise more checks would start, and all be slow and cost more.
+
 Jobs keep their positions while the archive blocks us. A priority class whose daily request budget
-is used up is skipped. Without Redis no job can be woken, so jobs wait in their threads.
+is used up is skipped, and so is one that has used its part of a provider's hourly limit. Without
+Redis no job can be woken, so jobs wait in their threads.
 
 `buckets.free()` gives the permits available to each pool, or None without Redis. The interactive
 pool may use them all, while the bulk pool must leave a reserve.
@@ -25,8 +29,10 @@ from ppcfetch.archive.rate_limit.polite import DATABASE_DOWN_DELAY
 from ppcfetch.archive.rate_limit.shared import FreePermits, RedisRateLimiter
 from ppcfetch.checks.permits.permit_queue import (
     PermitQueue,
+    ceiling_of_job,
     has_waiting_jobs,
     read_permit_queue,
+    read_running_checks,
     record_permit,
     wake_waiting_jobs,
 )
@@ -42,6 +48,8 @@ Acquire = Callable[[Pool], Permit | timedelta]
 
 POLL_DELAY_AFTER_WAKE = timedelta(seconds=0.1)
 """A woken job has usually taken its permit within this time."""
+_POLL_DELAY_BEHIND_CHECK = timedelta(seconds=0.25)
+_MAX_GAP_IN_THREAD = timedelta(seconds=1)
 MAX_POLL_DELAY = timedelta(seconds=5)
 """The queue is polled at least this often, since a cooldown can be lifted or a pool can resume."""
 WAKE_BATCH_SIZE = 32
@@ -60,7 +68,7 @@ class Gate:
         self._limits = limits
 
     def acquire(self, job: Job, acquire: Acquire) -> Permit | timedelta:
-        """Return the job's permit, or how long to wait in its thread during a server outage.
+        """Return the job's permit, or how long to wait in its thread.
 
         Raises: NoPermit if the job has to wait in the permit queue.
         """
@@ -69,13 +77,13 @@ class Gate:
                 # Billed searches always use the queue, which applies the provider's quota.
                 uses_queue = self._limits.is_billed or has_waiting_jobs(self._database)
                 if uses_queue and (free := self.buckets.free()):
-                    if not free[Pool.INTERACTIVE].permits:
+                    if self._needs_long_wait(free[Pool.INTERACTIVE]):
                         raise NoPermit
                     return self._acquire_in_turn(self._read_queue([job.id]), job.id, free, acquire)
         except DatabaseUnavailable:
             return DATABASE_DOWN_DELAY
         if self._limits.is_billed:
-            return DATABASE_DOWN_DELAY  # Only Redis can enforce the provider's hourly limit.
+            return DATABASE_DOWN_DELAY  # Only Redis keeps all workers' searches apart.
         # The queue is empty, or no job can be woken because Redis is unavailable.
         permit = acquire(job.pool)
         if isinstance(permit, Permit) or self.buckets.free() is None:
@@ -111,11 +119,17 @@ class Gate:
                 self.buckets.record_waiting(Pool)  # All pools.
                 return min(free[Pool.INTERACTIVE].wait, MAX_POLL_DELAY)
             queue = self._read_queue()
-        waiting_pools = {Pool(queue.jobs[request.job].pool) for request in queue.requests}
-        self.buckets.record_waiting(waiting_pools)
-        due_jobs = [request.job for request, _ in _grantable_now(queue, free)]
+        waiting = [request for request in queue.requests if queue.jobs[request.job].needs_permit]
+        self.buckets.record_waiting({Pool(queue.jobs[request.job].pool) for request in waiting})
+        contenders = self._within_hourly_limit(queue)
+        due_jobs = [request.job for request, _ in _grantable_now(contenders, free)]
+        if not contenders.requests:
+            # A job for which the hour has room waits only for the end of a running check.
+            hour = queue.hour
+            has_room = hour and any(hour.room_for(request.urgency) for request in waiting)
+            return _POLL_DELAY_BEHIND_CHECK if has_room else MAX_POLL_DELAY
         if not due_jobs:
-            return min(free[Pool.BULK].wait, MAX_POLL_DELAY) if queue.requests else MAX_POLL_DELAY
+            return min(free[Pool.BULK].wait, MAX_POLL_DELAY)
         if sleeping := [job for job in due_jobs if not queue.jobs[job].admitted]:
             with translate_db_errors(), self._database.begin() as connection:
                 woken = wake_waiting_jobs(connection, sleeping)
@@ -126,14 +140,17 @@ class Gate:
         self, queue: PermitQueue, job_id: int, free: Mapping[Pool, FreePermits], acquire: Acquire
     ) -> Permit | timedelta:
         """Call `acquire` if the job is far enough ahead in the queue; else raise NoPermit."""
-        contenders = queue
+        contenders = self._within_hourly_limit(queue, job_id)
         # With plenty of free permits, ignore the jobs ahead of this one.
         if free[Pool.BULK].permits >= WAKE_BATCH_SIZE:
-            own_requests = [request for request in queue.requests if request.job == job_id]
+            own_requests = [request for request in contenders.requests if request.job == job_id]
             contenders = replace(queue, requests=own_requests)
         for request, bucket in _grantable_now(contenders, free):
             if request.job == job_id:
                 return self._take_permit(queue, request, bucket, acquire)
+        for request, bucket in islice(contenders.order(), 1):
+            if request.job == job_id and not self._needs_long_wait(free[bucket]):
+                return free[bucket].wait
         raise NoPermit
 
     def _take_permit(
@@ -143,14 +160,40 @@ class Gate:
         if isinstance(permit, Permit):
             with suppress(DatabaseUnavailable), translate_db_errors():
                 record_permit(self._database, queue, request)
-        elif (free_now := self.buckets.free()) and not free_now[bucket].permits:
+        elif (free_now := self.buckets.free()) and self._needs_long_wait(free_now[bucket]):
             # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
             raise NoPermit
         return permit
 
+    def _needs_long_wait(self, free: FreePermits) -> bool:
+        """Return whether a bucket is empty for so long that a job should free its thread."""
+        is_short_gap = self._limits.is_billed and free.wait <= _MAX_GAP_IN_THREAD
+        return not (free.permits or is_short_gap)
+
     def _read_queue(self, extra_job_ids: Sequence[int] = ()) -> PermitQueue:
         with self._database.connect() as connection:
-            return read_permit_queue(connection, self._limits, extra_job_ids)
+            # At a provider, the running checks decide whether the hour has room for another.
+            running_ids = read_running_checks(connection) if self._limits.is_billed else ()
+            return read_permit_queue(connection, self._limits, [*extra_job_ids, *running_ids])
+
+    def _within_hourly_limit(self, queue: PermitQueue, job_id: int | None = None) -> PermitQueue:
+        """Keep the requests of waiting jobs, and of `job_id`, for which a provider has room."""
+        if queue.hour is None:
+            return queue
+        max_searches = {
+            job.id: ceiling_of_job(job, self._limits) - job.searches for job in queue.jobs.values()
+        }
+        # Jobs that wait for a thread keep their place, or later ones would begin and be cut short.
+        allowed = set(
+            queue.hour.allowed_requests([*queue.requests, *queue.late_requests], max_searches)
+        )
+        requests = [
+            request
+            for request in queue.requests
+            if request in allowed
+            and (request.job == job_id or queue.jobs[request.job].needs_permit)
+        ]
+        return replace(queue, requests=requests)
 
 
 def _grantable_now(

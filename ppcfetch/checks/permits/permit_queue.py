@@ -16,8 +16,16 @@ from sqlalchemy import Connection, Engine, Row, text
 from ppcfetch.archive.pace import PaceLimits, RequestKind
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.archive.postgres.request_count import requests_today
+from ppcfetch.checks.billing.allowance import job_ceiling
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
+from ppcfetch.checks.permits.hourly_limit import (
+    HourlyUsage,
+    read_hourly_usage,
+    without_mass_first_pages,
+)
 from ppcfetch.checks.permits.rule import PermitRequest, PermitTurns, Urgency, user_of
 from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
+from ppcfetch.infrastructure.database.facts import upsert_fact_sql
 from ppcfetch.pool import Pool
 
 WAKE_TIMEOUT = timedelta(seconds=3)
@@ -81,6 +89,10 @@ SELECT id, kind, subject, pool, requester, turn, pages, state, admitted, needs_p
 FROM jobs WHERE id = ANY(ARRAY(SELECT id FROM chosen)) AND state IN ('queued', 'running')
 """)
 
+_SELECT_RUNNING_CHECKS = text("""
+SELECT id FROM jobs WHERE state = 'running' AND admitted AND kind = 'walk'
+""")
+
 _WAKE_JOBS = text("""
 UPDATE jobs SET admitted = true, due_at = statement_timestamp()
 WHERE id = ANY(ARRAY(
@@ -92,7 +104,7 @@ RETURNING id, pool
 """)
 
 # A single statement, so that a frozen worker holds no lock. Of concurrent writes, the last wins.
-_RECORD_PERMIT = b"""
+_RECORD_PERMIT = f"""
 WITH served AS (
     UPDATE jobs SET needs_permit = false
     WHERE id = ANY(ARRAY(
@@ -100,9 +112,8 @@ WITH served AS (
         FOR UPDATE SKIP LOCKED
     ))
 )
-INSERT INTO facts (name, value) VALUES ('permits', %(turns)s)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-"""
+{upsert_fact_sql("'permits'", "%(turns)s")}
+""".encode()  # noqa: S608 -- our own text
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,6 +125,10 @@ class PermitQueue:
     requests: Sequence[PermitRequest]
     """The eligible requests: excludes those of stalled pools, and those without daily budget."""
     jobs: Mapping[int, Row[Any]]
+    hour: HourlyUsage | None = None
+    """The usage of a provider's hourly limit. `requests` includes those that wait for room."""
+    late_requests: Sequence[PermitRequest] = ()
+    """At a provider, the background requests that are skipped while no thread is free for them."""
 
     def order(self) -> Iterator[tuple[PermitRequest, Pool]]:
         """Yield each job's next request with its token bucket, in the order of service."""
@@ -135,23 +150,37 @@ def read_permit_queue(
     rows = connection.execute(_SELECT_FRONT_JOBS, {**job_counts, "also": list(also)}).all()
     unstarted = Counter(row.pool for row in rows if _is_late(row, now) and row.state == "queued")
     stalled_pools = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}
-    waiting = []
+    waiting, late = [], []
     for row in rows:
         is_ready = row.due_at <= now and not _is_late(row, now) and row.pool not in stalled_pools
         if is_ready or row.id in also:
             waiting.append(row)
+        elif row.due_at <= now:
+            late.append(row)
     sent_today = requests_today(connection, now) if limits.per_day else 0
-    # Skip jobs for which the paid provider allows no search now; `quota.hold` returns the reason.
+    hour, late_requests = None, []
     if limits.is_billed and (quota := read_quota(connection)):
+        hour = read_hourly_usage(connection, quota)
+        # Skip jobs for which the plan allows no search now; `quota.hold` returns the reason.
         waiting = [row for row in waiting if not quota.hold(is_automatic=is_automatic(row))]
+        late_requests = [
+            request
+            for row in late
+            for request in permit_requests(row, limits)
+            if request.urgency is Urgency.BACKGROUND
+        ]
     requests = [
         request
         for row in waiting
         for request in permit_requests(row, limits)
         if _has_budget(request, Pool(row.pool), limits, sent_today)
     ]
+    if hour:
+        requests = without_mass_first_pages(requests)
     turns = msgspec.json.decode(turns_json, type=PermitTurns) if turns_json else PermitTurns()
-    return PermitQueue(now.timestamp(), turns, requests, jobs={row.id: row for row in rows})
+    return PermitQueue(
+        now.timestamp(), turns, requests, {row.id: row for row in rows}, hour, late_requests
+    )
 
 
 def _is_late(job: Row[Any], now: datetime) -> bool:
@@ -168,18 +197,40 @@ def permit_requests(
     used up its priority pages, it has a single background request.
     """
     pages = job.pages if pages is None else pages
-    waiters = {str(user): f"user:{user}" for user in job.followers}
-    if job.pool == Pool.INTERACTIVE:
-        waiters[user_of(job.requester)] = job.requester
-    if waiters and pages < limits.interactive_pages:
-        urgency = Urgency.LOOK_UP if pages else Urgency.FIRST
+    urgency = urgency_of_job(job, limits, pages)
+    if urgency is not Urgency.BACKGROUND:
+        waiters = {str(user): f"user:{user}" for user in job.followers}
+        if job.pool == Pool.INTERACTIVE:
+            waiters[user_of(job.requester)] = job.requester
         return [
             PermitRequest(job.id, user, requester, urgency, job.turn)
             for user, requester in waiters.items()
         ]
     user = user_of(job.requester)
-    first_pages = pages if job.begins_first_check and pages <= 1 else None
+    # At a provider, overtaking would leave many checks half done at the end of the hour.
+    gives_way = job.begins_first_check and pages <= 1 and not limits.is_billed
+    first_pages = pages if gives_way else None
     return [PermitRequest(job.id, user, job.requester, Urgency.BACKGROUND, job.turn, first_pages)]
+
+
+def urgency_of_job(job: Row[Any], limits: PaceLimits, pages: int) -> Urgency:
+    """Return the priority class of a job's request after it has read `pages` pages."""
+    is_awaited = job.followers or job.pool == Pool.INTERACTIVE
+    if not is_awaited or pages >= limits.interactive_pages:
+        return Urgency.BACKGROUND
+    # A provider's last searches in an hour are for ads, and not for names or an ad's details.
+    is_first_page = pages == 0 and (job.kind == CHECK_JOB or not limits.is_billed)
+    return Urgency.FIRST if is_first_page else Urgency.LOOK_UP
+
+
+def ceiling_of_job(job: Row[Any], limits: PaceLimits) -> int:
+    """Return the most searches that a job may use at a provider."""
+    return job_ceiling(job.max_searches, limits.ordinary_searches)
+
+
+def read_running_checks(connection: Connection) -> Sequence[int]:
+    """Return the job IDs of the checks that occupy a thread."""
+    return connection.scalars(_SELECT_RUNNING_CHECKS).all()
 
 
 def wake_waiting_jobs(

@@ -9,7 +9,7 @@ page of a check. A look-up is a check that a user waits for.
   the earliest of their turns.
 - Before its second page, a domain's first check in the background lets its requester's next few
   first checks read their first pages. Most domains have only one, and the archive may block us
-  after a dozen requests.
+  after a dozen requests. This does not apply at a provider.
 - Background work gets every tenth request, or a busy site would starve it. Either kind alone can
   use the whole rate, but background work leaves most of the token bucket in reserve, so that a
   look-up starts immediately.

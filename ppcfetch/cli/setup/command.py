@@ -24,8 +24,9 @@ from ppcfetch.archive.postgres.origin import is_demo_in_use, require_same_countr
 from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.setup.questions import REAL_SOURCES, Questions
 from ppcfetch.cli.setup.settings_file import SettingsFile
-from ppcfetch.cli.terminal import audit_entry
+from ppcfetch.cli.terminal import audit_entry, prefix_errors
 from ppcfetch.cli.up import DEMO_LOGIN
+from ppcfetch.cli.volumes import require_lasting_folder
 from ppcfetch.errors import ConfigurationError, InvalidFilter, NotAllowedNow
 from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.infrastructure.database import migrate
@@ -75,6 +76,8 @@ def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | 
     is saved before the last answer. Scripts pass secrets as PPCFETCH_SOURCE_KEY,
     PPCFETCH_USER_PASSWORD and PPCFETCH_MAIL_URL (smtp://user:password@host:587).
     """
+    with prefix_errors(file):
+        require_lasting_folder(file.parent)
     env_file, environment = SettingsFile(file), settings_in_environment()
     presets = environment | {name: str(value) for name, value in options.items() if value}
     if no_mail:

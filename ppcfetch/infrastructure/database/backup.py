@@ -30,6 +30,7 @@ from ppcfetch.errors import ConfigurationError, DatabaseUnfit, PpcFetchError
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.driver import driver
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
+from ppcfetch.infrastructure.database.facts import delete_fact, read_fact
 from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES
 from ppcfetch.infrastructure.database.restored import AuditWriter, record_restore
 
@@ -109,13 +110,6 @@ ORDER BY name
 """).bindparams(ours=[*TABLE_PRIVILEGES])
 _TURN_OFF_ROW_SECURITY = text("SET LOCAL row_security = off")
 _SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
-# The epoch is a random ID that Redis also stores. Changing it makes the workers refill Redis.
-_SELECT_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
-_RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
-# The workers that ran during the backup are gone, and must count as neither alive nor crashed.
-_FORGET_RUNNING_WORKERS = text("""
-WITH registrations AS (DELETE FROM workers) DELETE FROM worker_runs WHERE died_at IS NULL
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -146,7 +140,7 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
         tables, left_out = _partition_tables(connection.execute(_SELECT_TABLES).all(), revision)
         left_out += tuple(connection.scalars(_SELECT_OTHER_RELATIONS))
-        epoch = connection.scalar(_SELECT_EPOCH)
+        epoch = read_fact(connection, "epoch")
         metadata = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
         with _compressing(file) as write:
             write(_json_line({"ppcfetch_backup": _FORMAT_VERSION, **metadata, "epoch": epoch}))
@@ -177,9 +171,9 @@ def restore(
             header = _parse_header(lines.readline(BLOCK_BYTES))
             migrate.upgrade_within(connection, to=header.revision)
             rows, left_out = _copy_all(connection, lines)
-        connection.execute(_RENEW_EPOCH)
         migrate.upgrade_within(connection)
-        connection.execute(_FORGET_RUNNING_WORKERS)
+        # A backup holds the failure of the attempt before it, which its own success has cleared.
+        delete_fact(connection, "failed backup")
         record_restore(connection, _parse_made_at(header), record, as_drill=as_drill)
         tables = ", ".join(row.quoted for row in connection.execute(_SELECT_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")

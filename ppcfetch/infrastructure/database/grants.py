@@ -134,6 +134,7 @@ TABLE_PRIVILEGES = {
     "mention_queue": Rights(READ_INSERT, WRITE),
     "mentions": Rights(READ, WRITE),
     "offer_links": Rights(WRITE, NONE),
+    "removed_list_domains": Rights(READ_INSERT, NONE),
     "report_choices": Rights(WRITE, NONE),
     "report_drafts": Rights(WRITE, NONE),
     "report_pages": Rights(READ_INSERT, NONE),

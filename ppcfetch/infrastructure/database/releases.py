@@ -10,13 +10,12 @@ from dataclasses import dataclass
 from importlib.metadata import version
 
 import msgspec
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.errors import ReleaseOutdated
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database import migrate
-
-_SELECT_OLDEST_RELEASE = text("SELECT value FROM facts WHERE name = 'oldest release'")
+from ppcfetch.infrastructure.database.facts import read_fact
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +36,7 @@ THIS_RELEASE = Release(version("ppcfetch"), migrate.head())
 
 def read_oldest_release(connection: Connection) -> Release | None:
     """Return the oldest release that may use the schema; None if the schema does not say."""
-    stored = connection.scalar(_SELECT_OLDEST_RELEASE)
+    stored = read_fact(connection, "oldest release")
     return None if stored is None else msgspec.json.decode(stored, type=Release)
 
 

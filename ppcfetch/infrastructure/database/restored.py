@@ -1,7 +1,7 @@
 """Make a database safe to use after a restore, and tell operators which changes to repeat.
 
 Two rows of the key-value table `facts` record a restore. `restore notice` exists until an operator
-dismisses the notice. Meanwhile the site is *closed*: only operators get in, and notifications wait.
+dismisses the notice. Meanwhile the site is *closed*: nobody gets in, no job runs, and mail waits.
 `drill` marks a rehearsal: a copy that must send no mail or requests, as `ppcfetch.wiring.drill`
 describes. A drill is not closed until it goes live.
 
@@ -18,23 +18,40 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
+from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact
 
 AuditWriter = Callable[[Connection, str], None]
 """A callback that writes an audit entry for the given target, in the connection's transaction."""
 
 _NOTICE, _DRILL = "restore notice", "drill"
 
+IS_CLOSED_SQL = """EXISTS (
+    SELECT FROM facts WHERE CASE WHEN name = 'restore notice'
+        THEN CAST(value AS json) ->> 'closes_site' = 'true' END
+)"""
+"""The SQL condition that the site is closed."""
+CLOSED_PROBLEM = _("The site is closed after a restore.")
+
+_IS_CLOSED = text(f"SELECT {IS_CLOSED_SQL}")
 _SELECT_NOW = text("SELECT clock_timestamp()")
-_SELECT_FACT = text("SELECT value FROM facts WHERE name = :name")
-_DELETE_FACT = text("DELETE FROM facts WHERE name = :name RETURNING value")
-_SET_FACT = text("""
-INSERT INTO facts (name, value) VALUES (:name, :value)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
 
 _REVOKE_SESSIONS_AND_LINKS = text("""
 WITH signed_out AS (DELETE FROM sessions), unlinked AS (DELETE FROM password_links)
 DELETE FROM address_changes WHERE NOT is_done
+""")
+
+# The epoch is the database's identity. With a new one, workers refill Redis, and new backups do not
+# replace earlier ones, which may be the only copies of the lost data.
+_RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
+
+# The workers that ran when the data was copied are gone, but count as neither alive nor crashed.
+_FORGET_RUNNING_WORKERS = text("""
+WITH registrations AS (DELETE FROM workers),
+    runs AS (DELETE FROM worker_runs WHERE died_at IS NULL)
+-- Requeue their jobs as a worker does when it is stopped: `starts` counts only crashes.
+UPDATE jobs SET state = 'queued', start_given_back = true,
+    starts = CASE WHEN start_given_back THEN starts ELSE greatest(starts - 1, 0) END
+WHERE state = 'running'
 """)
 
 # Positions issued after the backup, or after an earlier restore of it, are unknown. So jump to the
@@ -55,6 +72,8 @@ class RestoreNotice:
     restored_at: datetime
     closes_site: bool = False
     """False for a drill, and for a stored notice without this key."""
+    is_age_known: bool = True
+    """False after `db go-live --restored`. Then `made_at` only repeats `restored_at`."""
 
     @classmethod
     def parse(cls, fact: str | None) -> "RestoreNotice | None":
@@ -65,6 +84,8 @@ class RestoreNotice:
     def summary(self) -> str:
         """Both times and the backup's age, in sentences."""
         times = _format_time(self.made_at), _format_time(self.restored_at)
+        if not self.is_age_known:
+            return _("The database was returned to older data on {}.").format(times[1])
         if self.restored_at < self.made_at:
             return _(
                 "A backup of {} was restored on {}, so a clock is wrong. If it is the database’s,"
@@ -82,12 +103,21 @@ class RestoreNotice:
     def checklist(self) -> tuple[str, ...]:
         """The changes to repeat, since losing them would grant access, send data or cost money."""
         return (
-            _("Disable or delete accounts, and take away roles."),
-            _("Change passwords, addresses and second factors."),
-            _("Delete API keys and subscriptions."),
-            _("Revoke links to reports and feeds."),
-            _("Hide names, and unlist domains."),
-            _("Cancel jobs."),
+            _("Disable or delete accounts: ppcfetch user disable EMAIL, or user delete EMAIL."),
+            _(
+                "Take away roles: ppcfetch user operator EMAIL --undo, or user colleague EMAIL"
+                " --undo."
+            ),
+            _(
+                "Change passwords, addresses and second factors: ppcfetch user password EMAIL,"
+                " user address EMAIL NEW, or user reset-second-factor EMAIL."
+            ),
+            _(
+                "Stop the links to reports and the e-mail subscriptions that a user had ended,"
+                " which are back: ppcfetch user disable EMAIL stops all of that user’s."
+            ),
+            _("Hide names, and unlist domains: ppcfetch hide ADVERTISER, or unlist DOMAIN."),
+            _("Cancel jobs: ppcfetch cancel JOB, or cancel --imports."),
         )
 
     @property
@@ -97,67 +127,99 @@ class RestoreNotice:
             _("All sessions and open password links were ended: repeat open invitations."),
             _("News from after the backup may be sent again."),
         )
-        closure = _("Only operators get in and notifications wait, until this notice is dismissed.")
+        closure = _("The site is closed: nobody gets in, and no job runs.")
         return (*effects, closure) if self.closes_site else effects
+
+    @property
+    def last_step(self) -> str:
+        """The sentence that says how to dismiss the notice."""
+        if not self.closes_site:
+            return _("To dismiss this notice, run: ppcfetch db dismiss-restore")
+        return _(
+            "Then open the site with: ppcfetch db dismiss-restore --revoke, which ends all API"
+            " keys, feed URLs and CSV links, and pauses webhooks. If no data was lost, use --keep."
+        )
 
 
 def record_restore(
-    connection: Connection, made_at: datetime, record: AuditWriter, *, as_drill: bool
+    connection: Connection, made_at: datetime | None, record: AuditWriter, *, as_drill: bool
 ) -> RestoreNotice:
-    """Revoke sessions and password links, advance the positions, and record the restore."""
+    """Make older data safe to use, and close the site unless the copy is for a drill.
+
+    `made_at` is when the data was copied; None if that is unknown.
+    """
+    connection.execute(_FORGET_RUNNING_WORKERS)
+    return _store_notice(connection, made_at, record, as_drill=as_drill)
+
+
+def go_live(
+    connection: Connection, record: AuditWriter, *, is_restored: bool = False
+) -> RestoreNotice | None:
+    """Give the database a new epoch and later positions. Return the notice if this closes the site.
+
+    The site is closed if the database was a drill, which ends, or if `is_restored` says that it
+    holds older data. Otherwise, as after a failover, nothing is closed or revoked.
+    """
+    drill = RestoreNotice.parse(read_fact(connection, _DRILL))
+    if drill is not None:  # Its workers keep running.
+        return _store_notice(connection, drill.made_at, record, as_drill=False)
+    if is_restored:
+        return record_restore(connection, None, record, as_drill=False)
+    _start_new_history(connection)
+    record(connection, "database")
+    return None
+
+
+def _store_notice(
+    connection: Connection, made_at: datetime | None, record: AuditWriter, *, as_drill: bool
+) -> RestoreNotice:
+    """Revoke sessions and password links, start a new history, and store and audit the notice."""
     connection.execute(_REVOKE_SESSIONS_AND_LINKS)
-    connection.execute(_ADVANCE_POSITIONS)
+    _start_new_history(connection)
     now = connection.execute(_SELECT_NOW).scalar_one()
-    notice = RestoreNotice(made_at, now, closes_site=not as_drill)
-    connection.execute(_DELETE_FACT, {"name": _DRILL})  # The backup may be that of a drill.
+    notice = RestoreNotice(
+        made_at or now, now, closes_site=not as_drill, is_age_known=made_at is not None
+    )
+    delete_fact(connection, _DRILL)  # The data may be that of a drill.
     encoded = msgspec.json.encode(notice).decode()
-    connection.execute(_SET_FACT, {"name": _NOTICE, "value": encoded})
+    write_fact(connection, _NOTICE, encoded)
     if as_drill:
-        connection.execute(_SET_FACT, {"name": _DRILL, "value": encoded})
+        write_fact(connection, _DRILL, encoded)
     record(connection, _audit_target(notice))
     return notice
 
 
-def go_live(connection: Connection, record: AuditWriter) -> RestoreNotice | None:
-    """Turn a drill into a real restore dated now, and return the new notice.
-
-    If the database is not a drill, only advance the positions, audit that, and return None.
-    """
-    drill = RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _DRILL}))
-    if drill is not None:
-        return record_restore(connection, drill.made_at, record, as_drill=False)
+def _start_new_history(connection: Connection) -> None:
+    connection.execute(_RENEW_EPOCH)
     connection.execute(_ADVANCE_POSITIONS)
-    record(connection, "database")
-    return None
 
 
 def is_drill(engine: Engine) -> bool:
     """Return whether the database is a rehearsal copy that must send no mail or requests."""
     with translate_db_errors(), engine.begin() as connection:
-        return connection.scalar(_SELECT_FACT, {"name": _DRILL}) is not None
+        return read_fact(connection, _DRILL) is not None
 
 
 def read_restore_notice(connection: Connection) -> RestoreNotice | None:
     """Return the notice of the last restore, unless an operator has dismissed it."""
-    return RestoreNotice.parse(connection.scalar(_SELECT_FACT, {"name": _NOTICE}))
+    return RestoreNotice.parse(read_fact(connection, _NOTICE))
 
 
 def is_closed_after_restore(connection: Connection) -> bool:
-    """Return whether only operators may use the site, and notifications must wait."""
-    notice = read_restore_notice(connection)
-    return notice is not None and notice.closes_site
+    """Return whether the site admits nobody, and jobs and mail must wait."""
+    return bool(connection.scalar(_IS_CLOSED))
 
 
-def dismiss_restore_notice(connection: Connection, record: AuditWriter) -> bool:
-    """Remove the notice, which opens the site, and return whether there was one. A drill stays."""
-    notice = RestoreNotice.parse(connection.scalar(_DELETE_FACT, {"name": _NOTICE}))
+def dismiss_restore_notice(connection: Connection, record: AuditWriter) -> RestoreNotice | None:
+    """Remove and return the notice, if any; a drill stays. `accounts.reopening` does the rest."""
+    notice = RestoreNotice.parse(delete_fact(connection, _NOTICE))
     if notice:
         record(connection, _audit_target(notice))
-    return notice is not None
+    return notice
 
 
 def _audit_target(notice: RestoreNotice) -> str:
-    return f"backup of {_format_time(notice.made_at)}"
+    return f"backup of {_format_time(notice.made_at)}" if notice.is_age_known else "older data"
 
 
 def _format_time(moment: datetime) -> str:

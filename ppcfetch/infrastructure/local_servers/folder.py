@@ -7,18 +7,27 @@ import contextlib
 import fcntl
 import os
 import secrets
+import shutil
 import stat
 import tempfile
 from pathlib import Path
 
 from ppcfetch.errors import ConfigurationError
 
+DISK_FULL_ADVICE = "the disk is full: make room"
+_MIN_FREE_BYTES = 16 * 1024 * 1024  # PostgreSQL writes its write-ahead log in files of this size
 _MAX_LOG_BYTES = 5_000_000
 # Not the default of `tempfile`: TMPDIR may be a long path.
 _SOCKETS_ROOT = Path("/tmp")  # noqa: S108 - the folders made in it have mode 0700 and a checked owner
 _SOCKETS_PREFIX = "ppcfetch-"
 SOCKET_FOLDERS = f"{_SOCKETS_ROOT}/{_SOCKETS_PREFIX}"
 """The path of every socket folder begins with this prefix."""
+
+
+def describe_full_disk(folder: Path) -> str | None:
+    """Return advice if a folder's disk is full. A failed program's log then lacks the reason."""
+    is_full = shutil.disk_usage(folder).free < _MIN_FREE_BYTES
+    return f"{DISK_FULL_ADVICE} in {folder}" if is_full else None
 
 
 def lock(folder: Path) -> int:

@@ -25,8 +25,6 @@ PROGRAM_FILE = "program"
 _POLL_SECONDS = 0.02
 _STARTUP_SECONDS = 120.0  # after a crash, a server first replays its log
 _MAX_REASON_LENGTH = 300
-_MIN_FREE_BYTES = 16 * 1024 * 1024  # PostgreSQL writes its write-ahead log in files of this size
-_DISK_FULL_ADVICE = "the disk is full: make room"
 # PostgreSQL's fatal errors, except "the database system is starting up" and the like, with which it
 # merely turns a client away.
 _FATAL_ERROR = re.compile("(FATAL|PANIC):  (?!the database system is )")
@@ -68,7 +66,7 @@ class EmbeddedServer(ABC):
             except OSError as exc:
                 advice = "check its owner and mode, or choose another PPCFETCH_DATA_DIR"
                 if exc.errno in {errno.ENOSPC, errno.EDQUOT}:
-                    advice = _DISK_FULL_ADVICE
+                    advice = files.DISK_FULL_ADVICE
                 raise ConfigurationError(
                     f"{self.name} cannot use {exc.filename or self.folder}: {exc.strerror}; "
                     f"{advice}"
@@ -176,8 +174,8 @@ class EmbeddedServer(ABC):
 
     def _failure_reason(self) -> str:
         """Explain a failed start: a full disk, or its last fatal error, or its last message."""
-        if shutil.disk_usage(self.folder).free < _MIN_FREE_BYTES:  # The log may lack the reason.
-            return f"{_DISK_FULL_ADVICE} in {self.folder}"
+        if full_disk := files.describe_full_disk(self.folder):
+            return full_disk
         messages = self.log.read_bytes()[self._log_offset :].decode(errors="replace")
         lines = messages.strip().splitlines()
         fatal_lines = [line for line in lines if _FATAL_ERROR.search(line)]

@@ -21,6 +21,7 @@ from typing import IO
 import structlog
 
 from ppcfetch.errors import ConfigurationError, PpcFetchError
+from ppcfetch.infrastructure.local_servers.folder import describe_full_disk
 from ppcfetch.infrastructure.local_servers.forked import Forked
 from ppcfetch.infrastructure.local_servers.process import start_child
 
@@ -105,6 +106,8 @@ class Supervisor:
                         self._print_line(line)
         if code and not self.stopping.is_set():
             error_class = ConfigurationError if code == EXIT_CONFIGURATION else PpcFetchError
+            if full_disk := describe_full_disk(program.log.parent):
+                raise error_class(full_disk)
             message = f"the {program.name} failed (see {program.log})"
             raise error_class(f"{message}: {lines[-1]}" if lines else message)
         return lines

@@ -178,11 +178,11 @@ def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[Event]
     new_ad_rows, rows = _fold_new_ads(_fold_takedown_ends(events))
     rows = list(fold_earlier_phrases(rows))
     if not folds_changes:
-        rows = [row for row in rows if row.copy_change or not _is_explained(row)]
+        rows = [row for row in rows if row.copy_change or not _is_hidden(row)]
         return rank(rows + new_ad_rows)
     rows = list(fold_wordings(fold_stops(rows)))
     rows = list(fold_price_feeds(nest_copy_changes(rows)))
-    rows = [row for row in rows if not _is_explained(row)]
+    rows = [row for row in rows if not _is_hidden(row)]
     return rank(_fold_findings(fold_third_party_launches(rows + new_ad_rows)))
 
 
@@ -238,9 +238,9 @@ def _is_major(event: Event) -> bool:
     )
 
 
-def _is_explained(row: Event) -> bool:
-    """Return whether a volume change implies the whole row, as a stop implies an offer's end."""
-    return not row.steps and all(part.is_explained for part in row.parts or (row,))
+def _is_hidden(row: Event) -> bool:
+    """Return whether the whole row is hidden, such as an offer's end that a stop implies."""
+    return not row.steps and all(part.is_hidden for part in row.parts or (row,))
 
 
 def _is_account_reshuffle(event: Event) -> bool:

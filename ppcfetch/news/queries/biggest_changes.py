@@ -153,7 +153,7 @@ CROSS JOIN LATERAL (
             -- A story goes under a volume change, in its own row, among the many price changes of a
             -- product feed, or is dropped as minor.
             SELECT CASE WHEN parent_id IS NOT NULL THEN 'under'
-                WHEN impact >= {MIN_IMPACT} OR :of_any_reach AND NOT is_small THEN 'own'
+                WHEN impact >= {MIN_IMPACT} OR :of_any_impact AND NOT is_small THEN 'own'
                 WHEN changes > 0 THEN 'feed' ELSE 'minor' END COLLATE "C" AS section
         ) sorted
         WHERE parent_id IS DISTINCT FROM 0  -- The ID 0 hides the endings that a stop explains.
@@ -184,14 +184,14 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     of_each: int,
     with_explained: bool = False,
     beside: Sequence[Event] = (),
-    of_any_reach: bool = False,
+    of_any_impact: bool = False,
 ) -> _BiggestChanges:
     """Return the owners' biggest copy changes from `first_days` to `last_day`, confirmed first.
 
     - `of_each`: for how many news rows per domain to load copy changes.
     - `with_explained`: include offers that ended only because all ads stopped.
     - `beside`: events already loaded. What is listed beneath them does not count for `of_each`.
-    - `of_any_reach`: include copy changes of little impact too, except small price changes.
+    - `of_any_impact`: include copy changes of little impact too, except small price changes.
     """
     names = list(map(str, first_days))
     values = {"domains": names, "first_days": list(first_days.values()), "last": last_day}
@@ -204,7 +204,7 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
         "windows": _read_windows(connection, names, beside, with_explained=with_explained),
         "of_each": of_each,
         "of_feed": MANY,
-        "of_any_reach": of_any_reach,
+        "of_any_impact": of_any_impact,
         **_kind_parameters(),
     }
     rows = connection.execute(_SELECT_BIGGEST_CHANGES, values).all()

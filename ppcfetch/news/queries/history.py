@@ -26,8 +26,9 @@ from ppcfetch.news_kinds import Kind, Weight
 MAX_HEADLINE_AGE = timedelta(days=14)
 """How long an event can be a domain's headline. A takedown stays until the ads are back."""
 
-# Whether any background work that produces events is pending for the domains. A partly checked
-# domain's `wording_queue` row is ignored: it waits until a user agrees to complete the check.
+# Whether any background work that produces events is pending for the domains. Texts are ignored if
+# they wait for a check that may never come: one that a user agrees to complete (`partly_read_at`),
+# or one that reads all running ads (`gap_after`). `catalogue.withheld_news` describes that wait.
 _HAS_PENDING_WORK = text("""
 SELECT EXISTS (
     SELECT FROM event_queue
@@ -36,9 +37,10 @@ SELECT EXISTS (
     SELECT FROM preview_backlog WHERE domain = ANY(CAST(:domains AS text[])) AND ads > 0
 ) OR EXISTS (
     SELECT FROM wording_queue JOIN domains USING (domain)
-    WHERE domain = ANY(CAST(:domains AS text[])) AND partly_read_at IS NULL
+    WHERE domain = ANY(CAST(:domains AS text[])) AND partly_read_at IS NULL AND gap_after IS NULL
 ) OR EXISTS (
-    SELECT FROM ad_versions WHERE domain = ANY(CAST(:domains AS text[])) AND pending IS NOT NULL
+    SELECT FROM ad_versions JOIN domains USING (domain)
+    WHERE domain = ANY(CAST(:domains AS text[])) AND pending IS NOT NULL AND gap_after IS NULL
 ) OR EXISTS (
     SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[]))
 ) OR EXISTS (

@@ -56,7 +56,7 @@ class BiggestEvents:
     with_volume_changes: bool = True
     with_payers: bool = True
     """Whether to include the volume changes of third-party advertisers."""
-    of_any_reach: bool = False
+    of_any_impact: bool = False
     """Whether to include copy changes that affect very few ads."""
 
 
@@ -172,7 +172,7 @@ def _select_biggest(
             of_each=row_limit,
             with_explained=not wanted.with_volume_changes,
             beside=events,
-            of_any_reach=wanted.of_any_reach,
+            of_any_impact=wanted.of_any_impact,
         )
         events = biggest.events
         unloaded += biggest.further

@@ -64,7 +64,9 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
         "crash_loop": partial(queue.crash_loop, engine, lease),
         "jobs_die": partial(queue.dying_jobs, engine),
         "mail_fails": partial(people.failing_mail, engine),
-        "backup_fails": partial(storage.failing_backup, engine, backup_overdue, lease),
+        "backup_fails": partial(
+            storage.failing_backup, engine, backup_overdue, lease, is_embedded=folder is not None
+        ),
         "closed_after_restore": partial(storage.closed_site, engine, lease),
         "redis_away": partial(storage.refusing_redis, redis),
         "disk_full": partial(storage.full_disk, engine, folder),

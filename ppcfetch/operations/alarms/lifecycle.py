@@ -103,7 +103,6 @@ class Alarm:
     """When the problem began; None if it was detected on demand because no worker sweeps."""
 
     def __str__(self) -> str:
-        """Return the message, with the start time if known."""
         if self.since is None:
             return self.message
         return f"{self.message} (since {self.since:%Y-%m-%d %H:%M:%S} UTC)"

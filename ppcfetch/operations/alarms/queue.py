@@ -15,7 +15,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.restored import is_drill
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore, is_drill
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.archive import wrong_source
 from ppcfetch.operations.alarms.problem import AlarmProblem
@@ -26,6 +26,7 @@ from ppcfetch.operations.suspects import count_stranded
 from ppcfetch.operations.sweeper import read_failed_tasks, read_sweeper_lock
 from ppcfetch.operations.throttling import is_pool_throttled
 from ppcfetch.pool import Pool
+from ppcfetch.queue.postgres.jobs import SELECT_LEASED_JOBS
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.redis.stream import live_messages
 
@@ -64,12 +65,6 @@ FROM (
     ORDER BY finished_at DESC LIMIT 1
 ) ended ON true
 WHERE state = 'running' OR due_at <= clock_timestamp()
-""")
-
-_SELECT_LEASED_JOBS = text("""
-SELECT id FROM jobs
-WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
-    AND beat_at > clock_timestamp() - CAST(:lease AS interval)
 """)
 
 # `undecided_jobs` has the permanently failed jobs that an operator has yet to retry or discard.
@@ -123,7 +118,7 @@ def _jobs_with_live_lease(
         return frozenset()
     with translate_db_errors(), engine.connect() as connection:
         parameters = {"ids": list(jobs), "lease": lease}
-        return frozenset(connection.scalars(_SELECT_LEASED_JOBS, parameters))
+        return frozenset(connection.scalars(SELECT_LEASED_JOBS, parameters))
 
 
 def stuck_pool(
@@ -133,7 +128,8 @@ def stuck_pool(
     limit = lease * STANDSTILL_LEASES
     with translate_db_errors(), engine.connect() as connection:
         progress = connection.execute(_SELECT_POOL_PROGRESS, {"pool": pool, "limit": limit}).one()
-    if not progress.jobs or wrong_source(engine, lease) or is_drill(engine):
+        is_closed = is_closed_after_restore(connection)  # That has an alarm of its own.
+    if not progress.jobs or is_closed or wrong_source(engine, lease) or is_drill(engine):
         return None
     pauses = PostgresPauses(engine)
     if pause := pauses.pause_of(pool):

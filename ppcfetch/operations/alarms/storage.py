@@ -16,14 +16,14 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.problem import AlarmProblem
-from ppcfetch.operations.servers import (
+from ppcfetch.operations.servers.redis import (
     ADVICE_BY_REFUSAL,
     MAX_MEMORY_USED,
     MEMORY_FULL,
     memory_used,
     require_writes,
 )
-from ppcfetch.operations.upkeep import read_backup_problem
+from ppcfetch.operations.upkeep import read_backup_problem, read_missing_backup
 from ppcfetch.pool import Pool
 
 MIB = 2**20
@@ -41,14 +41,17 @@ WHERE state = 'queued' AND wait_reason = :reason LIMIT 1
 
 
 def failing_backup(
-    engine: Engine, overdue: timedelta, grace_period: timedelta
+    engine: Engine, overdue: timedelta, grace_period: timedelta, *, is_embedded: bool
 ) -> AlarmProblem | None:
-    """Report that the last backup failed or is older than `overdue`; zero disables this alarm.
+    """Report that the last backup failed, or that none was made within `overdue`, unless zero.
 
     The problem will not fix itself, so it is backdated by the alarms' `grace_period`.
     """
     with translate_db_errors(), engine.connect() as connection:
         message = read_backup_problem(connection, overdue) if overdue else None
+        # An embedded database may be a trial on a laptop, which must not be nagged for ever.
+        if overdue and not is_embedded:
+            message = message or read_missing_backup(connection, overdue)
     return AlarmProblem(message, lasted=grace_period) if message else None
 
 
@@ -58,7 +61,7 @@ def closed_site(engine: Engine, grace_period: timedelta) -> AlarmProblem | None:
         if not is_closed_after_restore(connection):
             return None
     return AlarmProblem(
-        "a backup was restored, so only operators get in and notifications wait; repeat the changes"
+        "the site is closed after a restore, so nobody gets in and no job runs; repeat the changes"
         " that ppcfetch doctor lists, and then run: ppcfetch db dismiss-restore",
         lasted=grace_period,
     )

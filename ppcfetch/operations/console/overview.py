@@ -6,18 +6,17 @@ Counts are capped, so that the page stays fast however many jobs are queued.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 
 from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.archive.egress import EgressStatus
 from ppcfetch.archive.pace import Pace, PaceLimits, RequestKind, read_pace, read_pace_limits
-from ppcfetch.archive.postgres.request_count import requests_today
+from ppcfetch.archive.postgres.request_count import database_time, requests_today
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
-from ppcfetch.checks.permits.forecast import Upcoming, read_upcoming
+from ppcfetch.checks.permits.upcoming import Upcoming, read_upcoming
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.restored import RestoreNotice
 from ppcfetch.operations.alarms import Alarm, Alarms
 from ppcfetch.operations.console.activity import PoolThroughput, ThroughputReader
 from ppcfetch.operations.console.egresses import EgressRateStatus, read_egresses
@@ -28,10 +27,6 @@ from ppcfetch.operations.verification import Verification, last_verification
 
 MAX_JOB_ROWS = 500
 """The maximum number of dead jobs, and of each pool's waiting jobs, whose rows are read."""
-
-_SELECT_TIME_AND_RESTORE_NOTICE = text("""
-SELECT clock_timestamp(), (SELECT value FROM facts WHERE name = 'restore notice')
-""")
 
 # An index-only scan, which can afford a much higher limit than `MAX_JOB_ROWS`.
 _COUNT_ACTIVE_JOBS = text("""
@@ -72,7 +67,6 @@ class ConsoleOverview:
     """The last test of whether the archive behaves as expected, if any."""
     upcoming: Sequence[Upcoming] = ()
     """Who gets the next requests under the rate limit."""
-    restore_notice: RestoreNotice | None = None
 
 
 def read_overview(
@@ -94,8 +88,7 @@ def read_overview(
     # If no worker runs, the site keeps the stored alarms up to date.
     active_alarms = [*alarms.read_only_alarm(), *alarms.stored()]
     with translate_db_errors(), engine.connect() as connection:
-        database_now, notice = connection.execute(_SELECT_TIME_AND_RESTORE_NOTICE).one()
-        now = database_now.astimezone(UTC)
+        now = database_time(connection)
         limits = read_pace_limits(connection)
         backoffs = _read_backoffs(inspectors, limits) if limits and has_redis else {}
         throughput = throughput_reader.read(connection, now)
@@ -120,7 +113,6 @@ def read_overview(
             requests_today=requests_today(connection, now),
             verification=last_verification(connection),
             upcoming=read_upcoming(connection),
-            restore_notice=RestoreNotice.parse(notice),
         )
 
 

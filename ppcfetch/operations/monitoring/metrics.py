@@ -33,7 +33,8 @@ from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms
 from ppcfetch.operations.monitoring.shared_counts import read_counts
 from ppcfetch.operations.recoveries import count_recoveries
-from ppcfetch.operations.servers import DatabaseFacts, refused_write
+from ppcfetch.operations.servers.postgres import DatabaseFacts
+from ppcfetch.operations.servers.redis import refused_write
 from ppcfetch.operations.status import PoolState, pool_states
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.suspects import count_stranded
@@ -76,7 +77,10 @@ POOL_GAUGES: Mapping[str, tuple[str, GaugeGetter]] = {
         "How long ago the running job was renewed that was renewed first",
         lambda pool: _seconds(pool.longest_silence, 0),
     ),
-    "pool_paused": ("Whether an operator has paused the pool", lambda pool: bool(pool.pause)),
+    "pool_paused": (
+        "Whether an operator has paused the pool, or the site is closed after a restore",
+        lambda pool: bool(pool.pause),
+    ),
     "pool_paced": (
         "Whether the pool waits for the rate limit, the end of a rest or the daily budget",
         lambda pool: pool.is_paced,

@@ -8,41 +8,10 @@ from collections.abc import Callable
 from ppcfetch.errors import PpcFetchError, Unavailable
 from ppcfetch.infrastructure.database.connection import is_server_full
 from ppcfetch.operations.servers.finding import Diagnosis, Severity, bad, good, warn
-from ppcfetch.operations.servers.postgres import DatabaseFacts, database_facts, diagnose_database
-from ppcfetch.operations.servers.redis import (
-    ADVICE_BY_REFUSAL,
-    LOADING,
-    MAX_MEMORY_USED,
-    MEMORY_FULL,
-    RedisFacts,
-    diagnose_redis,
-    memory_used,
-    redis_facts,
-    refused_write,
-    require_writes,
-)
+from ppcfetch.operations.servers.postgres import DatabaseFacts, diagnose_database
+from ppcfetch.operations.servers.redis import RedisFacts, diagnose_redis
 
-__all__ = [
-    "ADVICE_BY_REFUSAL",
-    "LOADING",
-    "MAX_MEMORY_USED",
-    "MEMORY_FULL",
-    "DatabaseFacts",
-    "Diagnosis",
-    "RedisFacts",
-    "Severity",
-    "bad",
-    "database_facts",
-    "diagnose_database",
-    "diagnose_redis",
-    "examine_servers",
-    "good",
-    "memory_used",
-    "redis_facts",
-    "refused_write",
-    "require_writes",
-    "warn",
-]
+__all__ = ["DatabaseFacts", "Diagnosis", "Severity", "examine_servers", "good", "warn"]
 
 
 def examine_servers(

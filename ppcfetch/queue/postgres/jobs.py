@@ -260,7 +260,7 @@ UPDATE jobs SET starts = greatest(jobs.starts - 1, 0), start_given_back = true
 FROM unrefunded WHERE jobs.id = unrefunded.id
 """)
 
-_SELECT_LEASED_JOBS = text("""
+SELECT_LEASED_JOBS = text("""
 SELECT id FROM jobs
 WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
     AND beat_at > clock_timestamp() - CAST(:lease AS interval)
@@ -344,7 +344,7 @@ class PostgresJobs:
             return frozenset()
         parameters = {"ids": list(job_ids), "lease": self._limits.lease}
         with translate_db_errors(), self._engine.begin() as connection:
-            return frozenset(connection.scalars(_SELECT_LEASED_JOBS, parameters))
+            return frozenset(connection.scalars(SELECT_LEASED_JOBS, parameters))
 
     def _needs_end_hook(self, lease: Lease, outcome: Outcome) -> bool:
         return lease.job.kind in self._hooks and ends_job(outcome)

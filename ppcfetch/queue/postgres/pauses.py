@@ -10,6 +10,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, pool_target, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.restored import IS_CLOSED_SQL
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 
@@ -30,19 +31,17 @@ _DELETE_PAUSE = text("DELETE FROM pauses WHERE pool = :pool")
 
 _DELETE_EXPIRED = text("DELETE FROM pauses WHERE ends_at <= now() RETURNING pool, paused_by")
 
-_WAS_PAUSED = text("""
-SELECT EXISTS (
+_WAS_PAUSED = text(f"""
+-- Both pools are suspended while the site is closed after a restore.
+SELECT {IS_CLOSED_SQL} OR EXISTS (
     SELECT FROM pauses
     WHERE pool = :pool AND (ends_at IS NULL OR ends_at > now() - CAST(:within AS interval))
 ) OR EXISTS (
     SELECT FROM audit
-    -- A drill (a restore rehearsal) suspends both pools. When `db go-live` ends a drill, its audit
-    -- entry has a backup as its target, instead of 'database'.
-    WHERE ((target = :target AND action = 'resume')
-            OR (action = 'go live' AND target <> 'database'))
+    WHERE ((target = :target AND action = 'resume') OR action = 'dismiss restore notice')
         AND at BETWEEN now() - CAST(:within AS interval) AND clock_timestamp()
 )
-""")
+""")  # noqa: S608 -- our own text
 
 
 def read_pause(connection: Connection, pool: Pool) -> Pause | None:
@@ -71,7 +70,7 @@ class PostgresPauses:
             return read_pause(connection, pool)
 
     def was_paused(self, pool: Pool, within: timedelta) -> bool:
-        """Return whether a pool is paused, or was paused or in a drill in the last `within`."""
+        """Return whether a pool was paused, or the site closed, within the last `within`."""
         parameters = {"pool": str(pool), "target": pool_target(pool), "within": within}
         with translate_db_errors(), self._engine.begin() as connection:
             return bool(connection.scalar(_WAS_PAUSED, parameters))

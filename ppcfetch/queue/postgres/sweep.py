@@ -11,6 +11,7 @@ from sqlalchemy import Engine, text
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.facts import read_fact
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import LeaseHolder, LeaseLimits
@@ -84,8 +85,6 @@ INSERT INTO failed_chores (chore, error)
 SELECT * FROM unnest(CAST(:chores AS text[]), CAST(:errors AS text[]))
 ON CONFLICT (chore) DO UPDATE SET error = excluded.error
 """)
-
-_SELECT_EPOCH = text("SELECT value FROM facts WHERE name = 'epoch'")
 
 
 class PostgresSweepStore:
@@ -193,7 +192,7 @@ def read_epoch(engine: Engine) -> str:
     Raises: ConfigurationError if the database has no epoch.
     """
     with translate_db_errors(), engine.begin() as connection:
-        epoch = connection.scalar(_SELECT_EPOCH)
+        epoch = read_fact(connection, "epoch")
     if epoch is None:
         raise ConfigurationError("the database has lost its epoch; run: ppcfetch db upgrade")
-    return str(epoch)
+    return epoch

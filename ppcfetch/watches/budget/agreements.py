@@ -15,12 +15,12 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.ad import PAGE_SIZE
 from ppcfetch.archive.pace import read_default_ceiling
-from ppcfetch.archive.wire.page import PAGE_SIZE
-from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckState
+from ppcfetch.checks.billing.domain_size import DomainSize, read_sizes
+from ppcfetch.checks.billing.price import price_remainder, with_margin
+from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
-from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
-from ppcfetch.checks.lifecycle.price import DomainSize, price_check, with_margin
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import _, number, plural
@@ -157,21 +157,21 @@ def _estimate_completion(size: DomainSize, last_check: Check) -> FirstCheck:
     is_active = last_check.state is CheckState.ACTIVE
     if not (is_active or last_check.needs_consent):  # A failed check leaves no cursor.
         last_check = replace(last_check, pages=0, needs_consent=True)
-    price = price_check(size, CheckDepth(), last_check)
+    price = price_remainder(size, last_check)
     remaining = estimate_first_check(size, last_check)
     stored_ads = size.partly_read_ads
     # The archive gives its total as a range. Without one, allow for twice the ads stored so far.
-    min_ads, max_ads = stored_ads, max(size.ads, 2 * stored_ads)
+    min_ads, max_ads = stored_ads, max(size.expected_ads, 2 * stored_ads)
     if price.is_known and last_check.total:
         min_ads = max(last_check.total.lower, min(stored_ads, last_check.total.upper))
-        max_ads = max(last_check.total.upper, size.ads)
+        max_ads = max(last_check.total.upper, size.expected_ads)
     return FirstCheck(
         last_check.domain,
         price.estimate if price.is_known else stored_ads // PAGE_SIZE,
         price.is_known,
         replace(remaining, now=price.estimate) if is_active else remaining,
         minimum=max(min_ads // PAGE_SIZE - last_check.pages, 1),
-        maximum=maximum_searches(max_ads, size.early_count),
+        maximum=maximum_searches(max_ads, size.partly_read_running_ads),
     )
 
 

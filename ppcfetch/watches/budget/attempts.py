@@ -1,8 +1,7 @@
 """Track, for the scheduler, the large first checks that watchers have agreed to pay for.
 
-A first check downloads all of a domain's ads, and a provider bills each request (a *search*). An
-agreement (see `agreements`) buys one attempt, up to a maximum number of searches. Each time the
-check is continued, it may spend at most what remains of that maximum.
+An agreement (see `agreements`) buys one attempt, up to a maximum number of a provider's paid
+searches. Each time the check is continued, it may spend at most what remains of that maximum.
 
 If the check fails permanently or cannot finish within the maximum, the agreement is deleted and the
 watcher is asked again. A waiting check keeps its agreement, but if a newer check replaces it, the
@@ -18,7 +17,7 @@ from ppcfetch.catalogue.words import public_error
 from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.formatting import _, sanitise_text
 from ppcfetch.watches.budget.agreements import FirstCheck, read_first_checks
-from ppcfetch.watches.budget.share import DueDomain
+from ppcfetch.watches.budget.check_plan import DueDomain
 
 # One row per agreement whose domain is still only partly checked, for `AgreedAttempt`. Stored
 # agreements without `goes_first` are left out.
@@ -149,7 +148,7 @@ def record_attempts(
     Commit soon: once an attempt has been ended, this transaction blocks checks from finishing.
     """
     connection.execute(_DEDUCT_USED_SEARCHES)
-    continued = {(due.user_id, due.domain): due.stopped for due in chosen}
+    continued = {(due.user_id, due.domain): due.plan.continues for due in chosen}
     for attempt in attempts:
         watch = {"user": attempt.user_id, "domain": attempt.check.domain.name}
         stopped = continued.get((attempt.user_id, attempt.check.domain))

@@ -19,9 +19,9 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.checks.lifecycle.check import IN_THE_FUTURE
 from ppcfetch.followed import WANTED_DOMAINS_SQL
+from ppcfetch.watches.budget.check_plan import DueDomain
 from ppcfetch.watches.budget.share import (
     DAY,
-    DueDomain,
     divide_fairly,
     store_stretches,
     stretch_factors,
@@ -121,8 +121,8 @@ class Debts:
     def choose(self, due: Sequence[DueDomain]) -> list[DueDomain]:
         """Select and charge the checks that may start now, the last day's lightest user first."""
         # A check with no `requests` is already queued for another user, so it is free.
-        selected = [check for check in due if not check.requests]
-        waiting = [check for check in due if check.requests]
+        selected = [check for check in due if not check.plan.requests]
+        waiting = [check for check in due if check.plan.requests]
         while self._has_capacity():
             blocked_users = self.large_debtors
             allowed = [check for check in waiting if check.user_id not in blocked_users]
@@ -131,7 +131,7 @@ class Debts:
             next_check = min(allowed, key=lambda check: self._used[check.user_id])
             waiting.remove(next_check)
             selected.append(next_check)
-            self._charge(next_check.user_id, next_check.requests)
+            self._charge(next_check.user_id, next_check.plan.requests)
         return selected
 
     def _charge(self, user: int, requests: int) -> None:

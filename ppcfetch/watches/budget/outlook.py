@@ -1,8 +1,8 @@
 """Explain to a watcher when first checks can start, and how much they will slow other watches.
 
-A first check downloads all of a domain's ads. If that takes many of a provider's paid searches, the
-domain stays *partly read* until the watcher agrees to the cost. The searches come from the
-watcher's *share* of the provider's plan, so fewer remain for regular checks until the plan renews.
+If a first check (see `first_checks`) takes many of a provider's paid searches, the domain stays
+*partly read* until the watcher agrees to the cost. The searches come from the watcher's *share* of
+the provider's plan, so fewer remain for regular checks until the plan renews.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -13,7 +13,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.archive.postgres.quota import Quota
-from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
+from ppcfetch.checks.billing.domain_size import read_sizes
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, day, duration, number
 from ppcfetch.watches.budget.agreements import FirstCheck, read_first_checks, read_unagreed
@@ -164,7 +164,7 @@ def read_outlook(
     days = (every or DAY) / DAY
     for name, size in read_sizes(connection, unwatched).items():
         user_demands[name] = Demand(
-            1 / days / MEAN_JITTER_FACTOR, size.short_requests, days, is_own=name in client_names
+            1 / days / MEAN_JITTER_FACTOR, size.short_check_pages, days, is_own=name in client_names
         )
     if not user_demands:
         return None

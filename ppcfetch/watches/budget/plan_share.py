@@ -2,11 +2,11 @@
 
 Each user is guaranteed what their checks need, up to an equal part of the billing period's
 automatic searches, and may use what others leave: of 800, users who need 100 and 900 get 100 and
-700. Searches that nobody needs are *spare*. A domain's first check reads all its ads; if the user
-has agreed to it and it can start, its cost is reserved, oldest agreement first.
+700. Searches that nobody needs are *spare*. If a user has agreed to a first check (see
+`first_checks`) and it can start, its cost is reserved, oldest agreement first.
 
 The scheduler calls this in every round. `selection` then chooses the checks that start, and
-`checks.permits.meter` enforces the shares.
+`checks.billing.meter` enforces the shares.
 """
 
 import json
@@ -21,8 +21,9 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING, Pace, read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota
+from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.lifecycle.check import CheckState
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
+from ppcfetch.infrastructure.database.facts import write_fact_if_changed
 from ppcfetch.watches.budget.attempts import AgreedAttempt, read_attempts
 from ppcfetch.watches.budget.demands import NAME_SEARCHES, read_domain_demands
 from ppcfetch.watches.budget.domain_shares import PERIOD_DAYS, Demand, DomainShares
@@ -40,10 +41,6 @@ _EPSILON = 1e-6
 
 _Demands = Mapping[int, Mapping[str, Demand]]
 
-_STORE_SHARES = text("""
-INSERT INTO facts (name, value) VALUES ('shares', :shares)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
-""")
 
 _SUM_USED_SEARCHES = text("""
 SELECT user_id, sum(searches) FROM spending
@@ -269,7 +266,7 @@ def update_plan_shares(connection: Connection, every: timedelta | None, pace: Pa
     limits = {
         user: shares.used.get(user, 0) + _round_up(unspent) for user, unspent in shares.left.items()
     }
-    connection.execute(_STORE_SHARES, {"shares": json.dumps(limits, sort_keys=True)})
+    write_fact_if_changed(connection, "shares", json.dumps(limits, sort_keys=True))
     return shares
 
 

@@ -1,38 +1,41 @@
 """Select the checks that start in one round of the scheduler, if a provider bills each search.
 
-First checks, which read all ads of a domain once its watcher has agreed to the cost, go before
-repeated checks. Each user's checks must fit their share (see `plan_share`), which a `SweepBudget`
-tracks. The *spare* searches, which nobody's share needs, are common to all users.
+Agreed first checks go before repeated checks. Each user's checks must fit their share (see
+`plan_share`), which a `SweepBudget` tracks. The *spare* searches, which nobody's share needs, are
+common to all users.
 """
 
 from collections import Counter, defaultdict
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from datetime import timedelta
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.ad import PAGE_SIZE
+from ppcfetch.checks.billing.domain_size import DomainSize, read_sizes
+from ppcfetch.checks.billing.user_limits import checks_left
 from ppcfetch.checks.lifecycle.check import CheckDepth
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left
-from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
-from ppcfetch.checks.lifecycle.price import DomainSize
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.watches.budget.check_plan import CheckBudget, DueDomain
 from ppcfetch.watches.budget.debts import SELECT_RECENT_REQUESTS
-from ppcfetch.watches.budget.fitting import CheckBudget
 from ppcfetch.watches.budget.plan_share import Shares
-from ppcfetch.watches.budget.share import DAY, DueDomain, record_deferred_users, watch_key
+from ppcfetch.watches.budget.share import DAY, record_deferred_users, watch_key
 from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
 
 _ReadDue = Callable[..., list[DueDomain]]
+_EXTRA_FRACTION = 0.1
+"""Work that could wait may use the spare searches, or this part of the user's remaining share."""
 
-# The pages, of 100 ads each, that running scheduled checks of whole domains have yet to read. A job
-# with a `payer` is charged to that payer instead of a share.
+# The pages that running scheduled checks of whole domains have yet to read. A job with a
+# `payer` is charged to that payer instead of a share.
 _SUM_FULL_CHECK_PAGES_LEFT = text("""
-SELECT CAST(coalesce(sum(greatest(sizes.ads / 100 - jobs.pages, 0)), 0) AS bigint)
+SELECT CAST(coalesce(sum(greatest(sizes.ads / :page_size - jobs.pages, 0)), 0) AS bigint)
 FROM fetches JOIN jobs ON jobs.id = job_id
 JOIN check_sizes sizes ON sizes.domain = fetches.domain
 WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
     AND payer IS NULL
-""")
+""").bindparams(page_size=PAGE_SIZE)
 
 
 class CheckSelection:
@@ -65,9 +68,9 @@ class CheckSelection:
             if user in self._budgets:
                 self._select_first_check(user, agreed, sizes)
         # A check with no `requests` is already queued for another user, so it is free.
-        free = {check.domain: check for check in due if not check.requests}
+        free = {check.domain: check for check in due if not check.plan.requests}
         for check in due:
-            if check.requests and check.user_id in self._budgets:
+            if check.plan.requests and check.user_id in self._budgets:
                 self._select_repeated_check(check, sizes[check.domain.name], depth)
         return list((free | self._selected).values())
 
@@ -86,29 +89,32 @@ class CheckSelection:
         self, user: int, agreed: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
     ) -> None:
         """Select at most one of a user's agreed first checks."""
-        allowance = checks_left(self._connection, user, self._per_day)
         first_check = self._budgets[user].start_first_check(
             [check for check in agreed if check.domain not in self._selected],
             sizes,
             self._shares.for_first_check(user, self._days_left),
-            CheckBudget(self._spare, allowance=allowance, per_day=self._per_day),
+            self._check_budget(user, checks_left(self._connection, user, self._per_day)),
         )
         if first_check:
             self._selected[first_check.domain] = first_check
-            self._spare -= first_check.requests
+            self._spare -= first_check.plan.requests
 
     def _select_repeated_check(self, due: DueDomain, size: DomainSize, depth: CheckDepth) -> None:
         """Select a check if it fits. Any cost above a usual short check uses up spare searches."""
         if due.domain in self._selected:
             return
         user = due.user_id
-        allowance = checks_left(self._connection, user, self._per_day) if due.stopped else None
-        budget = CheckBudget(self._spare, self._shares.left[user], allowance, self._per_day)
+        left_today = checks_left(self._connection, user, self._per_day) if due.stopped else None
+        budget = self._check_budget(user, left_today)
         is_too_large = due.domain.name in self._shares.too_large
-        fitted = self._budgets[user].fit(due, size, depth, budget, is_too_large=is_too_large)
-        if fitted:
-            self._selected[due.domain] = fitted
-            self._spare -= max(fitted.requests - size.short_requests, 0)
+        plan = self._budgets[user].fit(due, size, depth, budget, is_too_large=is_too_large)
+        if plan:
+            self._selected[due.domain] = replace(due, plan=plan)
+            self._spare -= max(plan.requests - size.short_check_pages, 0)
+
+    def _check_budget(self, user: int, left_today: int | None) -> CheckBudget:
+        extra = max(self._spare, self._shares.left[user] * _EXTRA_FRACTION, 1)
+        return CheckBudget(extra, self._per_day, left_today)
 
 
 def _read_budgets(

@@ -8,7 +8,6 @@ share of 400 turns one day into two. `debts` applies this to the ad archive's ra
 
 import json
 from collections.abc import Collection, Mapping
-from dataclasses import dataclass
 from datetime import timedelta
 from math import ceil, inf
 from typing import TypeVar
@@ -16,8 +15,8 @@ from typing import TypeVar
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import Pace
-from ppcfetch.checks.lifecycle.check import Check
-from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.checks.permits.hourly_limit import background_searches_per_day
+from ppcfetch.infrastructure.database.facts import read_fact, write_fact, write_fact_if_changed
 
 DAY = timedelta(days=1)
 MEAN_JITTER_FACTOR = 1.125
@@ -31,44 +30,9 @@ _Key = TypeVar("_Key")
 # `facts` is a key-value table. The factors are JSON such as {"7": 2, "7 oak.example": 4}.
 _FACTORS_SQL = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
 
-_STORE_DEFERRED_USERS = text("""
-INSERT INTO facts (name, value) VALUES ('held back', :held)
-ON CONFLICT (name) DO UPDATE SET value = excluded.value WHERE facts.value <> excluded.value
-""")
-
 _SELECT_DAILY_ALLOWANCE = text("""
 SELECT CAST(CAST(value AS jsonb) ->> 'per_day' AS int) FROM facts WHERE name = 'held back'
 """)
-
-_STORE_STRETCHES = text("""
-INSERT INTO facts (name, value) SELECT 'stretch', CAST(:stretch AS text)
-WHERE CAST(:stretch AS text) <> coalesce((SELECT value FROM facts WHERE name = 'stretch'), '{}')
-ON CONFLICT (name) DO UPDATE SET value = excluded.value
-""")
-
-
-@dataclass(frozen=True, slots=True)
-class DueDomain:
-    """A domain that is due for a check on a user's behalf, and how that check may run."""
-
-    domain: DomainName
-    user_id: int
-    requests: int = 1
-    """The expected number of requests; 0 if the check is already queued for another user."""
-    postpones_full: bool = False
-    """Whether only recent ads are checked although a full check is due."""
-    ceiling: int | None = None
-    """The most requests that the check may send; None for the default of automatic checks."""
-    stopped: Check | None = None
-    """The check to continue, in place of a new one."""
-    may_continue: bool = True
-    """False if a check was already continued in this interval, or the user has not agreed."""
-    may_replace: bool = True
-    """False if a new check would repeat what the stopped one has read within this interval."""
-    replaces: Check | None = None
-    """The stopped check that the new one takes the place of."""
-    is_newest_page: bool = False
-    """Whether the check stops after its first page."""
 
 
 def total_daily_share(pace: Pace) -> float:
@@ -76,7 +40,9 @@ def total_daily_share(pace: Pace) -> float:
     by_rate = pace.per_second * DAY.total_seconds() if pace.per_second else inf
     daily_limit = min(by_rate, pace.per_day or inf)
     if pace.quota:
-        return min(pace.quota.automatic_per_day, daily_limit)
+        return min(
+            pace.quota.automatic_per_day, background_searches_per_day(pace.quota), daily_limit
+        )
     return WATCH_PACE_FRACTION * daily_limit
 
 
@@ -140,7 +106,9 @@ def store_stretches(
     """
     factors = {str(user_id): factor for user_id, factor in by_user.items()}
     factors |= {watch_key(*watch): factor for watch, factor in (by_domain or {}).items()}
-    connection.execute(_STORE_STRETCHES, {"stretch": json.dumps(factors, sort_keys=True)})
+    encoded = json.dumps(factors, sort_keys=True)
+    if encoded != (read_fact(connection, "stretch") or "{}"):
+        write_fact(connection, "stretch", encoded)
 
 
 def stretch_factor_sql(user_id: str, every: str, domain: str = "NULL") -> str:
@@ -160,7 +128,7 @@ def record_deferred_users(
 ) -> None:
     """Store which users have used their share for now, and the scheduler's daily allowance."""
     deferred = {"people": sorted(set(user_ids)), "per_day": per_day}
-    connection.execute(_STORE_DEFERRED_USERS, {"held": json.dumps(deferred)})
+    write_fact_if_changed(connection, "held back", json.dumps(deferred))
 
 
 def read_daily_allowance(connection: Connection) -> int | None:

@@ -1,26 +1,20 @@
 """Decide which of one user's due checks start in a sweep (one round of the scheduler).
 
-`selection` calls this to spread the user's share of a provider's paid searches over time. A *first
-check* downloads all of a domain's ads once the user has agreed to its cost; *repeated checks* keep
-the domain up to date afterwards.
+`selection` calls this to spread the user's share of a provider's paid searches over time.
+*Repeated checks* keep a domain up to date after its first check (see `first_checks`).
 """
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from math import inf
 
+from ppcfetch.checks.billing.domain_size import DomainSize
+from ppcfetch.checks.billing.price import with_margin
 from ppcfetch.checks.lifecycle.check import CheckDepth
-from ppcfetch.checks.lifecycle.price import DomainSize, with_margin
+from ppcfetch.watches.budget.check_plan import CheckBudget, CheckPlan, DueDomain
 from ppcfetch.watches.budget.domain_shares import Demand, DomainShares
-from ppcfetch.watches.budget.first_checks import (
-    cheapest_first,
-    estimate_first_check,
-    first_check_limits,
-    keeps_cursor,
-)
-from ppcfetch.watches.budget.fitting import CheckBudget, continue_within, fit_check
-from ppcfetch.watches.budget.share import DueDomain
+from ppcfetch.watches.budget.first_checks import FirstCheckBudget, Start, estimate_first_check
+from ppcfetch.watches.budget.fitting import continuation_ceiling, fit_check
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,26 +72,20 @@ class SweepBudget:
         due_by_name = {due.domain.name: due for due in agreed if due.stopped}
         stopped = {due.domain.name: due.stopped for due in agreed if due.stopped}
         costs = {name: estimate_first_check(sizes[name], check) for name, check in stopped.items()}
-        limits = first_check_limits(shares, costs)
-        renewed_limits = first_check_limits(shares.renewed, costs)
-        daily_limit = budget.per_day or inf
+        first_checks = FirstCheckBudget(shares, costs, budget.per_day)
         started = None
         has_first_check = self._running.has_first_check
-        for name in cheapest_first(costs):
-            cost = costs[name].now
-            fits_now = cost <= min(limits[name], daily_limit)
-            if not fits_now:
-                # If the check fits after the plan renews, it may be worth skipping the domain until
-                # then, because any new check would discard the stopped check's cursor.
-                fits_later = cost <= min(renewed_limits[name], daily_limit)
-                if fits_later and keeps_cursor(name, costs[name], shares):
-                    self._waiting.add(name)
+        for name in first_checks.cheapest_first:
+            start = first_checks.earliest_start(name)
+            if start is Start.AFTER_RENEWAL and first_checks.keeps_cursor(name):
+                self._waiting.add(name)
+            if start is not Start.NOW:
                 continue
-            limit_beside_running = min(limits[name] - self._running.searches, daily_limit)
-            if not has_first_check and budget.left_today and cost <= limit_beside_running:
-                started = continue_within(
-                    due_by_name[name], stopped[name], sizes[name], cost, limit=limit_beside_running
-                )
+            cost, limit = costs[name].now, first_checks.limit(name, taken=self._running.searches)
+            if not has_first_check and budget.left_today != 0 and cost <= limit:
+                due, check = due_by_name[name], stopped[name]
+                ceiling = continuation_ceiling(check, sizes[name], due.agreed_requests, limit)
+                started = replace(due, plan=CheckPlan(cost, ceiling, continues=check))
                 has_first_check = True
             if has_first_check:
                 self._waiting.add(name)
@@ -112,7 +100,7 @@ class SweepBudget:
         budget: CheckBudget,
         *,
         is_too_large: bool,
-    ) -> DueDomain | None:
+    ) -> CheckPlan | None:
         """Plan a domain's repeated check and reserve its searches; None if the domain must wait."""
         name = due.domain.name
         if name not in self._shares.demands or not self._may_check_now(name):
@@ -127,12 +115,12 @@ class SweepBudget:
 
         # Only `start_first_check` may continue a first check that has stopped at a limit.
         candidate = replace(due, may_continue=False) if size.checked_at is None else due
-        domain_budget = replace(budget, available=available, promised=self._promised)
-        fitted = fit_check(candidate, size, depth, domain_budget)
-        if fitted:
-            self._reserved += fitted.requests
-            self._spent_by_cost[usual_cost] += fitted.requests
-        return fitted
+        domain_budget = replace(budget, paid_share=available, reserved=self._promised)
+        plan = fit_check(candidate, size, depth, domain_budget)
+        if plan:
+            self._reserved += plan.requests
+            self._spent_by_cost[usual_cost] += plan.requests
+        return plan
 
     @property
     def _promised(self) -> int:

@@ -11,13 +11,14 @@ from math import inf
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.archive.ad import PAGE_SIZE
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import Quota, read_quota
-from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.catalogue.titles import read_titles
+from ppcfetch.checks.billing.domain_size import DomainSize, read_sizes
+from ppcfetch.checks.billing.price import price_check
+from ppcfetch.checks.billing.schedule_price import estimate_regular_check
 from ppcfetch.checks.lifecycle.check import CheckDepth
-from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
-from ppcfetch.checks.lifecycle.price import DomainSize, estimate_regular_check, price_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import _, duration, number
@@ -89,7 +90,10 @@ def describe_watch_cost(
     cost = sum(_searches_a_month(size, every, depth) for size in sizes)
     share = _read_share(connection, user_id, every, quota)
     # If a first check has not yet counted the running ads, the estimate assumes that all run.
-    if any(size.ads and size.checked_at is None and size.early_count is None for size in sizes):
+    if any(
+        size.expected_ads and size.checked_at is None and size.partly_read_running_ads is None
+        for size in sizes
+    ):
         template = _("Watching costs up to {} searches a month today, unless checks are slowed.")
     elif any(size.is_unknown for size in sizes):
         template = _("Watching costs at least {} searches a month today, unless checks are slowed.")
@@ -192,7 +196,8 @@ def describe_growth(connection: Connection, domains: Sequence[DomainName]) -> st
     sizes = read_sizes(connection, list(map(str, listed)))
     entry = _("{} now takes about {} searches a check")
     parts = [
-        entry.format(titles[domain], number(sizes[domain.name].short_requests)) for domain in listed
+        entry.format(titles[domain], number(sizes[domain.name].short_check_pages))
+        for domain in listed
     ]
     if len(domains) > _MAX_NAMES:
         parts.append(_("and {} more").format(number(len(domains) - _MAX_NAMES)))

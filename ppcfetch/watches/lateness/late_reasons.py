@@ -18,10 +18,10 @@ from ppcfetch.archive.pace import read_pace
 from ppcfetch.archive.postgres.quota import QuotaPause, read_quota
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.catalogue.words import public_error
+from ppcfetch.checks.billing.allowance import PAYER_LIMITS, read_allowance
+from ppcfetch.checks.billing.user_limits import checks_left
 from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS, read_allowance
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
 from ppcfetch.followed import WANTED_DOMAINS_SQL
@@ -66,7 +66,8 @@ WHERE user_id = :user AND domain = :domain AND kind = 'stopped'
 
 _SELECT_LATEST_CHECKS = text("""
 SELECT given.domain, latest.state, latest.needs_consent, jobs.wait_reason,
-    coalesce(latest.error, jobs.error) AS error, latest.broke_off
+    coalesce(latest.error, jobs.error) AS error,
+    latest.broke_off OR latest.is_doubted AS has_listed_too_few
 FROM unnest(CAST(:domains AS text[])) AS given (domain)
 LEFT JOIN LATERAL (
     SELECT * FROM fetches WHERE domain = given.domain ORDER BY id DESC LIMIT 1
@@ -150,6 +151,8 @@ def explain_late(
     user_id: int,
     late: Sequence[WatchNotice],
     may_name: Callable[[DomainName], bool] = lambda _domain: True,
+    *,
+    names_operators: bool = True,
 ) -> Sequence[Stoppage]:
     """Group a user's late watches by reason, in the order of `late`.
 
@@ -157,7 +160,7 @@ def explain_late(
     """
     if not late:
         return ()
-    contact = who_can_fix(connection, user_id)
+    contact = who_can_fix(connection, user_id if names_operators else None)
     explained = list(zip(late, _read_reasons(connection, late), strict=True))
     at_own_limit = {
         watch.domain for watch, reason in explained if reason.is_limit and watch.payer == user_id
@@ -311,8 +314,8 @@ def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
     if check.state not in {CheckState.DONE, CheckState.CANCELLED} and check.error:
         error = sanitise_text(public_error(check.error), 200).rstrip(".")
         sentence = _("The last attempt failed: {}.").format(error)
-        # `broke_off` means that the archive's listing ended early, which no operator can fix.
-        return _Reason(sentence, needs_fix=not check.broke_off)
+        # No operator can fix a listing that lacks ads.
+        return _Reason(sentence, needs_fix=not check.has_listed_too_few)
     return None
 
 

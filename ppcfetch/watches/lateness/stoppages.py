@@ -44,11 +44,12 @@ def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> 
 
 
 def read_stoppages(
-    connection: Connection, user_id: int, *, follows: bool = True, with_mail: bool = True
+    connection: Connection, user_id: int | None, *, follows: bool = True, with_mail: bool = True
 ) -> Sequence[str]:
     """Return a sentence for each problem that affects a user, then one on who can fix it.
 
     `follows` is whether the user follows any domain. If not, only what stops look-ups is relevant.
+    Without a user, the sentences suit an outsider: they mention nobody's mail or address.
     """
     faults = connection.execute(_SELECT_FAULTS, {"user": user_id}).one()
     reason = why_checks_stopped(connection, is_automatic=follows)
@@ -73,8 +74,8 @@ def _describe_alarms(connection: Connection, alarms: Sequence[str]) -> str:
     return _("Checks are held up by a fault of this site, so news may be missing.")
 
 
-def who_can_fix(connection: Connection, user_id: int) -> str:
-    """Return a sentence that points a user to the operators."""
+def who_can_fix(connection: Connection, user_id: int | None) -> str:
+    """Return a sentence that points a user, or with None an outsider, to the operators."""
     operators = connection.execute(_SELECT_OPERATORS, {"user": user_id}).all()
     if not operators:
         return _("The operator of this site can fix that.")

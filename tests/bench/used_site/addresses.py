@@ -87,7 +87,7 @@ def _with_choices():
     yield from (f"/domains/{_MEDIUM}/{file}" for file in ("ads.jsonl", "new.json"))
     for advertiser in (owner_of(0), owner_of(29), _CHECKED, _RESELLER, MARKETPLACE):
         yield from (f"{prefix}/advertisers/{advertiser}" for prefix in ("", "/api/v1"))
-    for part in ("ads", "ads.csv", "history", "progress", "new.atom"):
+    for part in ("ads", "ads.csv", "running-ads.csv", "history", "progress", "new.atom"):
         yield f"/advertisers/{_CHECKED}/{part}"
     yield f"/advertisers/{_CHECKED}/fetches/{ADVERTISER_CHECK}"
     yield from (f"/?{choice}" for choice in (f"since={day}", "list=1", "page=2", "after=0"))

@@ -85,9 +85,9 @@ def test_words_in_the_address_of_a_script_cost_no_request(postgres):
     assert sum(found == true for found, true in headlines(postgres, domain)) == len(ads) > 0
 
 
-def test_a_poster_is_requested_from_only_one_of_its_hosts(postgres):
+def test_a_poster_is_requested_only_once(postgres):
     cache = PictureCache(postgres.engine)
-    cache.get("https://i1.ytimg.com/vi/a/hqdefault.jpg", picture)
+    cache.get("https://i.ytimg.com/vi/a/hqdefault.jpg", picture)
 
     assert cache.get("https://i.ytimg.com/vi/a/hqdefault.jpg", lambda: picture(2)) == picture()
 

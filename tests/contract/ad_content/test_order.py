@@ -202,7 +202,7 @@ def test_the_backlog_counts_one_several_or_all_domains_and_shrinks_step_by_step(
         " That takes about 5 minutes, longer if others add work."
     )
     small = content.backlog("a.example", "b.example")
-    assert (small.ads, small.time) == (10, timedelta(seconds=150))
+    assert (small.ads, small.time_left) == (10, timedelta(seconds=150))
     assert not content.backlog("unknown.example")
     next(content.reading(content.leased()))
     assert content.backlog(DOMAIN).ads == 20 - SAVE_BATCH_SIZE
@@ -213,7 +213,7 @@ def test_the_backlog_says_when_reading_continues(content):
 
     content.jobs.settle([(content.leased().lease, Postpone(timedelta(hours=2), "blocked"))])
 
-    assert content.backlog().time > timedelta(hours=1)
+    assert content.backlog().time_left > timedelta(hours=1)
     assert "Reading continues on" in describe_ad_backlog(content.backlog())
 
 
@@ -234,6 +234,6 @@ def test_domains_stay_in_line_during_a_block(content):
     fill_preview_slots(engine)
 
     assert content.queued() == []
-    assert content.backlog().resumes_at is not None
+    assert content.backlog().downloads.resumes_at is not None
     content.postgres.run("UPDATE blocks SET rest_until = now()")
     assert fill_preview_slots(engine) == 1

@@ -11,7 +11,7 @@ from ppcfetch.ad_content.placements import max_search_pages
 from ppcfetch.ad_content.request import COUNTRIES, MAX_JOBS_PER_USER, queue_countries
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform
-from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, pages_read
+from ppcfetch.checks.billing.user_limits import BudgetUsed, pages_read
 from ppcfetch.checks.paging.fetch_page import ArchiveAccess
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected, ArchiveUnreadable, NotAllowedNow

@@ -9,7 +9,7 @@ from ppcfetch.ad_content.ocr.engine import Transcript
 from ppcfetch.ad_content.transcribe import Rereading, transcribe_all, transcribe_next
 from ppcfetch.ad_content.transcript import VERSION
 from ppcfetch.archive.content import AdContent, Words
-from ppcfetch.catalogue.backlog import read_awaited_models
+from ppcfetch.catalogue.transcriber import count_pictures_awaiting_models
 from tests.contract.ad_content.content_rig import image, text_ad
 from tests.contract.ad_content.test_previews import asked
 from tests.contract.ad_content.test_transcribe import OFFER, reads
@@ -39,7 +39,7 @@ def reread(content, read, models=(LATIN,), step=1000):
 
 def awaited(content):
     with content.postgres.engine.connect() as connection:
-        return read_awaited_models(connection)
+        return count_pictures_awaiting_models(connection)
 
 
 @pytest.mark.parametrize("step", [1, 1000])
@@ -47,7 +47,7 @@ def test_a_better_reader_corrects_words_once_and_that_is_no_rewording(content, s
     first_read(content, GARBAGE, GARBAGE, GARBAGE)
     as_by_an_older_reader(content)
     content.postgres.run("DELETE FROM pictures WHERE body = 'picture 3'")
-    assert not content.backlog().words
+    assert not content.backlog().ads_to_transcribe
 
     reread(content, reads(Transcript(OFFER, LATIN), NO_MODEL), step=step)
     reread(content, reads(), step=step)

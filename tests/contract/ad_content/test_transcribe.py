@@ -115,7 +115,7 @@ def test_pictures_count_as_backlog_only_while_a_transcriber_runs(content):
     transcribe_all(content.postgres.engine, read, stopping)
 
     assert seen == [2]
-    assert (content.backlog().ads, content.backlog().words) == (0, 1)
+    assert (content.backlog().ads, content.backlog().ads_to_transcribe) == (0, 1)
 
 
 @pytest.mark.parametrize(

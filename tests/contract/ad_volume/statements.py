@@ -111,7 +111,8 @@ def _check_arrow(said, arrow, seen, counted, *, earlier):
     printed = direction(before, ads)
     assert arrow in {0, printed}, line
     is_latest = not said["average"] and day >= seen.checked_on - DAY
-    assert bool(said["at_least"]) == (is_latest and printed < 0 < ads), line
+    usual = seen.average(seen.checked_on - 59 * DAY, seen.checked_on - 30 * DAY) or 0
+    assert bool(said["at_least"]) == (is_latest and direction(usual, ads) < 0 < ads), line
     level = mean(seen.levels(*earlier))
     ends = [day - DAY, *[min(day - DAY, seen.checked_on - 11 * DAY)] * (printed < 0)]
     weeks = {direction(level, median(seen.levels(end - 6 * DAY, end))) for end in ends}

@@ -75,7 +75,7 @@ class Reader:
             pages.append(page := self.open(f"/domains/{domain}"))
             self._read_year(page, seen, self.today)
             self._read_running(page, domain, seen)
-            for mark in page.xpath(f"//{of_class('as-table')}/p/a"):
+            for mark in page.xpath(f"//{of_class('as-table')}/p/a[not(contains(@href, '.csv'))]"):
                 sentence, link = " ".join(mark.text.split()), mark.get("href")
                 opened = int(texts(self.open(link), "//h1")[0].split()[0].replace("No", "0"))
                 self.acts[sentence] = check_act(sentence, link, seen, self.today, opened=opened)
@@ -119,6 +119,8 @@ class Reader:
             running = Counter(ad.format for ad in seen.running(day))
             counts = [running.total(), *(running[one] for one in formats)]
             assert read_day(when.split(",")[0], self.today) == day
+            is_low = week == 0 and heading.startswith("at least")
+            counts[0] = f"at least {counts[0]}" if is_low else counts[0]
             assert cells == ["–" if seen.count(day) is None else str(one) for one in counts], when
         assert self._last_column(page) == len(seen.running(last))
 

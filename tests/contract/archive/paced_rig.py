@@ -7,6 +7,7 @@ from uuid import uuid4
 from ppcfetch.ad_content.request import fill_preview_slots
 from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.rate_limit.billed import update_quota
+from ppcfetch.checks.permits.permit_queue import read_permit_queue
 from ppcfetch.errors import LeaseLost, PpcFetchError
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.local_servers.running import Addresses
@@ -19,7 +20,7 @@ from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.settings import Settings
 from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.kinds import KINDS
-from ppcfetch.wiring.pacing import open_gate, open_limiters
+from ppcfetch.wiring.pacing import build_pace_limits, open_gate, open_limiters
 from ppcfetch.wiring.worker import Tools, build_handlers
 from tests.contract.database_rig import ANNA
 from tests.support.archives.emulated import InProcess, LoneRun
@@ -114,8 +115,16 @@ class PacedWorker(StageClock):
         while self._run_next() or self._wait_for_permit():
             pass
         free = self.gate.wake_next(self) and self.gate.buckets.free()
-        waits = [self.postgres.run(DUE_IN)[0][0], free and free[Pool.BULK].wait]
+        permit_wait = free and max(free[Pool.BULK].wait, self._hourly_wait())
+        waits = [self.postgres.run(DUE_IN)[0][0], permit_wait]
         return min((wait for wait in waits if wait is not None), default=None)
+
+    def _hourly_wait(self):
+        """Return when a provider's hourly limit next allows one of the waiting jobs a search."""
+        with self.engine.connect() as connection:
+            queue = read_permit_queue(connection, build_pace_limits(self.settings))
+        waits = (queue.hour.wait_for(1, one.urgency) for one in queue.requests if queue.hour)
+        return min(waits, default=timedelta(0))
 
     def publish(self, jobs):
         return len(jobs)

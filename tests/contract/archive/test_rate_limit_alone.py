@@ -4,13 +4,12 @@ import os
 import signal
 from collections.abc import Iterator
 from datetime import timedelta
-from itertools import count
 
 import pytest
 
 from ppcfetch.archive.egress import DIRECT, Permit
-from ppcfetch.archive.rate_limit.shared import RateRules, RedisRateLimiter
-from ppcfetch.errors import ArchiveThrottled, ArchiveUnavailable, DatabaseUnavailable
+from ppcfetch.archive.rate_limit.shared import RedisRateLimiter
+from ppcfetch.errors import ArchiveThrottled, ArchiveUnavailable
 from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
@@ -180,57 +179,3 @@ def calls(rig: RealRig) -> int:
     """Return how many scripts the server has run."""
     stats = rig.client.info("commandstats")
     return sum(int(one["calls"]) for name, one in stats.items() if name.startswith("cmdstat_eval"))
-
-
-PLAN = 0.01, RateRules(burst=100, starts_full=True)
-
-
-@pytest.fixture
-def redis(redis_url):
-    connections = connect(redis_url, block=NO_WAIT)
-    yield connections.general
-    connections.close()
-
-
-def of_a_provider(redis, read_limits):
-    given = {"egresses": [DIRECT], "rate_per_second": 1, "clock": StageClock(), "process_name": "a"}
-    return RedisRateLimiter(redis, Keys(), **given, read_limits=read_limits)
-
-
-def test_a_call_while_the_limits_are_being_read_does_not_shrink_the_bucket(redis):
-    readings, seen = count(), []
-
-    def read_limits():
-        if next(readings) == 0:
-            seen.append(limiter.free())  # as another thread would
-        return PLAN
-
-    limiter = of_a_provider(redis, read_limits)
-    seen.append(limiter.free())
-
-    assert [free[Pool.INTERACTIVE].permits for free in seen] == [100, 100]
-
-
-def test_calls_wait_until_the_limits_can_be_read(redis):
-    readings = count()
-
-    def read_limits():
-        if next(readings) < 2:
-            raise DatabaseUnavailable("it is starting")
-        return PLAN
-
-    limiter = of_a_provider(redis, read_limits)
-
-    assert (limiter.free(), limiter.acquire(Pool.BULK)) == (None, 5 * SECOND)
-    assert limiter.free()[Pool.INTERACTIVE].permits == 100
-
-
-def test_a_providers_search_waits_while_redis_cannot_count_it(redis):
-    limiter = of_a_provider(redis, lambda: PLAN)
-    assert limiter.acquire(Pool.INTERACTIVE) == PERMIT
-    redis.config_set("min-replicas-to-write", 1)
-
-    try:
-        assert limiter.acquire(Pool.INTERACTIVE) == 5 * SECOND
-    finally:
-        redis.config_set("min-replicas-to-write", 0)

@@ -95,7 +95,7 @@ def test_a_job_is_not_retried_while_a_newer_check_is_active(commands: Commands) 
 
     (result,) = commands.json("dead", "retry", str(job_id))
 
-    assert result["refused"] == f"superseded by fetch {newer.check.id}"
+    assert result["refused"] == f"superseded by check {newer.check.id}"
 
 
 @pytest.mark.parametrize(

@@ -170,7 +170,7 @@ def test_the_check_is_described_before_its_job(commands: Commands) -> None:
     lines = commands.run("explain", str(asked.check.domain)).stdout.splitlines()
     found = explained(commands, lease.job.id)
 
-    assert lines[0].startswith(f"Fetch {asked.check.id}: running; all ads; ")
+    assert lines[0].startswith(f"Check {asked.check.id}: running; all ads; ")
     assert lines[1].startswith("Almost none of the known ads")
     assert lines[2] == f"Job {lease.job.id}: running"
     assert lines[4].endswith(", current lease since 2020-01-02 03:04:05 UTC")

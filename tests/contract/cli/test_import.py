@@ -62,7 +62,7 @@ def test_a_repeated_import_skips_active_and_fresh_domains(commands: Commands, li
 
     assert first.exit_code == 0
     assert first.stderr.startswith("line 3: ")
-    assert "2 requested; 0 fresh, 0 being fetched, 1 repeated in the list" in first.stdout
+    assert "2 requested; 0 fresh, 0 being checked, 1 repeated in the list" in first.stdout
     assert (report["asked"], report["fresh"], report["active"]) == (0, 1, 1)
     assert len(jobs(commands)) == 2
 
@@ -144,7 +144,7 @@ def test_after_an_interruption_it_says_what_was_done_and_where_to_continue(
 
     assert (report["asked"], report["continue_at"]) == (500, 501)
     assert "no room" in report["stopped"]
-    assert "200 requested; 0 fresh, 500 being fetched" in again.stdout
+    assert "200 requested; 0 fresh, 500 being checked" in again.stdout
 
 
 def test_an_import_can_be_kept_as_a_list_of_a_person(commands: Commands, listed: str) -> None:

@@ -12,7 +12,7 @@ from sqlalchemy import make_url
 
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.redis.keys import Keys
-from ppcfetch.operations.servers import diagnose_redis, redis_facts, require_writes
+from ppcfetch.operations.servers.redis import diagnose_redis, redis_facts, require_writes
 from ppcfetch.pool import Pool
 from tests.contract.cli.commands_rig import Commands
 from tests.support.servers.embedded import Databases, libpq

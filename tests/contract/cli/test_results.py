@@ -41,6 +41,13 @@ def test_stored_ads_are_exported_without_a_request(commands: Commands) -> None:
     assert commands.run("export").exit_code == commands.run("show").exit_code == 2
 
 
+def test_a_domain_that_nobody_has_looked_up_cannot_be_exported(commands: Commands) -> None:
+    refused = commands.run("export", "never.example")
+
+    assert (refused.exit_code, refused.stdout) == (1, "")
+    assert "nobody has looked up never.example" in str(refused.exception)
+
+
 def test_an_export_of_all_domains_names_the_advertisers_whose_ads_it_leaves_out(commands):
     advertiser = f"AR{1:020}"
     shared, other = (replace(ad(number), advertiser_id=advertiser) for number in (1, 2))

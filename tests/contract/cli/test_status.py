@@ -159,7 +159,7 @@ def test_active_checks_and_those_with_problems_are_listed(commands: Commands) ->
         (dead.check.id, "failed", "all ads", "400"),
         (shrunk.check.id, "done", "all ads", "almost none of the known ads"),
     ]
-    assert "No fetch is active" in empty
+    assert "No check is active" in empty
 
 
 def test_an_alarm_is_the_first_line_and_the_exit_code(commands: Commands) -> None:

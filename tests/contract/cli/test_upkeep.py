@@ -2,18 +2,24 @@
 
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from dataclasses import replace
 from datetime import timedelta
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.operations.alarms import Alarms, build_alarm_causes
 from ppcfetch.operations.idleness import skippable_alarms
+from ppcfetch.settings import load_settings
+from ppcfetch.wiring.addresses import ensure_secret_key
+from ppcfetch.wiring.local_stack import running_database
 from ppcfetch.wiring.terminal_alarms import TerminalAlarms
+from tests.support.programs import require
 from tests.support.source import ROOT
 from tests.support.stoppages import stop_checks
 
@@ -32,7 +38,7 @@ def test_an_upgrade_names_the_space_that_it_needs_and_each_step(commands, empty_
     assert commands.run("db", "upgrade").stderr == ""
 
 
-@pytest.mark.parametrize("leftover", ["", "var/postgres"])
+@pytest.mark.parametrize("leftover", ["", "var/postgres", "var/lock"])
 def test_a_backup_from_another_folder_creates_no_database(tmp_path, leftover):
     (tmp_path / leftover).mkdir(parents=True, exist_ok=True)
     before = set(tmp_path.rglob("*"))
@@ -64,10 +70,8 @@ def test_doctor_gives_the_age_of_the_last_backup_that_was_completed(commands, tm
 
 @pytest.mark.proof
 @pytest.mark.parametrize("trouble", ["failed", "overdue"])
-def test_after_a_first_backup_a_failed_or_overdue_one_is_an_alarm(commands, tmp_path, trouble):
+def test_a_failed_or_overdue_backup_is_an_alarm(commands, tmp_path, trouble):
     good, bad = str(tmp_path / "file"), str(tmp_path / "missing" / "file")
-    commands.run("backup", bad)
-    assert "alarm" not in commands.findings(), "the site has made none yet"
     commands.run("backup", good)
     assert "alarm" not in commands.findings()
 
@@ -88,6 +92,77 @@ def test_after_a_first_backup_a_failed_or_overdue_one_is_an_alarm(commands, tmp_
     del commands.settings["PPCFETCH_BACKUP_DAYS"]
     commands.run("backup", good)
     assert "alarm" not in commands.findings()
+
+
+def backup_alarm(commands, folder=None):
+    """Return the message of the alarm as a sweep would find it, or None."""
+    engine = commands.database.engine
+    causes = build_alarm_causes(
+        engine, commands.redis.general, lease=timedelta(0), egresses=[], folder=folder
+    )
+    problem = None if "backup_fails" in skippable_alarms(engine) else causes["backup_fails"]()
+    return problem and problem.message
+
+
+def test_a_first_backup_that_fails_is_an_alarm_even_on_a_laptop(commands, tmp_path):
+    commands.run("backup", str(tmp_path / "missing" / "file"))
+
+    assert "no such file or directory), and no backup is" in backup_alarm(commands, tmp_path)
+
+
+def test_a_server_with_real_ads_is_told_that_it_has_never_made_a_backup(commands, tmp_path):
+    rig = commands.database
+    rig.run("INSERT INTO facts VALUES ('kind of ads', 'real')")
+    assert backup_alarm(commands) is None, "nothing has been checked"
+    rig.write(rig.lease(rig.queued()), last=True)
+
+    rig.run("UPDATE fetches SET finished_at = now() - interval '47 hours'")
+    assert backup_alarm(commands) is None
+    rig.run("UPDATE fetches SET finished_at = now() - interval '49 hours'")
+    assert "more than 2 days, and no backup is on record" in backup_alarm(commands)
+    assert backup_alarm(commands, tmp_path) is None, "the database is embedded"
+    commands.run("db", "kind", "invented")
+    assert backup_alarm(commands) is None
+
+
+@pytest.mark.parametrize("stream", ["-", "/dev/null"])
+def test_a_backup_to_a_stream_counts_once_its_script_says_so(commands, stream):
+    commands.run("db", "record-backup", "--failed", "the upload broke off")
+
+    assert commands.run("backup", stream).exit_code == 0
+    assert "failed (the upload broke off)" in backup_alarm(commands)
+
+    commands.run("db", "record-backup")
+    assert backup_alarm(commands) is None
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the image runs on Linux")
+def test_the_image_refuses_a_backup_that_would_vanish_and_raises_the_alarm(commands):
+    assert "PPCFETCH_IN_IMAGE=1" in (ROOT / "Dockerfile").read_text("utf-8")
+    commands.settings["PPCFETCH_IN_IMAGE"] = "1"
+
+    with TemporaryDirectory(dir="/dev/shm") as in_memory:
+        refused = commands.run("backup", f"{in_memory}/nightly")
+        assert list(Path(in_memory).iterdir()) == []
+
+    assert "deploy/compose backup FILE" in str(refused.exception)
+    assert "deleted with the container" in backup_alarm(commands)
+    assert commands.run("backup", "-").exit_code == 0
+
+
+@pytest.mark.proof
+def test_a_data_folder_hides_its_files_from_git_and_no_others(tmp_path):
+    require("git", found=shutil.which("git"))
+    subprocess.run(["git", "init", "--quiet"], cwd=tmp_path, check=True)
+    folder = tmp_path / "restored"
+    folder.mkdir()
+    (folder / "notes").write_text("mine")
+
+    with running_database(load_settings(data_dir=folder)):
+        ensure_secret_key(folder)
+
+    status = ["git", "status", "--porcelain", "--untracked-files=all"]
+    assert subprocess.check_output(status, cwd=tmp_path, text=True) == "?? restored/notes\n"
 
 
 def test_the_terminal_prints_a_refused_key_once_and_its_end(commands):

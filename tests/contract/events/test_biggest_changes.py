@@ -1,6 +1,6 @@
 """Reading only the biggest moves gives the same first rows as reading and merging all.
 
-SQL and Python may order rows of exactly equal reach differently, so the seeds give no such rows
+SQL and Python may order rows of exactly equal impact differently, so the seeds give no such rows
 where that matters.
 """
 
@@ -26,7 +26,7 @@ from tests.contract.pages_rig import rows
 
 THINGS = "Tents Stoves Kayaks Lamps Boots Ropes Knives Flasks Gloves Hammocks Paddles Socks"
 PATHS = ([100, 70], [100, 98], [100, 60, 100], [100, 120, 90], [100], [100, 103], [None, 100, 80])
-# Each move gets another number of read ads, so that no two rows have exactly the same reach.
+# Each move gets another number of read ads, so that no two rows have exactly the same impact.
 _PARTLY_READ = """
 UPDATE events SET read_ads = :ads + id - (SELECT min(id) FROM events),
     move = move || jsonb_build_object('share', CAST(move -> 'share' AS float) / 10)

@@ -259,7 +259,7 @@ def test_a_domain_with_more_versions_than_one_step_takes_is_judged_in_several(sh
     queue_outdated(shop.engine)
 
     steps = process_day_queue(
-        shop.engine, "endings", timedelta(days=1), partial(write_copy_changes, most=2)
+        shop.engine, "endings", timedelta(days=1), partial(write_copy_changes, limit=2)
     )
 
     assert steps > 4

@@ -115,7 +115,7 @@ def test_filling_in_small_steps_and_new_rules_give_the_same_offers(shop):
     shop.run(queue)
 
     with shop.engine.begin() as connection:
-        key, step = {"task": "endings", "domain": SHOES}, partial(write_copy_changes, most=1)
+        key, step = {"task": "endings", "domain": SHOES}, partial(write_copy_changes, limit=1)
         assert [take_step(connection, key, step) for _ in range(4)] == [True, True, True, False]
     assert rows(shop.engine, _RUNS) == stored
 

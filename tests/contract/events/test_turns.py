@@ -84,6 +84,6 @@ def test_a_domain_that_takes_many_steps_takes_turns_with_others(shop):
     read_again(shop)
 
     for _ in range(2):
-        process_day_queue(shop.engine, "endings", ONE_STEP, partial(write_copy_changes, most=3))
+        process_day_queue(shop.engine, "endings", ONE_STEP, partial(write_copy_changes, limit=3))
 
     assert upgrading(shop) == {SHOES}

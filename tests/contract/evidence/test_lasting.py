@@ -7,7 +7,7 @@ import pytest
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.ad_content.transcribe import transcribe_next
 from ppcfetch.archive.content import AdContent, Words
-from ppcfetch.brand_alerts.alerts import Alerts
+from ppcfetch.brand_alerts.editing import AlertEditor
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, PreviewGone, PreviewUnreadable
 from ppcfetch.evidence.kept import MAX_KEPT_PICTURES
@@ -175,7 +175,7 @@ def test_an_operator_removes_verdicts_that_no_page_shows(site, content, postgres
     mark(site)
     [(ada,)] = site.run("SELECT set_by FROM verdicts")
     for brand, verdict in (("brand.example", Verdict.OTHER), ("ally.example", Verdict.PARTNER)):
-        Alerts(site.engine).save(ada, DomainName(brand), "Brand", {ADVERTISER: verdict})
+        AlertEditor(site.engine).save(ada, DomainName(brand), "Brand", {ADVERTISER: verdict})
     site.services.delete_user(EmailAddress.parse(ADA.email))
     assert prune(postgres, room_for=0) == 0
 
@@ -195,7 +195,7 @@ def test_unmarking_also_frees_the_pictures_that_a_look_alike_domain_keeps(
     site.signed_in()
     [(ada,)] = site.run("SELECT id FROM users WHERE email = :email", email=ADA.email)
     said = {ADVERTISER: Verdict.OTHER} if has_verdict else {}
-    Alerts(site.engine).save(ada, DomainName("brand.example"), "Brand", said)
+    AlertEditor(site.engine).save(ada, DomainName("brand.example"), "Brand", said)
     site.run(
         "INSERT INTO brand_findings (alert_id, target, named, found_at, review)"
         " SELECT id, unnest(ARRAY[:paid, 'brand-help.example']), 'Brand', now(), 'other'"

@@ -10,7 +10,7 @@ from bs4 import BeautifulSoup
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news_kinds import Kind
 from ppcfetch.notifications.chat import service_of
-from ppcfetch.notifications.draft import prepare_notification
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.notifications.writing import NoticeUrls, write_html, write_json, write_text
 from tests.contract.notifications.messages_rig import SITE, new_ad, says
@@ -38,9 +38,7 @@ def mark(reader, domain, ad):
 
 
 def next_notice(reader):
-    return prepare_notification(reader.postgres.engine, reader.subscription, is_test=False)[
-        0
-    ].notice
+    return prepare_notification(reader.postgres.engine, reader.subscription, is_test=False).notice
 
 
 def channels(notice):

@@ -134,6 +134,33 @@ def test_a_webhook_gets_text_for_chats_and_data_for_programs(reader: Reader) -> 
     assert "not a public https" in str(reader.subscription.problem)
 
 
+def test_a_new_address_gets_the_news_that_a_deleted_webhook_has_missed(reader: Reader) -> None:
+    received: list[bytes] = []
+
+    def receive(connection: Connection) -> None:
+        received.append(connection.request())
+        status = b"410 Gone" if received[-1].startswith(b"POST /old") else b"204 No Content"
+        connection.send(b"HTTP/1.1 " + status + b"\r\n\r\n")
+
+    def send_due() -> None:
+        reader.comes_due()
+        assert reader.works(networks=[ip_network("127.0.0.0/8")]) == []
+
+    reader.checked(SHOP, 9, new_ad(1, "Company 1"))
+    reader.checked(SHOP, 1, new_ad(1, "Company 1"), new_ad(2, "Summit Resale"))
+    with serving(receive) as server:
+        old = reader.subscribed(webhook=f"{server.address}/old")
+        send_due()
+        assert reader.subscription.next_at is None
+
+        reader.subscriptions.change(1, old.id, old.choice, f"{server.address}/new")
+        send_due()
+
+    assert received[-1].startswith(b"POST /new")
+    assert b"Summit Resale" in received[-1]
+    assert (reader.subscription.secret, reader.subscription.problem) == (old.secret, None)
+
+
 def test_a_webhook_gets_its_message_after_an_outage_of_a_day(reader: Reader) -> None:
     answers: list[tuple[bytes, bytes]] = []
     outage = DAY

@@ -2,7 +2,10 @@
 
 import pytest
 
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.lists.lists import Lists
 from ppcfetch.notifications.frequency import Frequency
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.alarms import build_alarm_causes
 from ppcfetch.operations.idleness import skippable_alarms
@@ -87,3 +90,36 @@ def test_a_dead_mail_server_is_an_alarm_and_the_late_notification_says_so(
     one_round(reader)
     assert ["could not send you e-mail" in said(one) for one in box.mails] == [is_ours, False]
     assert alarm() is None
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize("cause", ["mail", "key"])
+def test_a_channel_for_one_list_is_given_no_address_of_an_operator(reader, cause):
+    engine, run = reader.postgres.engine, reader.postgres.run
+    reader.checked(SHOP, 20, OLD)
+    reader.postgres.person(2)
+    run("UPDATE users SET colleague = id = 1, operator = id = 2")
+    [(operator,)] = run("SELECT email FROM users WHERE operator")
+    list_id = Lists(engine, engine).create(1, "Shop", [DomainName(SHOP)])
+    reader.subscribed()
+    if cause == "mail":
+        run("UPDATE subscriptions SET mail_failing_since = now()")
+    else:
+        stop_checks(engine, cause)
+    channels = [
+        reader.subscribed(SubscriptionOptions(chosen), "https://chat.example/hook#slack")
+        for chosen in (None, list_id)
+    ]
+    run(
+        "INSERT INTO watch_notices (user_id, domain, kind, payer, since)"
+        " VALUES (1, :domain, 'stopped', 1, now())",
+        domain=SHOP,
+    )
+
+    own, clients = (
+        str(prepare_notification(engine, channel, is_test=False)) for channel in channels
+    )
+
+    assert (operator in own, operator in clients) == (True, False)
+    assert ("mail is not working" in own, "mail is not" in clients) == (cause == "mail", False)
+    assert ("Checks have stopped" in clients) is (cause == "key")

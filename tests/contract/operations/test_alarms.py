@@ -192,7 +192,9 @@ def test_jobs_that_waited_through_a_drill_get_time_to_start(commands: Commands) 
         record = OperatorAction("ann", AuditAction.RESTORE_DRILL).record
         record_restore(connection, datetime.now(UTC), record, as_drill=True)
         go_live(connection, OperatorAction("ann", AuditAction.GO_LIVE).record)
-        dismiss_restore_notice(connection, record)
+        dismiss_restore_notice(
+            connection, OperatorAction("ann", AuditAction.DISMISS_RESTORE).record
+        )
 
     at_once = problems(commands)
     rig.passes(LEASE * STANDSTILL_LEASES + MOMENT)

@@ -31,6 +31,8 @@ def test_workers_hold_their_jobs_and_resume_does_not_free_them(drill, commands):
     commands.run("resume", "bulk")
     assert holds() == {True}
     commands.run("db", "go-live")
+    assert holds() == {True}
+    commands.run("db", "dismiss-restore")
     assert holds() == {False}
 
 
@@ -41,6 +43,7 @@ def test_mail_about_accounts_waits(drill, commands):
     queue.work(sent.append, "http://localhost")
     assert sent == []
     commands.run("db", "go-live")
+    commands.run("db", "dismiss-restore")
     queue.work(sent.append, "http://localhost")
     assert len(sent) == 1
 

@@ -15,7 +15,7 @@ from ppcfetch.infrastructure.database.restored import RestoreNotice, is_drill, r
 from tests.contract.database_rig import RealRig
 from tests.contract.notifications.messages_rig import Reader, new_ad
 from tests.support.servers.mail import mailbox
-from tests.support.site import ADA, OPERATOR, open_test_site, send
+from tests.support.site import ADA, OPERATOR, open_test_site
 from tests.support.source import ROOT
 
 pytestmark = pytest.mark.proof
@@ -89,18 +89,27 @@ def test_sessions_and_links_end(site):
     assert site.run("SELECT 1 FROM address_changes UNION SELECT 1 FROM account_mail") == []
 
 
-def test_doctor_and_the_console_repeat_the_notice_until_it_is_dismissed(site, commands):
-    mark_restored(site.engine)
-    operator, doctor = site.signed_in(OPERATOR), commands.run("doctor")
+def test_doctor_repeats_the_notice_until_it_is_dismissed(commands):
+    mark_restored(commands.database.engine)
+    doctor = commands.run("doctor")
 
-    assert (doctor.exit_code, "only operators get in" in doctor.stdout) == (1, True)
-    for said in (doctor.stdout, operator.get("/ops").text):
-        assert [topic for topic in (*TOPICS, "3 days old") if topic not in said] == []
+    assert (doctor.exit_code, "nobody gets in" in doctor.stdout) == (1, True)
+    said = str(commands.findings()["restore"])
+    assert [topic for topic in (*TOPICS, "3 days old") if topic not in said] == []
 
-    send(operator, "/ops/restore/dismiss", "/ops")
+    commands.run("db", "dismiss-restore")
 
-    assert "3 days old" not in operator.get("/ops").text + commands.run("doctor").stdout
-    assert site.run("SELECT who FROM audit WHERE action LIKE 'dismiss%'") == [(OPERATOR.email,)]
+    assert "restore" not in commands.findings()
+
+
+def test_a_backup_does_not_bring_back_the_failure_that_it_has_ended(commands, empty_database_url):
+    commands.run("db", "record-backup", "--failed", "the disk is full")
+    copy = replace(commands, database_url=empty_database_url)
+
+    copy.run("restore", "-", content=backup_of(commands.database_url))
+
+    assert "the disk is full" in commands.run("status").stdout
+    assert "the disk is full" not in copy.run("status").stdout
 
 
 def test_the_console_of_a_drill_asks_for_no_worker(site):
@@ -184,7 +193,7 @@ def test_no_reader_misses_news_however_often_a_backup_is_restored(commands, data
             replace(commands, database_url=drill).run("db", "go-live")
         else:
             restore(url, BytesIO(content))
-        replace(commands, database_url=url).run("db", "dismiss-restore")
+        replace(commands, database_url=url).run("db", "dismiss-restore", "--keep")
         news, *given = tell_of_a_stranger(url, commands.redis_url, stranger, position)
 
         assert stranger in str(news["events"])

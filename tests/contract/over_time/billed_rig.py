@@ -135,12 +135,12 @@ class BilledSite:
         assert self.ada.post(f"/domains/{domain}/refresh").status_code == 303
         self.worker.work()
 
-    def press(self, domain, person=None):
+    def press(self, domain, person=None, section="domains"):
         """Send the form of a domain's bar as a browser would; return the ceiling that it showed."""
         person = person or self.ada
-        page = person.get(f"/domains/{domain}").text
-        fields = dict(re.findall(r'name="(read_all|max_searches)" value="(\w+)"', page))
-        person.post(f"/domains/{domain}/refresh", **fields)
+        page = person.get(f"/{section}/{domain}").text
+        fields = dict(re.findall(r'name="(read_all|max_searches|complete)" value="(\w+)"', page))
+        person.post(f"/{section}/{domain}/refresh", **fields)
         if shown := fields.get("max_searches"):
             assert re.search(f"(at most|The next) {int(shown):,}", page)
         return shown and int(shown)

@@ -6,7 +6,7 @@ launch, cutback, stop or takedown that ppcfetch reports for it is therefore inve
 
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
-from functools import cache
+from functools import cache, partial
 
 from msgspec.structs import replace
 
@@ -132,15 +132,25 @@ class Checker:
 
     def check(self, *, full=False, pause=None, **fault):
         """Run a check to its end, and return its row. `pause` is (after which search, how long)."""
+        scope = CheckDepth(full=full, overlap=self.site.worker.settings.depth.overlap)
+        request = CheckRequest(
+            DomainName(self.target),
+            CheckReason.COMMAND,
+            force=True,
+            limits=CheckLimits(depth=scope),
+        )
+        return self._run(partial(self.site.postgres.checks.request, request), pause, fault)
+
+    def retry(self, **fault):
+        """Let Ada press the page's button, and return the row of the latest check when it ends."""
+        section = "advertisers" if DomainName(self.target).advertiser_id else "domains"
+        return self._run(partial(self.site.press, self.target, section=section), None, fault)
+
+    def _run(self, request_check, pause, fault):
         site, self.searches, self._pause = self.site, 0, pause
         site.emulator.calls.director.put(Behaviour(domain=self.target, **fault))
         site.read_account(force=True)
-        scope = CheckDepth(full=full, overlap=site.worker.settings.depth.overlap)
-        target = DomainName(self.target)
-        request = CheckRequest(
-            target, CheckReason.COMMAND, force=True, limits=CheckLimits(depth=scope)
-        )
-        site.postgres.checks.request(request)
+        request_check()
         for waits in range(10 * _MAX_WAITS):
             wait = site.worker.work()
             [check] = site.postgres.run("SELECT * FROM fetches ORDER BY id DESC LIMIT 1")

@@ -9,7 +9,7 @@ from sqlalchemy import text
 
 from ppcfetch.archive.ad import Advertiser, TotalRange
 from ppcfetch.brand_alerts.ads import MAX_ADVERTISERS, SCAN_BATCH_SIZE, match_queued
-from ppcfetch.brand_alerts.alerts import MAX_ALERTS
+from ppcfetch.brand_alerts.editing import MAX_ALERTS
 from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.news import read_brand_feed
 from ppcfetch.brand_alerts.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
@@ -109,6 +109,49 @@ def test_what_stands_is_summed_up_once_and_each_new_ad_is_told_once(product, ada
     assert entry["title"] == f"Brand alert for {BRAND}: Summit uses “Bluebird” in 1 new ad"
     assert "&lt;b&gt;BLUEBIRD" in entry["content_html"]
     assert "&lt;b&gt;BLUEBIRD" in ada.get(PAGE).text
+
+
+def test_ads_that_were_stored_before_the_alert_and_read_later_are_not_called_new(product, ada):
+    stored = Ad(1, "Summit", -2, 0)
+    ada.checked("shop.example", stored)
+    product.wait(0.01)
+    ada.save()
+    product.read_words("shop.example", stored, headline="Bluebird tents")
+
+    assert ada.told() == [("Summit", 1, 1)]
+    assert ada.feed()[0]["title"].endswith("Summit uses “Bluebird” in 1 ad")
+    assert "uses “Bluebird” in 1 ad" in html.fromstring(ada.get("/").text).text_content()
+
+
+def test_an_old_ad_that_is_edited_to_use_the_brand_is_not_called_new(product, ada):
+    ada.save()
+    old = ada.ad("Summit", "Tents", first=-90)
+    product.wait(1)
+    product.read_words("shop.example", old, headline="Bluebird tents")
+
+    assert ada.told() == [("Summit", 1, 1)]
+    assert ada.feed()[0]["title"].endswith("Summit uses “Bluebird” in 1 ad")
+
+
+def test_a_brand_is_looked_up_before_its_form_so_that_its_accounts_can_be_ticked(product, ada):
+    assert "Look it up" in ada.get(PAGE).text
+    assert "Create alert" not in ada.get(PAGE).text
+    assert not product.running()
+
+    form = ada.post(f"{PAGE}/look-up").location
+    assert "when the check has ended" in ada.get(form).text
+    lease = product.lease(product.running()[BRAND].job_id)
+    product.write(lease, [Ad(1, "Bluebird Ltd", -200, 0)], is_last=True)
+
+    page = ada.get(form).text
+    assert html.fromstring(page).xpath("//input[@name='allowed']/@value") == [id_of("Bluebird Ltd")]
+    assert "your own accounts may be missing" not in page
+
+
+def test_a_form_without_a_look_up_warns_that_the_own_accounts_will_be_reported(ada):
+    [form] = html.fromstring(ada.get(PAGE).text).xpath("//a[contains(., 'without a look')]/@href")
+
+    assert "your own accounts may be missing" in ada.get(form).text
 
 
 def test_a_late_ad_is_new_for_30_days_and_of_somebody_else_for_ever(ada):

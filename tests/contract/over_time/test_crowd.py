@@ -9,7 +9,7 @@ from random import Random
 import pytest
 
 from ppcfetch.accounts.users import EmailAddress
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left
+from ppcfetch.checks.billing.user_limits import checks_left
 from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.test_shared_costs import (
     ADDRESS,

@@ -101,9 +101,20 @@ def test_a_computer_that_sleeps_as_the_last_response_arrives_reports_no_stop(che
     assert (checker.count.running_ads, checker.count.checked_on) == (150, archive_day(MORNING))
 
 
+class HalfPastShop(SteadyShop):
+    """Updates its listing only at half past each hour, while no check is running.
+
+    A prompt first check at a provider does not reread the top, so it leaves an ad that moves during
+    its few seconds to the next check. Whether that happens would depend on the machine's speed.
+    """
+
+    def listed(self, now):
+        return super().listed(now - (now - MORNING - HOUR / 2) % HOUR)
+
+
 def test_a_computer_that_is_on_for_an_hour_every_third_day_gets_through_a_list(start):
     site = start("serpapi", start=MORNING, per_month=250, per_hour=50)
-    shops = {f"shop{number:02}.example": SteadyShop(330 + number, 1) for number in range(20)}
+    shops = {f"shop{number:02}.example": HalfPastShop(330 + number, 1) for number in range(20)}
     serve_shops(site, shops)
     site.ada.post("/lists", name="Rivals", domains="\n".join(shops))
 

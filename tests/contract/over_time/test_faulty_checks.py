@@ -9,13 +9,20 @@ import pytest
 from fixtures.emulator.faults import FAULTS
 from ppcfetch.checks.lifecycle.reading import MAX_READING_TIME
 from ppcfetch.days import RECENT_PERIOD, archive_day, end_of
+from ppcfetch.domains.domain_name import DomainName
 from tests.contract.over_time.billed_rig import DAY, HOUR
-from tests.contract.over_time.steady_shop import MORNING, SteadyShop
+from tests.contract.over_time.steady_shop import MORNING, SteadyShop, shop_ad
 from tests.support.tiers import first_only, sample
 
+CHANGING_ADS = tuple(
+    shop_ad(500 + age, MORNING.date() - (age + 19) * DAY, MORNING.date() - age * DAY)
+    for age in range(-45, 380)
+    if age % 3
+)
 SHOPS = (SteadyShop(20, 1), SteadyShop(130, 1), SteadyShop(290, 1), SteadyShop(40, 2))
-"""Each has over 300 ads. A list that is cut after 200 of "200 to 300" ads looks like a whole one,
-so no reader could tell; `test_gaps` shows what later checks make of that."""
+"""Each has over 300 ads, so that most cuts leave its listing below its total."""
+SMALL_SHOPS = (SteadyShop(296, 0), SteadyShop(250, 0), SteadyShop(20, 0, CHANGING_ADS))
+"""A listing that is cut after 200 of these "200 to 300" ads looks like a whole one."""
 PAUSES = (timedelta(minutes=3), timedelta(minutes=50), 2 * HOUR, 31 * HOUR, 17 * DAY, 90 * DAY)
 GAPS = (
     *("list_without_results", "empty_object", "missing_dates", "list_without_cursor"),
@@ -59,15 +66,15 @@ def assert_is_repaired(checker):
     assert not checker.count.is_minimum
 
 
-def begin(checker_of, random, source):
+def begin(checker_of, random, source, shops=SHOPS, *, checked_share=0.6):
     """Return a checker whose shop may have been checked before, and whether to check it in full."""
-    shop, by_advertiser = random.choice(SHOPS), random.random() < 0.3
+    shop, by_advertiser = random.choice(shops), random.random() < 0.3
     if by_advertiser:
         shop = replace(shop, partner_ads=0)
     if source == "provider":
         source = random.choice(("serpapi", "searchapi"))
     checker = checker_of(shop, source, by_advertiser=by_advertiser)
-    if was_checked := random.random() < 0.6:
+    if was_checked := random.random() < checked_share:
         checker.check()
         checker.passes(random.choice((DAY, 7 * DAY)))
     return checker, was_checked and random.random() < 0.4
@@ -104,6 +111,48 @@ def test_a_fault_at_any_page(checker_of, case):
 
     assert_is_repaired(checker)
     assert_claims_are_true(checker, MORNING)
+
+
+def assert_part_is_marked(checker):
+    """Assert that the domain passes for whole only if all its ads are stored."""
+    page = checker.site.site.services.catalogue.state(DomainName(checker.target))
+    if not page.extent.is_partial:
+        assert page.ads >= len(checker.shop.listed(page.freshness.checked_at - MAX_READING_TIME))
+
+
+RETRY_STARTS = {
+    "new, large": (SHOPS, 0),
+    "new, small": (SMALL_SHOPS, 0),
+    "known": (SHOPS + SMALL_SHOPS, 1),
+}
+"""The shops to choose from, and the share of them that have had a complete check."""
+RETRY_CASES = [(fault, start, seed) for seed in ROUNDS for fault in GAPS for start in RETRY_STARTS]
+
+
+@pytest.mark.parametrize("case", first_only(RETRY_CASES, 4), ids=str)
+def test_a_user_retries_at_any_moment(checker_of, case):
+    """The fault ends within a day. After that, an archive that keeps to its answer is believed."""
+    fault, start, _seed = case
+    random = Random(str(case))
+    source = random.choice(("provider", "emulator"))
+    shops, checked_share = RETRY_STARTS[start]
+    checker, is_full = begin(checker_of, random, source, shops, checked_share=checked_share)
+    checker.check(full=is_full, fault=fault, after_calls=random.choice((1, 2, 2)))
+
+    for _retry in range(3):
+        checker.passes(random.choice((timedelta(0), PAUSES[0], 4 * HOUR)))
+        checker.retry(fault=fault, after_calls=random.choice((0, 0, 1, 2)))
+        assert_claims_are_true(checker, MORNING)
+        assert_part_is_marked(checker)
+
+    pause = random.choice((timedelta(0), HOUR, 2 * DAY))
+    checker.passes(pause)
+    if pause > DAY:  # Opening an outdated page starts the usual check first.
+        checker.retry()
+    checker.retry()
+    assert_claims_are_true(checker, MORNING)
+    assert_part_is_marked(checker)
+    assert not checker.count.is_minimum
 
 
 PAUSE_CASES = [

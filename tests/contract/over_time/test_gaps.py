@@ -190,33 +190,31 @@ def test_a_list_that_stays_short_can_be_taken_down(checker_of):
     checker.shop = SteadyShop(0, 0)
     checker.passes(DAY)
 
-    assert [checker.check().lost for _check in range(2)] == [0, 200]
+    assert [checker.check().lost for _check in range(2)] == [0, 0]
+    checker.passes(DAY)
+    assert checker.check().lost == 200
 
 
-def test_a_cut_within_the_total_removes_nothing_until_another_check_agrees(checker_of):
+def test_a_cut_within_the_total_removes_nothing_until_a_check_a_day_later_agrees(checker_of):
     checker = checker_of(SteadyShop(296, 0))
     checker.check()
     checker.passes(DAY)
 
     assert checker.check(**NO_CURSOR).state == "partial"
     assert (checker.count.running_ads, checker.activity.removed) == (296, {})
-    assert checker.check(**NO_CURSOR).state == "done"
-    assert checker.count.running_ads == 200
+    checker.retry(**NO_CURSOR)
+    assert (checker.count.is_minimum, checker.activity.removed) == (True, {})
 
-
-def test_exactly_300_ads_are_whole(checker_of):
-    checker = checker_of(SteadyShop(300, 0))
-
-    for _day in range(2):
-        assert checker.check(full=True).state == "done"
-        assert (checker.count.running_ads, checker.count.is_minimum) == (300, False)
-        checker.passes(DAY)
+    checker.passes(DAY)
+    checker.check(**NO_CURSOR)
+    assert (checker.count.running_ads, checker.count.is_minimum) == (200, False)
 
 
 def test_a_takedown_that_leaves_a_full_page_takes_two_checks(checker_of):
     checker = checker_of(SteadyShop(2500, 0))
     checker.check()
     checker.passes(DAY)
+    checker.check()
     show_only(checker, 100)
 
     assert [checker.check().lost for _check in range(2)] == [0, 2400]

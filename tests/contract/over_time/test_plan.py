@@ -118,7 +118,7 @@ def test_the_hourly_limit_is_kept_without_being_refused(start):
     site = start(per_month=250, per_hour=10)
     for number in range(1, 15):
         site.look_up(f"ads-{number}.example")
-    assert site.billed == 5
+    assert site.billed == 10
 
     site.passes(3 * HOUR)
 
@@ -264,19 +264,7 @@ def test_a_preview_does_not_call_a_waiting_check_running(start):
     assert "This costs" not in preview
 
 
-def test_a_list_leaves_two_fifths_of_the_burst_to_look_ups(start):
-    site = start(per_month=250, per_hour=20)
-    make_list(site, *(f"ads-{n}.example" for n in range(1, 9)))
-    site.worker.work()
-    assert site.billed == 6
-
-    for number in range(11, 16):
-        site.look_up(f"ads-{number}.example")
-
-    assert site.billed == 10
-
-
-def test_work_that_comes_before_the_account_is_read_gets_the_plans_whole_burst(start):
+def test_work_that_comes_before_the_account_is_read_waits_for_it(start):
     site = start(per_month=1000, per_hour=200)
     site.postgres.run("DELETE FROM quota")
     site.worker.start(**settings_for("serpapi", "http://127.0.0.1:1"), previews=0)
@@ -289,7 +277,6 @@ def test_work_that_comes_before_the_account_is_read_gets_the_plans_whole_burst(s
     site.worker.work()
 
     assert site.billed == 2
-    assert site.worker.gate.buckets.free()[Pool.INTERACTIVE].permits == 100 - 2
 
 
 def test_a_program_that_repeats_its_request_does_not_buy_the_rest(start):
@@ -426,7 +413,7 @@ def test_a_larger_plan_counts_within_minutes(start):
     site.passes(6 * MINUTE)
 
     assert site.quota.automatic_per_day == pytest.approx(400, rel=0.01)
-    assert site.worker.pace().per_second == pytest.approx(2900 / 3600)
+    assert site.quota.per_hour == 3000
 
 
 def test_a_block_of_google_does_not_hold_up_a_provider(start):

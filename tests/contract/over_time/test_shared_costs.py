@@ -3,7 +3,7 @@
 import pytest
 from lxml import html
 
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left, pages_read
+from ppcfetch.checks.billing.user_limits import checks_left, pages_read
 from ppcfetch.watches.budget.debts import SELECT_RECENT_REQUESTS
 from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.shops import Account

@@ -287,6 +287,31 @@ def test_programs_get_the_ceiling_of_the_agreed_size_and_no_more(start, product,
     assert (asked.json["searches_needed"], asked.json["searches_at_most"]) == (639, 852)
 
 
+def test_an_import_that_would_use_up_the_plan_needs_yes(start, product):
+    site = start(per_month=250)
+    commands = commands_for(site, product)
+
+    def import_shops(numbers, *options):
+        content = "".join(f"shop{number}.example\n" for number in numbers).encode()
+        return commands.run("import", "-", *options, content=content)
+
+    def count(table):
+        return len(site.postgres.run(f"SELECT FROM {table}"))
+
+    refused = import_shops(range(126), "--list", "Shops", "--user", site.ada.email)
+    assert "expected to take 252 searches, and the plan has 250 left" in str(refused.exception)
+    assert "will need --yes" in import_shops(range(126), "--dry-run").stderr
+    assert (count("fetches"), count("lists")) == (0, 0)
+
+    assert import_shops(range(125)).exit_code == 0
+    assert import_shops(range(125)).exit_code == 0, "a repeated import costs nothing"
+    assert "besides 250 for checks that are already queued" in str(import_shops([125]).exception)
+    assert (import_shops([125], "--yes").exit_code, count("fetches")) == (0, 126)
+
+    site.postgres.run("UPDATE quota SET ends_at = NULL")
+    assert "no worker has read yet" in str(import_shops([126]).exception)
+
+
 def test_a_full_check_that_does_not_fit_is_postponed_and_other_watches_go_on(start):
     site = start("serpapi", {"ask_above_pages": 20, "full_walk_days": 2}, per_month=250)
     ben, giant = Person(site.site, "ben", operator=False), "ads-1200.example"
@@ -389,7 +414,8 @@ def test_a_slow_check_names_the_hourly_limit_and_its_ceiling(start):
     site.look_up("ads-50000.example")
 
     page = site.page("ads-50000.example")
-    assert "hourly limit of 4 searches sets the pace. It may use another" in page
+    assert "This site may use 4 searches an hour" in page
+    assert "This check continues in about 60 minutes. It may use another" in page
     assert "not enough to finish" not in page
 
 

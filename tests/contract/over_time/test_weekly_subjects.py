@@ -64,7 +64,7 @@ def test_no_move_heads_two_of_nine_mails(player):
 
 def test_a_report_gives_no_verdict_on_changes_that_make_no_event(player):
     oak = listing("oak", (21, -400, 0, "text"), (65, -400, -7, "text"))
-    yew = listing("yew", (2100, -400, 0, "video"), (500, -12, 0, "video"))
+    yew = listing("yew", (2100, -400, 0, "video"), (501, -12, 0, "video"))
     weekly_mail(player, 0, oak, yew)
 
     paths = f"{player.list_path}/report", player.list_path, "/domains/oak.example", "/"

@@ -6,8 +6,10 @@ from collections.abc import Iterator
 import click
 
 from ppcfetch.cli import entry
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.settings import Settings
 from tests.contract.cli.commands_rig import Commands
+from tests.support.site import a_fetch
 
 DOMAIN = "shop.example"
 _KILL_JOBS = "UPDATE jobs SET state = 'dead', finished_at = now(), error = 'broken'"
@@ -56,6 +58,7 @@ def of_site(site):
             yield from (f"api {path} {one['name']}" for one in operation.get("parameters", ()))
     site.run("INSERT INTO lists (user_id, name) SELECT min(id), 'Clients' FROM users")
     [(number,)] = site.run("SELECT id FROM lists")
+    site.store(a_fetch(domain=DomainName(DOMAIN)))
     for name, path in {
         "ads": f"/domains/{DOMAIN}/ads.csv",
         "list": f"/lists/{number}/domains.csv",

@@ -79,6 +79,8 @@ RECORDS = {
 }
 """The record for each place where JSON is stored. In an array, it is the record of an element."""
 MOVED = {"report_choices.draft": "report_drafts.draft"}
+RETIRED_PATHS = {"facts: pace": "/burst"}
+"""Keys whose stored value was always the default, which earlier releases also read without them."""
 NEVER_STORED = {(AdDetails, "lacks_country"), (AdDetails, "warnings")}
 
 
@@ -176,6 +178,7 @@ def test_stored_values_are_written_back_under_the_same_keys(place):
     for stored in samples()[place]:
         before, after = leaves(stored), leaves(encode(decode(RECORDS[place], stored)))
 
+        before.pop(RETIRED_PATHS.get(place), None)
         assert {path: after.get(path, "lost") for path in before} == before
 
 

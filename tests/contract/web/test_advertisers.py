@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.notifications.draft import prepare_notification
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from tests.support.site import ADA, ADVERTISER, DOMAIN, NAME, a_fetch, an_ad
@@ -75,9 +75,7 @@ def test_a_notification_does_not_call_it_a_domain_or_a_newcomer(site, age, subje
     site.services.subscriptions.add(ADA.id, SubscriptionOptions(), "https://program.example/hook")
     [subscription] = site.services.subscriptions.of(ADA.id)
 
-    assert (
-        prepare_notification(site.engine, subscription, is_test=True)[0].notice.subject == subject
-    )
+    assert prepare_notification(site.engine, subscription, is_test=True).notice.subject == subject
 
 
 def test_ads_that_all_vanish_may_have_been_taken_down(site):

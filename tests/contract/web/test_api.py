@@ -9,7 +9,8 @@ from werkzeug.test import TestResponse
 from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.domains.domain_name import DomainName
 from tests.contract.database_rig import stop_at_ceiling
-from tests.support.routes import AD, store_examples
+from tests.contract.web.test_routes import everything
+from tests.support.routes import AD, KEY, ROUTES, store_examples
 from tests.support.site import ADA, ADDRESS, ADVERTISER, DOMAIN, NAME, Site, a_fetch, an_ad
 
 API = "/api/v1"
@@ -38,6 +39,24 @@ class Script:
 
     def post(self, path: str, question: object = None) -> TestResponse:
         return self.client.post(API + path, json=question, headers=self.headers)
+
+
+def test_every_operation_names_an_unknown_query_parameter_and_does_nothing(site: Site) -> None:
+    routes = [route for name, route in ROUTES.items() if name.startswith("api.")]
+    before = {**everything(site), "api_keys": None}
+
+    for route in routes:
+        address = f"{route.address}{'&' if '?' in route.address else '?'}period=week"
+        refused = site.visitor().open(
+            address,
+            method=route.method,
+            json=route.question,
+            headers={"Authorization": f"Bearer {KEY}"},
+        )
+        assert refused.status_code == 422, route
+        assert [error["name"] for error in body(refused)["errors"]] == ["period"], route
+
+    assert {**everything(site), "api_keys": None} == before
 
 
 def test_a_script_requests_a_check_waits_and_reads_the_ads(site: Site) -> None:

@@ -18,7 +18,7 @@ pytestmark = [pytest.mark.proof, pytest.mark.timeout(600)]
 EXAMPLES = sample(8, soak=50)
 CASES = [
     *((one.name, "positive") for one in OPERATIONS),
-    *((one.name, "negative") for one in OPERATIONS if one.request_model),
+    *((one.name, "negative") for one in OPERATIONS if one.request_models),
 ]
 """Requests as documented, and wrong ones where something can be wrong."""
 HEADERS = {"Authorization": f"Bearer {KEY}", "Accept-Encoding": "identity"}

@@ -7,7 +7,7 @@ from lxml import html
 
 from fixtures.emulator.added import NewAd
 from ppcfetch.brand_alerts.maintenance import update_alerts
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left
+from ppcfetch.checks.billing.user_limits import checks_left
 from tests.contract.archive.paced_rig import PacedWorker
 from tests.contract.database_rig import RealRig
 from tests.support.evidence import files_in, rows_in

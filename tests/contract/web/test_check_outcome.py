@@ -1,5 +1,6 @@
 """The bar of a domain's page says what the latest check has found."""
 
+from dataclasses import replace
 from datetime import timedelta
 from typing import Any
 
@@ -124,3 +125,18 @@ def test_a_visitor_hears_of_unread_ads_only_while_a_card_is_blank(site: Site) ->
     assert not bar.select(".live")
     assert not bar.has_attr("hx-get")
     assert "still to be read" in select(site.signed_in(), ADDRESS, "#reading")[0].text
+
+
+def test_history_and_the_checks_page_agree_on_the_first_complete_check(site: Site) -> None:
+    stopped = replace(PREVIOUS, state=CheckState.CANCELLED, found=1, new=1)
+    site.store(a_fetch(found=3, new=2), stopped, ads=[an_ad(1)], new=[an_ad(2), an_ad(3)])
+    visitor = site.visitor()
+
+    assert "First complete check: 3 ads" in visitor.get(f"{ADDRESS}/history").text
+    assert "the first complete check. It found 3 ads" in visitor.get(f"{ADDRESS}/fetches/41").text
+
+
+def test_the_oldest_check_that_retention_has_left_is_not_called_the_first(site: Site) -> None:
+    site.store(a_fetch(found=3, new=0), ads=[an_ad(age) for age in (100, 101, 102)])
+
+    assert "This check found 3 ads." in site.visitor().get(f"{ADDRESS}/fetches/41").text

@@ -1,5 +1,6 @@
 """The report that an agency sends: what it says, what its form remembers, and what a link keeps."""
 
+import json
 import re
 from datetime import UTC, datetime, timedelta
 
@@ -124,6 +125,36 @@ def test_untouched_it_says_what_rivals_did_who_used_the_brand_and_shows_examples
     assert "January Sale: 40% Off" in texts(client, link, ".moves .headline")
     assert not re.search(f"{WORKING_WORDS}|Shops|{ADA.email}", texts(client, link, "html")[0])
     assert not texts(client, link, "a:not(.current a), form, script")
+
+
+def test_the_words_of_an_edited_ad_are_not_dated_from_its_start(site, ada):
+    earlier = json.dumps([{"headline": "Socks From $80", "until": ago(1).isoformat()}])
+    site.run("UPDATE ad_content SET earlier = :earlier", earlier=earlier)
+
+    captions = texts(ada, FORM, ".moves .ad > span.dim")
+
+    edit = f"first seen in this version on {archive_day(ago(1)):%-d %b}"
+    assert captions
+    assert all(edit in caption and ", since" not in caption for caption in captions)
+    assert "edited later" in ada.get(f"/domains/{RIVAL}").text
+
+
+def test_a_brand_that_an_edit_has_brought_is_not_dated_from_the_ads_start(site, ada):
+    site.run("UPDATE ads SET first_shown = now() - interval '200 days'")
+    site.run(
+        "DELETE FROM ad_content USING brand_ads hit WHERE hit.creative_id = ad_content.creative_id"
+    )
+    earlier = json.dumps([{"headline": "Socks", "until": ago(1).isoformat()}])
+    site.run(
+        "INSERT INTO ad_content (domain, advertiser_id, creative_id, state, earlier)"
+        " SELECT domain, advertiser_id, creative_id, 'read', :earlier"
+        " FROM brand_ads JOIN ads USING (advertiser_id, creative_id)",
+        earlier=earlier,
+    )
+
+    [since] = texts(ada, FORM, "tr:has(mark) td:last-child")
+
+    assert since.startswith(f"{archive_day(ago(1)):%-d %b}")
 
 
 def test_a_removal_before_the_period_follows_the_news(site, ada):

@@ -6,13 +6,13 @@ from typing import Any
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
-from ppcfetch.checks.lifecycle.postgres.budget import (
+from ppcfetch.checks.billing.user_limits import (
     BudgetUsed,
     checks_left,
     describe_next_check,
     pages_read,
 )
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import format_moment
 from ppcfetch.name_search.request import request_suggestions

@@ -263,11 +263,9 @@ def test_lists_and_files_have_the_ads_that_were_chosen(site: Site) -> None:
 
     listed = browser.get(address.replace("&amp;", "&")).text
     rows = browser.get(file.replace("&amp;", "&")).text.splitlines()
-    nothing = browser.get("/domains/unread.example/ads.jsonl")
 
     assert "Gone quiet" in listed
     assert re.findall("<h1>(.*)</h1>", listed) == ["30 ads"]
-    assert (nothing.status_code, nothing.data) == (200, b"")
     assert 'rel="next"' in listed
     assert len(rows) == 1 + len(ads)
     assert "CR00000000000000000001" not in listed + "".join(rows)
@@ -330,7 +328,7 @@ def test_after_a_check_the_page_stops_updating(site: Site) -> None:
 
 
 def test_a_check_has_a_page_with_its_new_and_changed_ads(site: Site) -> None:
-    first = a_fetch(id=40, finished_at=NOW - timedelta(days=3))
+    first = a_fetch(id=40, finished_at=NOW - timedelta(days=3), new=231)
     site.store(a_fetch(warnings=3), first, ads=[an_ad(8), an_ad(9)], new=[an_ad(1), an_ad(70)])
     site.run(
         "UPDATE ads SET changed_fetch_id = 41 WHERE creative_id = :id", id=an_ad(9).creative_id

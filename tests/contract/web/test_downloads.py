@@ -2,6 +2,7 @@
 
 import pytest
 
+from ppcfetch.checks.lifecycle.check import CheckState
 from tests.support.site import ADDRESS, a_fetch, an_ad
 
 
@@ -33,6 +34,23 @@ def test_files_and_the_api_say_when_only_the_newest_ads_were_read(site, change, 
         assert file.headers["Content-Disposition"].endswith("-newest-ads.csv") is is_partial
     for path in ("", "/ads"):
         assert browser.get(f"/api/v1{ADDRESS}{path}").json["is_partial"] is is_partial
+
+
+@pytest.mark.parametrize("path", ["/domains/never.example", f"/advertisers/AR{7:020}"])
+def test_what_nobody_has_looked_up_has_no_file(site, path):
+    for file_format in ("csv", "jsonl"):
+        assert site.visitor().get(f"{path}/ads.{file_format}").status_code == 404
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize(
+    ("state", "status"),
+    [(CheckState.ACTIVE, 404), (CheckState.FAILED, 404), (CheckState.DONE, 200)],
+)
+def test_a_file_is_empty_only_if_a_check_has_found_no_ads(site, state, status):
+    site.store(a_fetch(state, found=0, new=0))
+
+    assert site.visitor().get(f"{ADDRESS}/ads.csv").status_code == status
 
 
 @pytest.mark.proof

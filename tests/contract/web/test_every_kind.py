@@ -8,7 +8,7 @@ from bs4 import BeautifulSoup
 from ppcfetch.ad_copy.copy_changes import ENDINGS, MANY
 from ppcfetch.news.queries.selection import REPORTED_KINDS
 from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind, Weight
-from ppcfetch.notifications.draft import prepare_notification
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.notifications.writing import NoticeUrls, write_html, write_json, write_text
 from tests.contract.ad_content.content_rig import Bell
@@ -103,7 +103,7 @@ def test_a_kind_reaches_every_reader(site, ada, kind):
     subscriptions.add(ADA.id, SubscriptionOptions())
     key = {"Authorization": f"Bearer {site.services.keys.create(ADA.id, 't', may_request=False)}"}
 
-    notice = prepare_notification(site.engine, subscriptions.of(ADA.id)[0], is_test=True)[0].notice
+    notice = prepare_notification(site.engine, subscriptions.of(ADA.id)[0], is_test=True).notice
     mail, hook = (
         write_html(notice, PLACES),
         json.loads(write_json(notice, PLACES, "program.example")),

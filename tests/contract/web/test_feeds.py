@@ -112,3 +112,16 @@ def test_a_watch_list_has_a_feed_at_a_secret_address_that_can_be_changed(site: S
     send(ada, "/watch/feed", "/watch")
     assert visitor.get(feeds[7]).status_code == 404
     assert f'href="{feeds[7]}"' not in ada.get("/watch").text
+
+
+@pytest.mark.parametrize("signed_in_only", [False, True])
+@pytest.mark.parametrize("page", [ADDRESS, f"{ADDRESS}/history"])
+def test_a_domains_feed_is_offered_only_if_a_reader_can_open_it(
+    site: Site, page: str, *, signed_in_only: bool
+) -> None:
+    variant, feed = site.variant(signed_in_only=signed_in_only), f"{ADDRESS}/new.atom"
+
+    is_offered = feed in variant.signed_in().get(page).text
+
+    assert is_offered is (variant.visitor().get(feed).status_code == 200)
+    assert is_offered is not signed_in_only

@@ -60,6 +60,10 @@ def box_of(page, words):
     return box
 
 
+def remove_rival(browser):
+    send(browser, "/lists/5/remove", "/account", domains=RIVAL, accept_losses="yes")
+
+
 def ticked_rivals(browser):
     boxes = BeautifulSoup(browser.get(FORM).text, "lxml").select("[name=rival][checked]")
     return [box["value"] for box in boxes]
@@ -161,10 +165,77 @@ def test_its_advertiser_is_not_named_under_another_rival(site, ada, verdict):
     form = ada.get(FORM)
     assert "oak Ltd" in texts_in(form, f'.moves[data-rests-on="{ASH}"]')[0]
 
-    link = link_of(ada, form, without=[RIVAL])
+    sent = link_of(ada, form)
+    links = [link_of(ada, form, without=[RIVAL])]
+    remove_rival(ada)
+    links.append(link_of(ada))
 
-    [report] = texts(site.visitor(), link, "article")
-    assert (TRACES.findall(report), "30% Off" in report) == ([], verdict == "partner")
+    for link in links:
+        [report] = texts(site.visitor(), link, "article")
+        assert (TRACES.findall(report), "30% Off" in report) == ([], verdict == "partner")
+    [report] = texts(site.visitor(), sent, "article")
+    assert (TRACES.findall(report), "[…]" in report) == ([], True)
+
+
+@pytest.mark.parametrize("is_legacy", [False, True])
+def test_a_sent_link_loses_the_advertiser_of_a_rival_that_leaves_the_list(site, ada, is_legacy):
+    send(ada, f"/ads/{OAK}/{ad(901).creative_id}/save", "/account", list="5", note="Oak again")
+    link = link_of(ada)
+    if is_legacy:
+        store_as_earlier(site, "with_changes = true")
+    assert HIJACK in texts(site.visitor(), link, "#examples")[0]
+
+    remove_rival(ada)
+    send(ada, "/lists/5/add", "/account", rivals=RIVAL)
+
+    page = site.visitor().get(link).text
+    assert (TRACES.findall(page), "Voucher Fox" in page) == ([], True)
+
+
+def test_a_sent_link_keeps_its_authors_texts_when_a_rival_leaves_the_list(site, ada):
+    own = {"sender": "oak Ltd", "title": "News from oak Ltd", "comment": "Ask oak Ltd.\nThanks"}
+    link = link_of(ada, **own)
+
+    remove_rival(ada)
+
+    shown = texts(site.visitor(), link, ".sender, h1, .remark")
+    assert shown == ["oak Ltd", "News from oak Ltd", "Ask oak Ltd. Thanks"]
+
+
+def test_a_sent_link_keeps_a_rival_whose_second_site_leaves_the_list(site, ada):
+    site.run("UPDATE advertisers SET name = 'oak' WHERE advertiser_id = :oak", oak=OAK)
+    fetched(site.engine, ad(903, advertiser_id=OAK, advertiser_name="oak"), domain=ASH)
+    site.run("INSERT INTO list_domains VALUES (5, :ash, now(), true)", ash=ASH)
+    link, chapter = link_of(ada), ".moves"
+    [before] = [words for words in texts(site.visitor(), link, chapter) if "Wool Socks" in words]
+
+    send(ada, "/lists/5/remove", "/account", domains=ASH, accept_losses="yes")
+
+    assert "oak" in before
+    assert before in texts(site.visitor(), link, chapter)
+
+
+def test_closing_a_list_does_not_bring_back_an_account_that_a_colleague_has_cleared(site, ada):
+    site.run("UPDATE users SET colleague = NOT operator")
+    send(ada, "/lists/5/team", "/account", team="yes")
+    link = link_of(ada)
+    assert "Voucher Fox" in site.visitor().get(link).text
+    send(site.signed_in(BOB), "/decisions", "/account", only=f"own payer/{CLIENT}/{STRANGER}")
+
+    send(ada, "/lists/5/team", "/account", team="no", accept_losses="yes")
+
+    assert "Voucher Fox" not in site.visitor().get(link).text
+
+
+@pytest.mark.parametrize("is_unticked", [False, True])
+def test_a_rival_stays_hidden_after_it_has_left_the_list(site, ada, is_unticked):
+    link_of(ada, without=[RIVAL] if is_unticked else [])
+
+    remove_rival(ada)
+
+    assert traces_in_every_form(site, ada, ada.get(FORM)) == [[], [], []]
+    box = box_of(ada.get(FORM), "oak Ltd")
+    assert "oak Ltd" in site.visitor().get(link_of(ada, confirmed=box["value"])).text
 
 
 @pytest.mark.parametrize("is_legacy", [False, True])

@@ -44,6 +44,8 @@ def advertise(worker, domain, headline, days_ago):
 
 
 def check(site, worker, *domains):
+    # A user's check confirms only a loss of ads that has lasted a day.
+    site.run("UPDATE fetches SET finished_at = finished_at - interval '1 day' WHERE is_doubted")
     for domain in domains:
         send(site.signed_in(OPERATOR), f"/domains/{domain}/refresh", "/account")
     worker.finish()

@@ -24,7 +24,8 @@ def test_every_route_keeps_to_the_path(under_path):
     operator, visitor = under_path.signed_in(OPERATOR), under_path.visitor()
     ada, token = under_path.signed_in(), token_in(visitor.get("/ads/login").text)
     answers = [operator.get(f"/ads/ops{page}") for page in ("", "/jobs", "/people", "/workers")]
-    for route in ROUTES.values():
+    # The API's request that deletes the example list comes last.
+    for route in sorted(ROUTES.values(), key=lambda route: route.method == "DELETE"):
         key = {"Authorization": f"Bearer {KEY}"} if route.address.startswith(API_PREFIX) else {}
         if route.changes is None or key:
             options = {"method": route.method, "json": route.question}

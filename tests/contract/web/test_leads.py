@@ -10,7 +10,7 @@ from ppcfetch.days import archive_today
 from ppcfetch.events.activity import count_queued
 from ppcfetch.events.past import backfill_events
 from ppcfetch.notifications.deferred_events import store_deferred_events
-from ppcfetch.notifications.draft import prepare_notification
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import Subscriptions
 from ppcfetch.notifications.writing import write_html, write_text
 from tests.contract.ad_content.content_rig import Bell
@@ -38,9 +38,9 @@ def subjects_after_checks(site, rival, first, *later):
     for day in (first, *later):
         rival.checked(day)
         [subscription] = Subscriptions(site.engine, Bell(), window=8).of(ADA.id)
-        prepared, held = prepare_notification(site.engine, subscription, is_test=False)
+        prepared = prepare_notification(site.engine, subscription, is_test=False)
         with site.engine.begin() as connection:
-            store_deferred_events(connection, subscription.id, held)
+            store_deferred_events(connection, subscription.id, prepared.deferred_ids)
         site.run("UPDATE subscriptions SET told_position = last_position(), told_until = now()")
         subjects.append(prepared.notice.subject if prepared.notice else "")
     return subjects[1:]

@@ -7,18 +7,19 @@ import pytest
 from bs4 import BeautifulSoup
 from sqlalchemy import create_engine, text
 
-from ppcfetch.brand_alerts.alerts import Alerts
+from ppcfetch.brand_alerts.editing import AlertEditor
 from ppcfetch.brand_alerts.findings import Review
 from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.mentions import read_mentions
 from ppcfetch.brand_alerts.news import read_alert_events
+from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.inbox.waiting import read_pending_decisions
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.lists.rivalries import MAX_SOUGHT_CLIENTS
 from ppcfetch.news.queries.selection import EventFilter
-from ppcfetch.notifications.draft import prepare_notification
 from ppcfetch.notifications.due_facts import read_due_facts
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import read_subscription
 from tests.contract.pages_rig import ad, fetched
 from tests.contract.web.test_competitor_report import FORM, link_of
@@ -92,7 +93,7 @@ def test_it_makes_a_subscription_due_and_is_sent(site, ada):
         assert read_due_facts(connection, [key])[key].has_unreported
         subscription = read_subscription(connection, key)
 
-    [finding] = prepare_notification(site.engine, subscription, is_test=False)[0].notice.findings
+    [finding] = prepare_notification(site.engine, subscription, is_test=False).notice.findings
 
     assert (finding["rival"], finding["quote"]) == (RIVAL, SAID)
 
@@ -159,7 +160,11 @@ def test_only_an_editor_turns_it_off_and_on(site, ada):
 
 @pytest.mark.parametrize("review", [Review.PARTNER, Review.UNRELATED])
 def test_with_an_alert_it_is_told_once_and_marks_hold(site, ada, review):
-    alerts, client, oak = Alerts(site.engine), DomainName(CLIENT), DomainName(OAK["advertiser_id"])
+    alerts, client, oak = (
+        AlertEditor(site.engine),
+        DomainName(CLIENT),
+        DomainName(OAK["advertiser_id"]),
+    )
     for user in (ADA, BOB):
         alerts.save(user.id, client, "Fernhill", {})
     say(site, 1)
@@ -181,7 +186,7 @@ def test_a_later_alert_repeats_no_mention_but_reports_resellers_and_new_ads(site
     say(site, 6, payer=RESELLER)
     [mention], [[position]] = told(0), site.run("SELECT last_position()")
 
-    Alerts(site.engine).save(ADA.id, DomainName(CLIENT), "Fernhill", {})
+    AlertEditor(site.engine).save(ADA.id, DomainName(CLIENT), "Fernhill", {})
     sweep(site.engine)
 
     [reseller] = told(position)
@@ -203,7 +208,7 @@ def test_a_later_alert_repeats_no_mention_but_reports_resellers_and_new_ads(site
 
 
 def test_a_rival_is_up_for_review_only_if_it_pays_for_the_client(site, ada):
-    Alerts(site.engine).save(ADA.id, DomainName(CLIENT), "Fernhill", {})
+    AlertEditor(site.engine).save(ADA.id, DomainName(CLIENT), "Fernhill", {})
     say(site, 1)
     say(site, 6, payer=RESELLER)
     assert site.services.catalogue.read(read_pending_decisions, ADA.id).suspects == 1
@@ -253,6 +258,16 @@ def test_an_upgrade_finds_all_stored_mentions_and_announces_none(empty_database_
         found = connection.execute(text("SELECT count(*), count(position) FROM mentions")).one()
     engine.dispose()
     assert tuple(found) == (201, 0)
+
+
+def test_a_name_that_an_edit_has_brought_is_not_dated_from_the_ads_start(site, ada):
+    earlier = json.dumps([{"headline": "Socks", "until": ago(3).isoformat()}])
+    site.say(shown(0), domain=RIVAL, headline=SAID, earlier=earlier)
+    sweep(site.engine)
+
+    [mention] = site.services.catalogue.read(read_mentions, ADA.id, EventFilter())
+
+    assert mention.since == archive_day(ago(3))
 
 
 def test_a_report_has_only_the_ticked_words_and_opens_with_them(site, ada):

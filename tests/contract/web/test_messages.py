@@ -226,3 +226,33 @@ def test_a_brand_alerts_box_resumes_a_paused_subscription(site: Site) -> None:
     send(ada, f"/brands/{DOMAIN}/settings", words="Bluebird", mail="on")
 
     assert site.run("SELECT next_at IS NOT NULL FROM subscriptions") == [(True,)]
+
+
+def test_a_webhooks_address_is_changed_with_the_checks_of_a_new_one(site: Site) -> None:
+    ada, chat, other = site.signed_in(), f"{HOOK}#slack", "https://chat.example/other#slack"
+    for fields in ({"webhook": chat}, {"webhook": other}):
+        added(site, channel="webhook", **fields)
+    added(site, channel="mail")
+    (hook, old_secret), _other, (mail, _none) = site.run(
+        "SELECT id, secret FROM subscriptions ORDER BY id"
+    )
+
+    def change(address, number=hook, browser=ada):
+        return send(browser, f"{PAGE}/{number}/change", PAGE, webhook=address)
+
+    def stored():
+        return site.run("SELECT * FROM subscriptions WHERE id = :id", id=hook)[0]
+
+    assert "must look like" in change("chat.example").text
+    assert "already have this subscription" in change(other).text
+    assert "has no webhook URL" in change(HOOK, mail).text
+    assert change(HOOK, browser=site.signed_in(BOB)).status_code == 404
+    assert change("").status_code == 303
+    assert (stored().address, stored().secret) == (chat, old_secret)
+
+    send(ada, f"{PAGE}/{hook}/pause", PAGE)
+    to_program = change(HOOK)
+
+    assert (stored().address, stored().next_at) == (HOOK, None)
+    assert stored().secret in to_program.text, "nobody has seen the secret of a chat"
+    assert stored().secret != old_secret

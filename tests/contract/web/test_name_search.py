@@ -11,7 +11,7 @@ from fixtures.emulator.calls import QUESTIONS
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.archive.suggestions import SUGGESTION_LIMIT
-from ppcfetch.checks.lifecycle.postgres.budget import checks_left
+from ppcfetch.checks.billing.user_limits import checks_left
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.name_search.request import MAX_WAITING_SEARCHES, request_suggestions
 from ppcfetch.operations.retention import Pruner, RetentionPolicy

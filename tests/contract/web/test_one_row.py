@@ -1,4 +1,4 @@
-"""One volume change is one row for every reader, reach orders the rows, and the counts agree."""
+"""One volume change is one row for every reader, impact orders the rows, and the counts agree."""
 
 import re
 from datetime import timedelta
@@ -116,7 +116,7 @@ def test_a_cent_or_one_ad_among_220_leads_nothing_and_sends_nothing(
 def test_the_larger_share_counts_if_few_ads_replace_many(rival):
     play(rival, ("Sofas From £800", -300, -6, 10), ("Sofas From £600", -5, 0, 1), among=90)
 
-    assert [one.reach for one in reported(rival)] == [0.25 * 0.1]
+    assert [event.impact for event in reported(rival)] == [0.25 * 0.1]
 
 
 def test_a_rival_gets_its_three_biggest_rows_and_every_count_agrees(site, ada, rival):

@@ -5,8 +5,8 @@ from uuid import uuid4
 
 import pytest
 
+from ppcfetch.checks.billing.user_limits import pages_read
 from ppcfetch.checks.lifecycle.check import CheckReason
-from ppcfetch.checks.lifecycle.postgres.budget import pages_read
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.checks.lifecycle.request import CheckRequest
 from ppcfetch.domains.domain_name import DomainName

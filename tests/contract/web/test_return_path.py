@@ -101,3 +101,13 @@ def test_a_refused_form_leads_back_to_its_page_which_says_why_once(
         assert [note in page for page in pages] == [True, False]
     else:
         assert WHY in answer.text
+
+
+def test_a_link_that_excel_has_followed_without_cookies_opens_for_a_signed_in_user(site):
+    sign_in_page = site.visitor().get("/lists?page=2").location
+    ada = site.signed_in()
+
+    assert ada.get(sign_in_page).location == "/lists?page=2"
+    assert site.visitor().get(sign_in_page).status_code == 200
+    for page in ("/login", "/login?next=https://elsewhere.example/", "/login?next=//a.example"):
+        assert ada.get(page).status_code == 200

@@ -137,6 +137,14 @@ def test_a_password_alone_opens_nothing(site):
     assert length < timedelta(hours=1)
 
 
+def test_a_session_that_gave_only_the_password_gets_the_sign_in_form(site):
+    give_factor(site)
+
+    page = after_password(site).get("/account", follow_redirects=True)
+
+    assert (page.status_code, page.request.path) == (200, "/login")
+
+
 def test_a_code_signs_in_once_and_leads_to_the_page_that_was_asked_for(site):
     give_factor(site)
     browser, code = site.visitor(), app_code()

@@ -339,3 +339,75 @@ def test_the_label_of_a_csv_address_says_that_it_serves_any_period(team):
     page = BeautifulSoup(team.signed_in(ADA).get("/lists/5").text, "lxml")
 
     assert "of any period" in page.select_one("#address label").text
+
+
+def test_a_colleague_learns_nothing_of_the_owners_private_lists_by_renaming(team):
+    team.services.lists.create(ADA.id, "Pitch for Tern")
+
+    refusals = [post(team, user, "/lists/5/change", name="Pitch for Tern") for user in (BOB, ADA)]
+
+    assert "This list cannot have that name. Choose another." in refusals[0].text
+    assert ["already have a list" in page.text for page in refusals] == [False, True]
+
+
+ENDS_OF_SHARING = {
+    "list closed": lambda site: post(site, ADA, "/lists/5/team", team="no"),
+    "domain removed": lambda site: post(site, ADA, "/lists/5/remove", domains=DOMAIN.name),
+    "list deleted": lambda site: post(site, ADA, "/lists/5/delete"),
+    "owner left": lambda site: change(site, ADA, AuditAction.REMOVE_COLLEAGUE),
+}
+
+
+@pytest.mark.parametrize("end", ENDS_OF_SHARING)
+def test_an_owner_keeps_the_teams_verdicts_on_the_domains_of_her_lists(team, end):
+    if end != "list closed":
+        team.services.lists.create(ADA.id, "Private", [DOMAIN])
+    say(team, ADA, "other")
+    say(team, BOB, "own")
+    say(team, BOB, "partner", ELSEWHERE)
+
+    ENDS_OF_SHARING[end](team)
+    say(team, BOB, "unknown")
+
+    assert verdict_for(team, ADA) is Verdict.OWN
+    assert verdict_for(team, ADA, ELSEWHERE) is None
+    assert verdict_for(team, None) is None
+
+
+def test_closing_a_list_changes_no_public_verdict_and_says_so_first(team):
+    change(team, ADA, AuditAction.MAKE_OPERATOR)
+    say(team, ADA, "other")
+    say(team, BOB, "own")
+
+    question = send(team.signed_in(ADA), "/lists/5/team", "/account", team="no")
+    assert "1 verdict of the team gives way" in question.text
+    assert verdict_for(team, ADA) is Verdict.OWN
+    post(team, ADA, "/lists/5/team", team="no")
+
+    assert [verdict_for(team, user) for user in (ADA, None)] == [Verdict.OTHER] * 2
+
+
+def test_disabling_a_colleague_says_which_links_and_channels_stop(team):
+    subscription = {"list": "5", "channel": "webhook", "webhook": "https://hooks.example/1"}
+    post(team, BOB, "/lists/5/report/links", **PERIOD)
+    post(team, BOB, "/messages", **subscription)
+    post(team, ADA, "/lists/5/change", shared="yes")
+    operator, person = team.signed_in(OPERATOR), f"/ops/people/{BOB.id}"
+    stopped = f"A chat or webhook that {BOB.email} subscribed gets no news of this list"
+
+    def pages(user=ADA):
+        return [team.signed_in(user).get(path).text for path in ("/lists/5", "/lists/5/edit")]
+
+    assert not any(stopped in page or "It does not work" in page for page in pages())
+    before = operator.get(person).text
+    after = operator.get(send(operator, person, change="disable user").location).text
+
+    for page in (before, after):
+        assert "1 secret link to a report does not work while the account is disabled." in page
+        assert "1 chat or webhook gets no news while the account is disabled." in page
+    assert all(stopped in page for page in pages())
+    assert "It does not work" in addresses_for(team, ADA)[0].text
+    change(team, OPERATOR, AuditAction.REMOVE_OPERATOR)
+    assert not any(BOB.email in page for page in pages(OPERATOR))
+    post(team, ADA, "/messages", **subscription)
+    assert not any(stopped in page for page in pages())

@@ -247,8 +247,8 @@ def test_the_database_chooses_and_counts_as_the_rows_do(site):
     site.run("UPDATE list_domains SET is_rival = domain LIKE '%3.example'")
     site.run(
         "INSERT INTO domain_activity"
-        " (domain, fetch_id, checked_on, tracked_from, running_ads, series)"
-        " SELECT domain, fetch_id, now(), now(), active / 2, '{}' FROM domain_summaries"
+        " (domain, fetch_id, checked_on, tracked_from, running_ads, series, rules, is_minimum)"
+        " SELECT domain, fetch_id, now(), now(), active / 2, '{}', 2, false FROM domain_summaries"
         " WHERE domain NOT LIKE '%4.example'"
     )
     read = site.services.catalogue.read

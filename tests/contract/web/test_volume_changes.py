@@ -11,7 +11,7 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day as format_day
-from ppcfetch.notifications.draft import prepare_notification
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.notifications.writing import write_html, write_json, write_text
 from ppcfetch.verdicts import Verdict
@@ -47,7 +47,7 @@ def ada(site):
 
 def next_notice(site):
     [subscription] = Subscriptions(site.engine, Bell(), window=8).of(ADA.id)
-    return prepare_notification(site.engine, subscription, is_test=False)[0].notice
+    return prepare_notification(site.engine, subscription, is_test=False).notice
 
 
 def read_everywhere(site, ada):

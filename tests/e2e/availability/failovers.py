@@ -1,8 +1,8 @@
-"""`make ha`: the table of docs/availability.md, with the default processes and lease.
+"""`make ha`: time failovers under load, with the default processes and lease.
 
 It judges seconds, so it is no part of `make test` or `make proof`.
 
-A row passes if no ad is lost or doubled, pages are readable within 5 seconds of the promotion (15
+A fault passes if no ad is lost or doubled, pages are readable within 5 seconds of the promotion (15
 after a freeze), and old and new checks move within 5 seconds (one lease after a freeze).
 """
 
@@ -10,6 +10,7 @@ import pytest
 
 from ppcfetch.infrastructure.local_servers.installed import postgres_servers
 from tests.e2e.availability.drill import Drill
+from tests.e2e.loopback import ask
 from tests.support.servers import postgres_setups as setups
 from tests.support.servers.daemons import find
 from tests.support.servers.sentinels import Sentinels, port_behind
@@ -84,6 +85,15 @@ def test_lagging_standby(prepare, start, judge, redis_url):
     setups.start_postgres(primary, standby)
     drill = start(setups.address(primary.port, standby.port), redis_url)
     deployment = drill.deployment
+    member = deployment.visitor("ben@mail.example")
+    key = {"Authorization": f"Bearer {member.create_key()}"}
+    written = setups.as_superuser(primary.port, "SELECT pg_current_wal_lsn()")
+    wait_until(
+        lambda: setups.as_superuser(
+            standby.port, f"SELECT pg_last_wal_replay_lsn() >= '{written}'"
+        ),
+        describe="the standby has the key",
+    )
     setups.stop_replication(primary)
     deployment.ask("ads-7.example")
     deployment.wait_for_pages(drill.domain, deployment.pages(drill.domain) + PAGES_BEHIND)
@@ -92,13 +102,23 @@ def test_lagging_standby(prepare, start, judge, redis_url):
         primary.kill()
         setups.as_superuser(standby.port, "SELECT pg_promote()")
 
+    def go_live():  # as docs/availability.md prescribes
+        assert deployment.run("db", "go-live")[0] == 0
+
     figures = drill.run(
-        fail_over, lambda: setups.is_primary(standby.port), new_primary=setups.address(standby.port)
+        fail_over,
+        lambda: setups.is_primary(standby.port),
+        then=go_live,
+        new_primary=setups.address(standby.port),
     )
 
     judge(figures)
     # What an asynchronous standby costs: it never heard of this answered request.
     assert deployment.query("SELECT id FROM fetches WHERE domain = 'ads-7.example'") == []
+    assert deployment.one("SELECT next_position()") > 10**14
+    assert deployment.query("SELECT value FROM facts WHERE name = 'restore notice'") == []
+    assert "ben@mail.example" in member.get("/account").get_text()
+    assert ask(f"{deployment.site}/api/v1/lists", headers=key).status_code == 200
 
 
 @pytest.mark.parametrize("fault", ["kill", "restart", "freeze"])

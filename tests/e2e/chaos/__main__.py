@@ -1,6 +1,8 @@
 """`python -m tests.e2e.chaos --schedules 100 --json FILE`: play schedules and write the figures.
 
-A schedule that fails keeps its folder with all logs, and its seed is printed.
+A schedule that fails keeps its folder with all logs, and its seed is printed. `--first 17
+--schedules 1` repeats the faults of seed 17. The timing of the processes varies, so a rare failure
+may take several attempts to reproduce.
 """
 
 import argparse

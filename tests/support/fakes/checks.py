@@ -54,7 +54,7 @@ class FakeFetches(FakeJobs):
         with self.call(writes=False):
             check = self.checks.get(fetch_id)
             if check is None:
-                raise NotFound(f"there is no fetch {fetch_id}")
+                raise NotFound(f"there is no check {fetch_id}")
             row = self.job_of(check)
             started = check.started_at or (row.taken_at if row else None)
             return replace(check, started_at=started)
@@ -80,7 +80,7 @@ class FakeFetches(FakeJobs):
             check = self.check_of(row.job)
             newer = [f.id for f in self.checks.values() if _supersedes(f, check)]
             if newer:
-                raise NotAllowedNow(f"superseded by fetch {max(newer)}")
+                raise NotAllowedNow(f"superseded by check {max(newer)}")
             checkpoint = {} if from_start else row.job.checkpoint
             row.change(state=JobState.QUEUED, starts=0, attempts=0, checkpoint=checkpoint)
             row.due_at, row.finished_at, row.discarded = self.moment(), None, False

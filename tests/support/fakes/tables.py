@@ -14,8 +14,9 @@ from threading import RLock
 
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.checks.lifecycle.check import CHECK_JOB, Check, CheckKind, CheckState, CheckTask
+from ppcfetch.checks.lifecycle.coverage import assess
 from ppcfetch.checks.lifecycle.ending import EndedCheck, decide_ending
-from ppcfetch.checks.lifecycle.reading import EarlierChecks, assess
+from ppcfetch.checks.lifecycle.remainder import EarlierChecks
 from ppcfetch.checks.paging.checkpoint import Checkpoint
 from ppcfetch.checks.paging.page_changes import AdRow
 from ppcfetch.errors import DatabaseUnavailable
@@ -195,7 +196,7 @@ class Tables:
             kind=fetch.kind,
             pages=fetch.pages,
             found=fetch.found,
-            knowledge=assess(
+            coverage=assess(
                 reading, now=moment, found=fetch.found, total=fetch.total, earlier=EarlierChecks()
             ),
             job_state=row.job.state if row else None,
@@ -213,8 +214,8 @@ class Tables:
             error=ending.error,
             unseen=unseen,
             needs_consent=check.at_ceiling,
-            broke_off=check.knowledge.broke_off,
-            has_recent_gap=check.knowledge.has_recent_gap,
+            broke_off=check.coverage.broke_off,
+            has_recent_gap=check.coverage.has_recent_gap,
         )
         if complete and fetch.id >= (domain.complete_fetch_id or 0):
             domain.mark = self.start_marks.get(fetch.id) if fetch.in_order else None

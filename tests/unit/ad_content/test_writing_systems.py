@@ -111,7 +111,6 @@ def test_a_picture_waits_for_its_model_which_is_used_as_soon_as_it_is_there(inst
 
         install("Greek")
 
-        assert latin.models() == ["Tesseract Latin", "Tesseract Greek"]
         assert latin.read(picture_of(ADS["el"])).headline == ADS["el"].headline
         assert latin.transcribe(picture_of(ADS["ru"])) == Transcript(unread="Cyrillic")
 

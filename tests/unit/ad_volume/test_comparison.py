@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
-from ppcfetch.ad_volume.activity import Activity
-from ppcfetch.ad_volume.comparison import baseline_period, compare, rounded
+from ppcfetch.ad_volume.activity import Activity, rounded
+from ppcfetch.ad_volume.comparison import baseline_period, compare
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.reports.facts import Facts
 from ppcfetch.reports.period import ReportPeriod

@@ -12,6 +12,7 @@ from click.testing import CliRunner
 from ppcfetch.cli import entry
 from ppcfetch.cli.files import new_file
 from ppcfetch.cli.setup.settings_file import SettingsFile
+from ppcfetch.cli.volumes import is_in_volume
 from ppcfetch.errors import PpcFetchError
 from workers.health import AliveFile
 
@@ -71,6 +72,32 @@ def test_a_dash_is_refused_where_it_would_become_a_name(command):
     result = CliRunner().invoke(entry, [*command.split(), "-"])
 
     assert (result.exit_code, "standard output" in result.stderr) == (2, True)
+
+
+MOUNTS = r"""overlay / overlay rw,relatime 0 0
+tmpfs /dev tmpfs rw,nosuid 0 0
+shm /dev/shm tmpfs rw,nosuid 0 0
+/dev/sda1 /etc/hosts ext4 rw,relatime 0 0
+/dev/sda1 /my\040backups ext4 rw,relatime 0 0
+tmpfs /my\040backups/scratch tmpfs rw 0 0
+"""
+
+
+def test_only_a_mounted_disk_outlasts_the_container():
+    lasting = ["/my backups", "/my backups/weekly"]
+    others = ["/", "/data", "/etc", "/dev/shm", "/my backups2", "/my backups/scratch"]  # noqa: S108
+
+    assert [path for path in lasting + others if is_in_volume(Path(path), MOUNTS)] == lasting
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="the image runs on Linux")
+@pytest.mark.parametrize(
+    "command", ["archive verify --save /dev/shm/saved", "setup --file /dev/shm/settings"]
+)
+def test_the_image_refuses_a_vanishing_file_before_it_does_any_work(command):
+    result = CliRunner(env={"PPCFETCH_IN_IMAGE": "1"}).invoke(entry, command.split())
+
+    assert "deleted with the container" in str(result.exception)
 
 
 def test_saving_settings_leaves_a_file_with_a_similar_name(tmp_path):

@@ -6,8 +6,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from ppcfetch.list_import import DomainList, TooManyCells, UnknownColumn
+from ppcfetch.list_import import DomainList, UnknownColumn
 from ppcfetch.list_import.list_text import MAX_FILE_BYTES, NotText
+from ppcfetch.list_import.reader import TooManyCells
 
 
 def understood(content: bytes | str, column: str | None = None) -> list[str]:

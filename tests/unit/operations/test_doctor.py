@@ -9,16 +9,9 @@ import pytest
 
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable, StreamUnavailable
 from ppcfetch.operations.doctor import diagnose_queue
-from ppcfetch.operations.servers import (
-    LOADING,
-    DatabaseFacts,
-    Diagnosis,
-    RedisFacts,
-    Severity,
-    diagnose_database,
-    diagnose_redis,
-    examine_servers,
-)
+from ppcfetch.operations.servers import Diagnosis, Severity, examine_servers
+from ppcfetch.operations.servers.postgres import DatabaseFacts, diagnose_database
+from ppcfetch.operations.servers.redis import LOADING, RedisFacts, diagnose_redis
 from ppcfetch.operations.status import PoolState
 from ppcfetch.operations.stream_inspector import PoolCounts
 from ppcfetch.operations.sweeper import MAINTENANCE_TASK_LABELS, SweeperTurn

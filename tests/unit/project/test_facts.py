@@ -13,26 +13,27 @@ WRITE = re.compile(
     r"|(?:UPDATE|DELETE FROM)\s+facts\b.*?\bname\s+\S+\s+(?P<changed>\(.*?\)|'[^']*'|\S+)",
     re.DOTALL,
 )
-PASSED_AS_PARAMETERS = {
-    "ppcfetch/ad_content/transcribe.py": r'"name": (\w+)',
-    "ppcfetch/infrastructure/database/restored.py": r'"name": ([A-Z_]+)',
-    "ppcfetch/operations/shared_settings.py": r'"name": f"{(\w+)}',
-}
-"""Finds the constants that hold the names, in the files whose statements do not spell them out."""
+CALL = re.compile(
+    r"\b(?:(?:write_fact\w*|delete_fact)\(\s*connection,|upsert_fact_sql\()\s*"
+    r"(?:\"(?P<literal>[^\"]*)\"|(?P<constant>\w+))"
+)
+HOME = ROOT / "ppcfetch/infrastructure/database/facts.py"
 
 
 def names_in(source):
-    """Return the names that statements write; None stands for a parameter."""
+    """Return the names that statements and calls spell out; None stands for a parameter."""
     written = (inserted or changed for inserted, changed in WRITE.findall(source))
-    return {name for sql in written for name in re.findall(r"'([^']*)'", sql) or [None]}
+    names = {name for sql in written for name in re.findall(r"'([^']*)'", sql) or [None]}
+    return names | {literal.strip("'") for literal, _constant in CALL.findall(source) if literal}
 
 
-def passed_names(file):
-    path = file.relative_to(ROOT).as_posix()
-    assert path in PASSED_AS_PARAMETERS, "write the name of the fact into its statement"
-    module = import_module(path.removesuffix(".py").replace("/", "."))
-    constants = re.findall(PASSED_AS_PARAMETERS[path], file.read_text("utf-8"))
-    return {getattr(module, constant) for constant in constants}
+def names_written_by(file):
+    source = file.read_text("utf-8")
+    names = names_in(source)
+    assert None not in names, f"{file} should use the functions of {HOME}"
+    module = ".".join(file.relative_to(ROOT).with_suffix("").parts)
+    constants = [constant for _literal, constant in CALL.findall(source) if constant]
+    return names | {getattr(import_module(module), constant) for constant in constants}
 
 
 def test_exactly_the_names_that_are_written_are_listed_with_their_writers():
@@ -44,9 +45,7 @@ def test_exactly_the_names_that_are_written_are_listed_with_their_writers():
     written = set()
     for folder in ("ppcfetch", "web", "workers", "migrations", "deploy"):
         for file in (*ROOT.glob(f"{folder}/**/*.py"), *ROOT.glob(f"{folder}/**/*.sql")):
-            names = names_in(file.read_text("utf-8"))
-            if None in names:
-                names = names - {None} | passed_names(file)
+            names = set() if file == HOME else names_written_by(file)
             written |= {(name.removesuffix("%s").strip(), file.resolve()) for name in names}
 
     assert written == listed, "Update migrations/facts.md."
@@ -60,6 +59,9 @@ def test_exactly_the_names_that_are_written_are_listed_with_their_writers():
         ("INSERT INTO facts (name, value) VALUES (%(name)s, 'a value')", {None}),
         ("UPDATE facts SET value = 'a value' WHERE name = 'new'", {"new"}),
         ("DELETE FROM facts WHERE name IN ('new', 'old')", {"new", "old"}),
+        ('write_fact_if_missing(connection, "new", "a value")', {"new"}),
+        ('delete_fact(connection, "old")', {"old"}),
+        ("""upsert_fact_sql("'new'", "now()")""", {"new"}),
     ],
 )
 def test_a_new_name_is_noticed_in_each_form_of_statement(statement, names):

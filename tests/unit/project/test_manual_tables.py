@@ -8,12 +8,14 @@ import pytest
 
 from ppcfetch.catalogue import export
 from ppcfetch.news_kinds import CopyChangeKind
+from ppcfetch.reports.list_records import RECORD_COLUMNS
 from tests.support.source import ROOT
 from tests.unit.project.test_readme import text_of
 from web.api import OPERATIONS
 from web.http import rate_limits
 from web.inbox import watch_list
-from web.lists import download, offers
+from web.lists import offers
+from web.rendering.activity_chart import ChartDay
 
 COUNTED_PER = {"key": rate_limits.key_or_network, "user": rate_limits.user_or_network}
 
@@ -81,7 +83,8 @@ def test_the_manual_says_of_exactly_our_tables_how_long_they_keep_rows():
 
 EXPORTED = {
     "Download ads": [column.name for column in export.COLUMNS],
-    "Download a list": download.COLUMNS,
+    "Download a list": RECORD_COLUMNS,
+    "Download a chart": ChartDay._fields,
     "Download your watched domains": watch_list.COLUMNS,
     "Download offers": offers._COLUMNS,  # noqa: SLF001 - no other module needs them
     "Kinds of move": list(CopyChangeKind),

@@ -11,6 +11,7 @@ OWNERS = {
         "ppcfetch/followed.py",
         "ppcfetch/lists",
         "ppcfetch/watches",
+        "ppcfetch/watches/budget",
     },
     "verdicts": {"ppcfetch/verdicts"},
 }

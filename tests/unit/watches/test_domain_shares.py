@@ -49,17 +49,27 @@ def test_a_check_that_no_longer_fits_waits_for_the_renewal_and_does_not_fall_bac
     assert (shares.too_large(), shares.stretch_by_domain()) == (set(), {"small": 1, "dear": 17})
 
 
-def test_a_first_check_fits_up_to_the_weekly_checks_of_clients_and_a_day_s_allowance():
-    demands = {"client": Demand(1, 2, is_own=True), "rival": Demand(1)}
+@pytest.mark.parametrize(
+    ("searches", "per_day", "expected"),
+    [
+        ([96], None, [Start.NOW]),  # 4 of the 100 that are left go to the client's weekly checks
+        ([97], None, [Start.AFTER_RENEWAL]),
+        ([191], None, [Start.AFTER_RENEWAL]),  # and 9 of a new period's 200
+        ([192], None, [Start.ABOVE_SHARE]),
+        ([50], 50, [Start.NOW]),
+        ([51], 50, [Start.ABOVE_ALLOWANCE]),
+        ([56, 40], None, [Start.NOW, Start.NOW]),
+        ([57, 40], None, [Start.AFTER_RENEWAL, Start.NOW]),  # the cheapest goes first
+    ],
+)
+def test_when_the_first_checks_of_rivals_can_start(searches, per_day, expected):
+    demands = {"client": Demand(1, 2, is_own=True)}
     shares = DomainShares(demands, 100, days=14, ordinary=20, period_searches=200)
+    costs = {f"rival of {cost}": RemainingSearches(cost, cost, 5) for cost in searches}
 
-    def start(searches, per_day=None):
-        rests = {"rival": RemainingSearches(searches, searches, 5)}
-        return forecast_first_checks(shares, rests, per_day)[0]["rival"]
+    starts, _shares = forecast_first_checks(shares, costs, per_day)
 
-    assert (start(96), start(97)) == (Start.NOW, Start.AFTER_RENEWAL)
-    assert (start(191), start(192)) == (Start.AFTER_RENEWAL, Start.ABOVE_SHARE)
-    assert (start(50, 50), start(51, 50)) == (Start.NOW, Start.ABOVE_ALLOWANCE)
+    assert [starts[name] for name in costs] == expected
 
 
 @pytest.mark.parametrize(

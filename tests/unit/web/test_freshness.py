@@ -203,7 +203,7 @@ def test_an_active_check_can_be_requested_as_well_or_stopped(
 
 def queued(ahead: int, workers: int, *, for_seconds: float = 0) -> WaitStatus:
     since = NOW - timedelta(seconds=for_seconds)
-    return WaitStatus(since=since, ahead=ahead, workers=workers, typical=MOMENT)
+    return WaitStatus(due_since=since, ahead=ahead, workers=workers, typical_duration=MOMENT)
 
 
 PAUSE = Pause(Pool.INTERACTIVE, NOW - HOUR, "root@host", "maintenance until 7")
@@ -231,7 +231,7 @@ PAUSE = Pause(Pool.INTERACTIVE, NOW - HOUR, "root@host", "maintenance until 7")
         ),
         (queued(0, 0), "Next in the queue. No worker is available, so this check has to wait."),
         (
-            WaitStatus(pause=PAUSE, since=NOW, ahead=0, workers=1),
+            WaitStatus(pause=PAUSE, due_since=NOW, ahead=0, workers=1),
             ("Checks are paused. Reason: maintenance until 7. This check continues afterwards."),
         ),
         (
@@ -304,6 +304,14 @@ def test_a_refresh_is_not_estimated_by_the_total() -> None:
     assert shown.progress is None
 
 
+def test_ads_that_fill_a_gap_are_not_called_new() -> None:
+    check = a_fetch(ACTIVE, pages=9, found=900, new=600)
+
+    shown = bar(check, done(HOUR), extent=Extent(PartialReason.SHORT_LIST))
+
+    assert shown.spoken.startswith("Checking again. 900 ads so far, ")
+
+
 def test_the_bar_stays_live_while_previews_are_read() -> None:
     shown = bar(done(2 * DAY), previews=PreviewProgress(40, Pool.BULK))
 
@@ -316,7 +324,7 @@ def test_a_large_domain_waits_until_somebody_wants_the_rest() -> None:
     check = a_fetch(
         ACTIVE, pages=200, found=20_000, started_at=NOW - DAY, total=TotalRange(900_000, 10**6)
     )
-    waiting = WaitStatus(for_agreement=True, stored_at=NOW - DAY + timedelta(minutes=4))
+    waiting = WaitStatus(for_agreement=True, last_page_at=NOW - DAY + timedelta(minutes=4))
 
     visitor, ada = (bar(check, user=user, ads=20_000, waiting=waiting) for user in (None, ADA))
 

@@ -3,14 +3,13 @@
 from collections.abc import Mapping
 from functools import partial
 
-from ppcfetch.archive.ad import ArchivePage, Query
+from ppcfetch.archive.ad import PAGE_SIZE, ArchivePage, Query
 from ppcfetch.archive.details import Platform
 from ppcfetch.archive.sources.client import Get, Parameters, ProviderClient
 from ppcfetch.archive.sources.searchapi import responses
 from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.archive.sources.values import require_cursor
 from ppcfetch.archive.suggestions import Suggestions
-from ppcfetch.archive.wire.page import PAGE_SIZE
 
 _SEARCH_PATH = "/api/v1/search"
 _ENGINE = "google_ads_transparency_center"

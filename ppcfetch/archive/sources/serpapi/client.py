@@ -6,14 +6,13 @@ SerpApi accepts the API key only in the URL, so request URLs must never be shown
 from collections.abc import Mapping
 from functools import partial
 
-from ppcfetch.archive.ad import Advertiser, ArchivePage, Query
+from ppcfetch.archive.ad import PAGE_SIZE, Advertiser, ArchivePage, Query
 from ppcfetch.archive.details import AdDetails
 from ppcfetch.archive.regions import REGIONS
 from ppcfetch.archive.sources.client import Get, Parameters, ProviderClient
 from ppcfetch.archive.sources.serpapi import responses
 from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.archive.sources.values import require_cursor
-from ppcfetch.archive.wire.page import PAGE_SIZE
 from ppcfetch.errors import DetailsFailed
 from ppcfetch.formatting import _
 

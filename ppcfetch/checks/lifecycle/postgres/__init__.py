@@ -1,1 +1,1 @@
-"""PostgreSQL storage for checks, their requesters and their costs. Start at `checks`."""
+"""PostgreSQL storage for checks and their requesters. Start at `checks`."""

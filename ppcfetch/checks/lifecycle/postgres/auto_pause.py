@@ -1,7 +1,8 @@
 """Automatic pauses for workers that must not run jobs against this database.
 
 A worker pauses if its source of ads or its country does not match the database's `DataOrigin`, if
-its release is too old for the schema, or during a drill (a rehearsal on a restored backup).
+its release is too old for the schema, while the site is closed after a restore, or during a drill
+(a rehearsal on a restored backup).
 
 The worker keeps running, so that the site and alarms can show the reason. Each worker tests only
 its own source, so one misconfigured worker cannot halt the others. An automatic pause is not stored
@@ -19,6 +20,7 @@ from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.archive.sources.source import Source
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
+from ppcfetch.infrastructure.database.restored import CLOSED_PROBLEM
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
 from ppcfetch.queue.postgres.pauses import PostgresPauses, read_pause
@@ -31,7 +33,7 @@ _STALE_PROBLEM_AGE = timedelta(seconds=30)
 
 
 def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
-    """Return why a pool starts nothing: a drill, the wrong kind of source, or a pause."""
+    """Return why a pool starts nothing: a restore, the wrong kind of source, or a pause."""
     return _pause_for_origin(read_origin(connection), pool) or read_pause(connection, pool)
 
 
@@ -39,11 +41,11 @@ class ReleasePauses(PostgresPauses):
     """The stored and automatic pauses for a worker that has no source of ads."""
 
     def pause_of(self, pool: Pool) -> Pause | None:
-        """Return the pause for an outdated release or a drill, or else the stored pause."""
+        """Return the pause for an outdated release or a restore, or else the stored pause."""
         with translate_db_errors(), self._engine.begin() as connection:
             return (
                 _pause_if_outdated(connection, pool)
-                or _pause_if_drill(read_origin(connection), pool)
+                or _pause_if_restored(read_origin(connection), pool)
                 or read_pause(connection, pool)
             )
 
@@ -54,7 +56,7 @@ class GuardedPauses(PostgresPauses):
     def __init__(
         self, engine: Engine, source: Source, on_release: Callable[[], None] = lambda: None
     ) -> None:
-        """`on_release` is called when a drill or a mismatch ends, before the jobs resume."""
+        """`on_release` is called when a drill, closure or mismatch ends, before the jobs resume."""
         super().__init__(engine)
         self._source = source
         self._on_release = on_release
@@ -69,8 +71,8 @@ class GuardedPauses(PostgresPauses):
             origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
             pause = read_pause(connection, pool)
         if origin is not None:
-            may_work = origin.accepts(self._source) and not origin.drill
-            if may_work and self._blocking_origin.problem:
+            may_work = origin.accepts(self._source) and not origin.drill and not origin.closed_since
+            if may_work and _pause_for_origin(self._blocking_origin, pool):
                 self._on_release()
             self._blocking_origin = DataOrigin() if may_work else origin
             self._recheck_at = monotonic() + _RECHECK_SECONDS
@@ -90,17 +92,17 @@ def _pause_if_outdated(connection: Connection, pool: Pool) -> Pause | None:
     return Pause(pool, database_time(connection), AUTO_PAUSED_BY, reason) if reason else None
 
 
-def _pause_if_drill(origin: DataOrigin, pool: Pool) -> Pause | None:
-    return (
-        Pause(pool, origin.drill.restored_at, AUTO_PAUSED_BY, origin.problem)
-        if origin.drill
-        else None
-    )
+def _pause_if_restored(origin: DataOrigin, pool: Pool) -> Pause | None:
+    if origin.drill:
+        return Pause(pool, origin.drill.restored_at, AUTO_PAUSED_BY, origin.problem)
+    if origin.closed_since:
+        return Pause(pool, origin.closed_since, AUTO_PAUSED_BY, CLOSED_PROBLEM)
+    return None
 
 
 def _pause_for_origin(origin: DataOrigin, pool: Pool) -> Pause | None:
-    if drill := _pause_if_drill(origin, pool):
-        return drill
+    if pause := _pause_if_restored(origin, pool):
+        return pause
     if origin.source is None or not origin.problem:
         return None
     return Pause(pool, origin.source.at, AUTO_PAUSED_BY, origin.problem)

@@ -10,23 +10,26 @@ from datetime import timedelta
 
 from sqlalchemy import Connection, Engine, text
 
-from ppcfetch.checks.lifecycle.check import IN_THE_FUTURE, Check, CheckDepth, CheckReason
-from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed, checks_left, require_allowance
-from ppcfetch.checks.lifecycle.postgres.checks import POOLS, check_job
-from ppcfetch.checks.lifecycle.postgres.continuing import (
+from ppcfetch.checks.billing.domain_size import read_sizes
+from ppcfetch.checks.billing.handover import record_allowance
+from ppcfetch.checks.billing.price import price_check
+from ppcfetch.checks.billing.schedule_price import price_short_check
+from ppcfetch.checks.billing.steps import Extension
+from ppcfetch.checks.billing.user_limits import BudgetUsed, checks_left, require_allowance
+from ppcfetch.checks.lifecycle.check import (
+    IN_THE_FUTURE,
     RECENTLY_STOPPED_SQL,
-    Continuation,
-    continue_for_watcher,
-    stop_if_waiting,
+    Check,
+    CheckDepth,
+    CheckReason,
 )
-from ppcfetch.checks.lifecycle.postgres.handover import record_allowance
+from ppcfetch.checks.lifecycle.postgres.checks import POOLS, check_job
+from ppcfetch.checks.lifecycle.postgres.continuing import continue_for_watcher, stop_if_waiting
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
 from ppcfetch.checks.lifecycle.postgres.shared_checks import (
     add_background_requester,
     read_shared_checks,
 )
-from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
-from ppcfetch.checks.lifecycle.price import price_check, price_short_check
 from ppcfetch.checks.lifecycle.shared_check import background_requester
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, number
@@ -230,12 +233,15 @@ class BulkChecks:
         was continued, and otherwise 1.
         """
         ceiling = options.ceilings[check.domain]
-        continuation = Continuation(
-            POOLS[options.reason], options.requester, searches=ceiling, pages=ceiling
-        )
+        extension = Extension(searches=ceiling, pages=ceiling)
         with translate_db_errors(), self._engine.begin() as connection:
             resumed = continue_for_watcher(
-                connection, check, continuation, user_id, is_paced=options.is_paced
+                connection,
+                check,
+                extension,
+                user_id,
+                requester=options.requester,
+                is_paced=options.is_paced,
             )
         jobs = admit_committed(self._engine, self._admission_window)
         return BulkResult(fresh=0, active=0 if resumed else 1, jobs=jobs)
@@ -302,7 +308,7 @@ def _create_checks(connection: Connection, domains: Sequence[str], options: Bulk
         name, price = DomainName(row.domain), prices[row.domain]
         # The schedule's ceiling takes precedence, then an accepted cost, then the default.
         accepted = price.ceiling if options.is_accepted else None
-        ceiling = price.allowed(accepted, is_unattended=options.is_unattended)
+        ceiling = price.ceiling_for(accepted, is_unattended=options.is_unattended)
         ceiling = options.ceilings.get(name, ceiling)
         job = check_job(
             row,
@@ -313,7 +319,7 @@ def _create_checks(connection: Connection, domains: Sequence[str], options: Bulk
             is_newest_page=name in options.newest_page_only,
         )
         jobs.append(job)
-        if price.needs_agreement and ceiling > price.ordinary:
+        if price.needs_agreement and ceiling > price.default_ceiling:
             costly_job_ids.append(row.job_id)
     enqueue_jobs(connection, jobs)
     if costly_job_ids and options.payer:

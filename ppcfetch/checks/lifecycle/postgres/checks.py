@@ -11,7 +11,14 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row, text
 
 from ppcfetch.archive.ad import TotalRange
-from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.checks.billing.price import read_price
+from ppcfetch.checks.billing.steps import (
+    bill_continuation,
+    bill_joining,
+    bill_start,
+    grant_extension,
+)
+from ppcfetch.checks.billing.user_limits import limit_reached
 from ppcfetch.checks.lifecycle.check import (
     CHECK_JOB,
     Check,
@@ -21,27 +28,18 @@ from ppcfetch.checks.lifecycle.check import (
     CheckTask,
     Freshness,
 )
-from ppcfetch.checks.lifecycle.postgres.agreement import (
-    agree_to_pay,
-    continue_for_user,
-    join_billed,
-)
-from ppcfetch.checks.lifecycle.postgres.budget import limit_reached
-from ppcfetch.checks.lifecycle.postgres.continuing import is_recently_stopped
+from ppcfetch.checks.lifecycle.postgres.continuing import continue_check, is_recently_stopped
 from ppcfetch.checks.lifecycle.postgres.ends import cancel_check
-from ppcfetch.checks.lifecycle.postgres.handover import charge_remaining_pages, record_allowance
 from ppcfetch.checks.lifecycle.postgres.promotion import (
     promote_on_request,
     promote_on_visit,
     require_room_to_promote,
 )
 from ppcfetch.checks.lifecycle.postgres.requesters import (
-    add_agreement,
     add_requester,
+    is_requester,
     lock_for_joining,
 )
-from ppcfetch.checks.lifecycle.postgres.spending import read_sizes
-from ppcfetch.checks.lifecycle.price import price_check
 from ppcfetch.checks.lifecycle.request import AlreadyFresh, CheckRequest, RequestedCheck
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotFound
@@ -55,7 +53,7 @@ from ppcfetch.queue.postgres.kinds import enqueue_jobs
 CHECK_COLUMNS = """
 id, job_id, domain, state, reason, asked_by, asked_at, finished_at, total_lower, total_upper, pages,
 found, new, changed, unseen, warnings, error, kind, until, in_order, shrunk, lost,
-needs_consent, broke_off, as_of, has_recent_gap,
+needs_consent, broke_off, as_of, has_recent_gap, is_doubted,
 coalesce(started_at, (SELECT taken_at FROM jobs WHERE jobs.id = fetches.job_id)) AS started_at
 """
 """The columns that `check_from_row` needs. The statement must not give `fetches` an alias.
@@ -92,6 +90,7 @@ def check_from_row(row: Row[Any]) -> Check:
         broke_off=row.broke_off,
         as_of=row.as_of,
         has_recent_gap=row.has_recent_gap,
+        is_doubted=row.is_doubted,
     )
 
 
@@ -170,7 +169,7 @@ def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[An
         created = _create_check(connection, request)
         if created is not None:
             return created, False
-    raise DatabaseUnavailable(f"fetches of {request.domain} begin and end too fast")
+    raise DatabaseUnavailable(f"checks of {request.domain} begin and end too fast")
 
 
 def check_job(
@@ -203,18 +202,14 @@ def _join_check(connection: Connection, request: CheckRequest, active: Row[Any])
     if request.is_visit and POOLS[check.reason] is Pool.BULK:
         promote_on_visit(connection, request, check)
         return
-    if POOLS[request.reason] is Pool.INTERACTIVE and not request.is_visit:
-        # An explicit request promotes the check. If a provider bills us (there is a `quota`), the
-        # user may have to take over its cost, and does not join if they cannot or have not agreed.
+    if request.is_explicit:
         require_room_to_promote(connection, request, check)
-        quota = read_quota(connection)
-        if quota and not join_billed(connection, quota, request, check):
-            return
-        if not quota and request.agrees_to_cost is not False:
-            add_agreement(connection, active.job_id, request.asked_by)
+    has_joined = is_requester(connection, check.id, request.asked_by)
+    if not bill_joining(connection, request, check, has_joined=has_joined):
+        return
+    if request.is_explicit:
         promote_on_request(connection, request, check)
-    record_allowance(connection, [active.id], request.limits.pages_per_day)
-    add_requester(connection, active.id, request.asked_by)
+    add_requester(connection, check.id, request.asked_by)
 
 
 def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[Any] | None:
@@ -227,22 +222,19 @@ def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[A
     stopped = connection.execute(_SELECT_STOPPED, parameters).one_or_none()
     if stopped is None:
         return None
-    quota = read_quota(connection)
-    # Unless the request says otherwise, continue only if no provider bills the searches.
-    agrees = quota is None if request.agrees_to_cost is None else request.agrees_to_cost
-    if not agrees or POOLS[request.reason] is not Pool.INTERACTIVE:
+    check = check_from_row(stopped)
+    pool = POOLS[request.reason]
+    extension = grant_extension(connection, request, check) if pool is Pool.INTERACTIVE else None
+    if extension is None:
         is_recent = is_recently_stopped(connection, stopped.id, request.limits.max_age)
         return stopped if is_recent else None
-    if refusal := limit_reached(connection, request.asked_by, request.limits.at_once, None):
-        raise refusal
-    check = check_from_row(stopped)
-    if not continue_for_user(connection, quota, request, check):
+    if not continue_check(connection, check, extension, pool=pool, requester=request.requester):
         return None
     add_requester(connection, check.id, request.asked_by)
     promote_on_request(connection, request, check)
-    record_allowance(connection, [check.id], request.limits.pages_per_day)
-    charge_remaining_pages(connection, check.id, request.asked_by)
-    return connection.execute(_SELECT_ACTIVE, parameters).one()
+    continued = connection.execute(_SELECT_ACTIVE, parameters).one()
+    bill_continuation(connection, request, check_from_row(continued), extension)
+    return continued
 
 
 def _refuse_if_tried_lately(connection: Connection, request: CheckRequest) -> None:
@@ -273,8 +265,7 @@ def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | N
     domain = connection.execute(_LOCK_DOMAIN, {"domain": request.domain.name}).one_or_none()
     if domain is None:
         return None
-    size = read_sizes(connection, [request.domain.name])[request.domain.name]
-    price = price_check(size, request.limits.depth)
+    price = read_price(connection, request.domain.name, request.limits.depth)
     parameters = {
         "domain": request.domain.name,
         "reason": str(request.reason),
@@ -287,17 +278,22 @@ def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | N
         return None
     pool, is_first = POOLS[request.reason], domain.checked_at is None
     # The job's spending limit depends on the cost that the user was shown (`accepts`).
-    ceiling = price.allowed(request.accepts, is_unattended=request.is_unattended)
+    ceiling = price.ceiling_for(request.accepts, is_unattended=request.is_unattended)
     job = check_job(row, pool, request.requester, is_first=is_first, max_searches=ceiling)
     enqueue_jobs(connection, [job])
-    if request.accepts and price.needs_agreement and read_quota(connection):
-        agree_to_pay(connection, row.job_id, request.asked_by, ceiling)
+    bill_start(connection, request, row.job_id, price)
     if request.asked_by is not None:
         add_requester(connection, row.id, request.asked_by)
     return row
 
 
 _SELECT_CHECK = text(f"SELECT {CHECK_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
+
+
+def find_check(connection: Connection, check_id: int) -> Check | None:
+    """Return the check with this ID, if there is one."""
+    row = connection.execute(_SELECT_CHECK, {"id": check_id}).one_or_none()
+    return check_from_row(row) if row else None
 
 
 class PostgresChecks:
@@ -317,10 +313,10 @@ class PostgresChecks:
     def get(self, check_id: int) -> Check:
         """Return a check as it is now."""
         with translate_db_errors(), self._engine.begin() as connection:
-            row = connection.execute(_SELECT_CHECK, {"id": check_id}).one_or_none()
-        if row is None:
-            raise NotFound(f"there is no fetch {check_id}")
-        return check_from_row(row)
+            check = find_check(connection, check_id)
+        if check is None:
+            raise NotFound(f"there is no check {check_id}")
+        return check
 
     def cancel(self, check_id: int) -> bool:
         """Cancel the check's job, which ends the check."""

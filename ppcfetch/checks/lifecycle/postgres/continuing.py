@@ -5,25 +5,19 @@ still count. If the page cursor has expired, the job restarts from the first pag
 (newest ads only) of a domain that has never had a complete check is widened to a full check.
 """
 
-from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.checks.lifecycle.check import CHECK_JOB, Check, CheckTask
+from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
+from ppcfetch.checks.billing.handover import close_charge
+from ppcfetch.checks.billing.steps import Extension
+from ppcfetch.checks.lifecycle.check import CHECK_JOB, RECENTLY_STOPPED_SQL, Check, CheckTask
 from ppcfetch.checks.lifecycle.postgres.ends import stop_check
-from ppcfetch.checks.lifecycle.postgres.handover import close_charge
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.kinds import enqueue_jobs
-
-RECENTLY_STOPPED_SQL = """
-SELECT id, domain FROM stopped_checks
-WHERE finished_at > statement_timestamp() - CAST(:window AS interval)
-"""
-"""The stopped checks that requests reuse, because a new check would pay for the same pages."""
 
 _SELECT_IS_RECENTLY_STOPPED = text(f"""
 SELECT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE id = :fetch)
@@ -79,30 +73,20 @@ WHERE id = :fetch
 """)
 
 
-@dataclass(frozen=True, slots=True)
-class Continuation:
-    """Where the new job is queued, and how much more it may read. None means no limit."""
-
-    pool: Pool
-    requester: str
-    searches: int | None = None
-    """The limit that applies if a provider bills the requests."""
-    pages: int | None = None
-    """The limit that applies if requests are free."""
-
-
 def is_recently_stopped(connection: Connection, check_id: int, window: timedelta) -> bool:
     """Return whether a check stopped within `window`, and is reused instead of a new one."""
     parameters = {"fetch": check_id, "window": window}
     return bool(connection.scalar(_SELECT_IS_RECENTLY_STOPPED, parameters))
 
 
-def continue_check(connection: Connection, check: Check, continuation: Continuation) -> int | None:
-    """Reactivate a stopped check; return its new job's ID, or None if it cannot be continued."""
+def continue_check(
+    connection: Connection, check: Check, extension: Extension, *, pool: Pool, requester: str
+) -> bool:
+    """Reactivate a stopped check with a new job; return False if it cannot be continued."""
     connection.execute(_LOCK_DOMAIN, {"domain": check.domain.name})
     old_job = connection.execute(_SELECT_STOPPED_JOB, {"fetch": check.id}).one_or_none()
     if old_job is None:
-        return None
+        return False
     is_widened = old_job.is_first and check.until is not None
     parameters = {"fetch": check.id, "is_first": old_job.is_first, "is_widened": is_widened}
     job_id: int = connection.execute(_REOPEN_CHECK, parameters).scalar_one()
@@ -111,15 +95,15 @@ def continue_check(connection: Connection, check: Check, continuation: Continuat
     if "cursor" in checkpoint:
         checkpoint = checkpoint | {"is_old": True}  # The cursor may have expired.
     # The new job inherits the old job's counts, so its limits include them.
-    max_pages = continuation.pages and old_job.pages + continuation.pages
-    max_searches = continuation.searches and old_job.searches + continuation.searches
+    max_pages = extension.pages and old_job.pages + extension.pages
+    max_searches = extension.searches and old_job.searches + extension.searches
     task = CheckTask(check.id, check.domain, max_pages=max_pages)
     job = NewJob(
         kind=CHECK_JOB,
         task={**task.to_json(), **old_job.inherited_task},
         subject=check.domain.name,
-        requester=continuation.requester,
-        pool=continuation.pool,
+        requester=requester,
+        pool=pool,
         checkpoint=checkpoint,
         id=job_id,
         max_searches=max_searches,
@@ -127,15 +111,16 @@ def continue_check(connection: Connection, check: Check, continuation: Continuat
     enqueue_jobs(connection, [job])
     counts = {"pages": old_job.pages, "searches": old_job.searches}
     connection.execute(_COPY_COUNTS, {"job": job_id, **counts})
-    return job_id
+    return True
 
 
 def continue_for_watcher(
     connection: Connection,
     check: Check,
-    continuation: Continuation,
+    extension: Extension,
     user_id: int,
     *,
+    requester: str,
     is_paced: bool,
 ) -> bool:
     """Continue a check as a scheduled check of a user who watches the domain, and pays the rest.
@@ -143,7 +128,7 @@ def continue_for_watcher(
     Return False unless the check is stopped, or is blocked by the paying user's limit.
     """
     stop_if_waiting(connection, check)
-    if continue_check(connection, check, continuation) is None:
+    if not continue_check(connection, check, extension, pool=Pool.BULK, requester=requester):
         return False
     values = {"fetch": check.id, "domain": check.domain.name, "user": user_id, "is_paced": is_paced}
     close_charge(connection, check.id, user_id)

@@ -11,8 +11,8 @@ from typing import Any
 from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.checks.lifecycle.coverage import Coverage
 from ppcfetch.checks.lifecycle.early_count import EarlyCount, choose_count
-from ppcfetch.checks.lifecycle.reading import Knowledge
 from ppcfetch.days import ARCHIVE_LAG, PACIFIC, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
@@ -57,13 +57,13 @@ ORDER BY domain
 _CALENDAR = {"zone": PACIFIC.key, "lag": ARCHIVE_LAG.days}
 
 
-def store_early_count(raw: RawConnection, check_id: int, knowledge: Knowledge) -> None:
+def store_early_count(raw: RawConnection, check_id: int, coverage: Coverage) -> None:
     """Count the running ads of a check that has just ended. The caller has locked its domain."""
-    day = archive_day(knowledge.as_of)
+    day = archive_day(coverage.as_of)
     values = {"fetch": check_id, "day": day, "formats": sorted(FORMATS_BY_CODE), **_CALENDAR}
     [check] = run_prepared(raw, _COUNT_RUNNING_ADS, values).fetchall()
-    running_ads = check.found if knowledge.is_exact else check.stored
-    counted = EarlyCount(running_ads, day, knowledge.is_exact)
+    running_ads = check.found if coverage.is_exact else check.stored
+    counted = EarlyCount(running_ads, day, coverage.is_exact)
     chosen = choose_count(_stored_count(check), counted, check.pages)
     run_prepared(raw, _STORE_COUNT, {"domain": check.domain, **asdict(chosen)})
 

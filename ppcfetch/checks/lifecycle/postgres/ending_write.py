@@ -1,7 +1,7 @@
 """Store how checks have ended: their final states, the changes to their domains, and their events.
 
 `ends` calls this module once it has locked the checks. A check is complete if it ends as 'done'.
-A gap is a part of the archive's listing that a check may have missed; see `lifecycle.reading`.
+A gap is a part of the archive's listing that a check may have missed; see `lifecycle.coverage`.
 """
 
 import json
@@ -42,15 +42,18 @@ WITH saved AS (
         id bigint, state text, error text, at_ceiling boolean, broke_off boolean,
         shrunk boolean, is_doubted boolean, lost bigint, doubted_from timestamptz,
         as_of timestamptz, has_recent_gap boolean, fills_gap boolean, keeps_mark boolean,
-        stays_short boolean, gap_before timestamptz, gap_after timestamptz
+        stays_short boolean, gap_before timestamptz, gap_after timestamptz,
+        may_be_cut_since timestamptz, kept_total_lower bigint, kept_total_upper bigint
     )
     WHERE fetches.id = ended.id AND domains.domain = fetches.domain
         -- The IDs are passed twice, because the planner cannot see how few rows the JSON has.
         AND fetches.id = ANY(CAST(%(ids)s AS bigint[]))
     RETURNING fetches.id, fetches.domain, fetches.state, fetches.finished_at,
         coalesce(fetches.as_of, fetches.finished_at) AS checked_at,
-        ended.stays_short, ended.gap_before, ended.gap_after,
-        fetches.total_lower, fetches.total_upper, fetches.found, ended.at_ceiling,
+        ended.stays_short, ended.gap_before, ended.gap_after, ended.may_be_cut_since,
+        coalesce(ended.kept_total_lower, fetches.total_lower) AS total_lower,
+        coalesce(ended.kept_total_upper, fetches.total_upper) AS total_upper,
+        fetches.found, ended.at_ceiling,
         -- The time before which all ads are stored. Null makes the next check read all pages.
         CASE
             WHEN ended.keeps_mark AND domains.mark IS NOT NULL THEN domains.mark
@@ -79,6 +82,8 @@ UPDATE domains SET
     stays_short = CASE WHEN saved.is_newest THEN saved.stays_short ELSE domains.stays_short END,
     gap_before = CASE WHEN saved.is_newest THEN saved.gap_before ELSE domains.gap_before END,
     gap_after = CASE WHEN saved.is_newest THEN saved.gap_after ELSE domains.gap_after END,
+    may_be_cut_since = CASE WHEN saved.is_newest
+        THEN saved.may_be_cut_since ELSE domains.may_be_cut_since END,
     doubted_from = CASE WHEN saved.is_newest THEN saved.doubted_from ELSE domains.doubted_from END,
     -- The most ads of any complete check. Reading as many again needs no agreement.
     agreed_ads = greatest(domains.agreed_ads, CASE WHEN saved.state = 'done' THEN saved.found END),
@@ -109,26 +114,31 @@ def store_endings(
     times = {row.id: row for row in run_prepared(raw, _END_CHECKS, parameters).fetchall()}
     for check, ending in endings.items():
         # A domain without any complete check gets a provisional count of its running ads.
-        if ending.state is not CheckState.DONE and check.checked_at is None and check.found:
-            store_early_count(raw, check.id, check.knowledge)
+        is_unfinished = ending.state is not CheckState.DONE and check.checked_at is None
+        if is_unfinished and check.found and not check.shrinkage.is_doubted:
+            store_early_count(raw, check.id, check.coverage)
         if with_events and ending.events is not EventScope.NOTHING:
             _write_events(raw, check, ending, times[check.id])
 
 
 def _ending_row(raw: RawConnection, check: EndedCheck, ending: Ending) -> dict[str, object]:
     """Return a check's row for the parameter `endings` of `_END_CHECKS`."""
-    knowledge, gaps = check.knowledge, check.gaps_afterwards
+    coverage, gaps = check.coverage, check.gaps_afterwards
+    # Until a loss is confirmed, a partial domain is still measured against its earlier total.
+    kept_total = check.earlier_total if check.doubts_partial_domain else None
     return {
         "id": check.id,
         "state": ending.state,
         "error": ending.error,
         "at_ceiling": check.at_ceiling,
-        "as_of": knowledge.as_of if knowledge.is_outdated else None,
-        "broke_off": knowledge.broke_off,
-        "has_recent_gap": knowledge.has_recent_gap,
+        "as_of": coverage.as_of if coverage.was_slow else None,
+        "broke_off": coverage.broke_off,
+        "has_recent_gap": coverage.has_recent_gap,
         # If the check ended among recent ads, the next one must read back to the old mark.
-        "keeps_mark": knowledge.gap_at is not None and knowledge.has_recent_gap,
+        "keeps_mark": coverage.gap_before is not None and coverage.has_recent_gap,
         "fills_gap": ending.state is CheckState.DONE and check.gaps.is_filled_in(gaps),
+        "kept_total_lower": kept_total and kept_total.lower,
+        "kept_total_upper": kept_total and kept_total.upper,
         **asdict(gaps),
         **asdict(check.shrinkage),
         "doubted_from": running_from(raw, check) if check.shrinkage.is_doubted else None,
@@ -148,7 +158,7 @@ def _write_events(raw: RawConnection, check: EndedCheck, ending: Ending, times: 
         found=check.found,
         lost=check.shrinkage.lost,
         as_of=times.checked_at,
-        has_recent_gap=check.knowledge.has_recent_gap,
+        has_recent_gap=check.coverage.has_recent_gap,
         may_fill_gap=had_recent_gap or fills_gap,
     )
     write_events(raw, summary, is_partial=is_partial)

@@ -76,7 +76,7 @@ class CheckJobs:
             lock_checks(raw, [job_id])
         newer_id = connection.scalar(_SELECT_NEWER_CHECK, {"job": job_id})
         if newer_id is not None:
-            raise NotAllowedNow(f"superseded by fetch {newer_id}")
+            raise NotAllowedNow(f"superseded by check {newer_id}")
         connection.execute(_REOPEN_CHECK, {"job": job_id})
 
 

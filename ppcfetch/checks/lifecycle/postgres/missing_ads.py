@@ -13,11 +13,11 @@ from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.checks.lifecycle.check import TAKEDOWN_FRACTION, CheckKind, Shrinkage
 from ppcfetch.checks.lifecycle.ending import EndedCheck
 from ppcfetch.checks.lifecycle.missing_ads import (
-    LISTED_FOR,
     RUNNING_FOR,
     AdCounts,
     evaluate_missing_ads,
 )
+from ppcfetch.checks.lifecycle.remainder import LISTED_FOR
 from ppcfetch.days import archive_day
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 
@@ -121,7 +121,7 @@ def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:
     is_short = check.kind == CheckKind.SHORT
     rows = [] if is_short else run_prepared(raw, _TALLY_ALL, parameters).fetchall()
     all_ads = None if is_short else _sum_rows(rows)
-    shrinkage = evaluate_missing_ads(running, all_ads, was_doubted=check.was_doubted)
+    shrinkage = evaluate_missing_ads(running, all_ads, was_doubted=check.may_confirm_loss)
     if shrinkage.lost:  # The takedown is confirmed.
         parameters["advertisers"] = [row.advertiser_id for row in rows if row.missing]
         parameters["found"] = json.dumps({row.advertiser_id: row.found for row in rows})
@@ -147,7 +147,7 @@ def _counters_rule_out_takedown(raw: RawConnection, check: EndedCheck) -> bool:
     # For a short check, it is also enough to have found most of the running ads.
     if check.kind != CheckKind.SHORT or check.until is None:
         return False
-    if check.was_doubted or found_again < _SHORTCUT_MIN_RUNNING:
+    if check.doubted_for is not None or found_again < _SHORTCUT_MIN_RUNNING:
         return False
     parameters = {"domain": check.domain, "day": archive_day(check.until)}
     running_ads: int = run_prepared(raw, _COUNT_SHOWN_SINCE, parameters).fetchall()[0].ads

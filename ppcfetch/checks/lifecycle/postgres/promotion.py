@@ -9,11 +9,11 @@ from enum import Enum, auto
 
 from sqlalchemy import Connection, text
 
+from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
+from ppcfetch.checks.billing.user_limits import limit_reached, waits_for_other_payer
 from ppcfetch.checks.lifecycle.check import Check, CheckReason
-from ppcfetch.checks.lifecycle.postgres.budget import limit_reached, waits_for_other_payer
 from ppcfetch.checks.lifecycle.postgres.requesters import add_requester, is_requester
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
@@ -77,38 +77,34 @@ def awaits_visit(connection: Connection, check_id: int) -> bool:
 
 
 def promotion_refusal(
-    connection: Connection,
-    check_id: int,
-    user_id: int | None,
-    *,
-    at_once: int | None,
-    per_day: int | None,
+    connection: Connection, check_id: int, user_id: int | None, limits: CheckLimits
 ) -> NotAllowedNow | None:
     """Return the error for the limit that keeps a user from promoting a check, or None.
 
-    `at_once` limits concurrent checks, and `per_day` daily pages. Neither applies if the check
-    needs no promotion or the user has already requested it. However, taking over a check that is
-    blocked by another payer's limit is always subject to `at_once`.
+    No limit applies if the check needs no promotion or the user has already requested it. However,
+    taking over a check that is blocked by another payer's limit always needs a free check slot.
     """
     needs_promotion = _read_promotable(connection, check_id) is not _Promotable.NO
     if needs_promotion and not is_requester(connection, check_id, user_id):
-        return limit_reached(connection, user_id, at_once, per_day)
+        return limit_reached(connection, user_id, limits.at_once, limits.pages_per_day)
     if user_id is not None and waits_for_other_payer(connection, check_id, user_id):
-        return limit_reached(connection, user_id, at_once, None)
+        return limit_reached(connection, user_id, limits.at_once, None)
     return None
 
 
 def require_room_to_promote(connection: Connection, request: CheckRequest, check: Check) -> None:
     """Lock a check's job, and raise NotAllowedNow if promoting it would exceed a user's limit."""
     connection.execute(_LOCK_JOB, {"job": check.job_id})
-    if refusal := _limit_error(connection, request, check):
+    if refusal := promotion_refusal(connection, check.id, request.asked_by, request.limits):
         raise refusal
 
 
 def promote_on_visit(connection: Connection, request: CheckRequest, check: Check) -> None:
     """Promote a check for a visitor if allowed, changing only its job's pool and queue position."""
     job = connection.execute(_LOCK_JOB, {"job": check.job_id}).one_or_none()
-    if job and awaits_visit(connection, check.id) and not _limit_error(connection, request, check):
+    if job is None or not awaits_visit(connection, check.id):
+        return
+    if not promotion_refusal(connection, check.id, request.asked_by, request.limits):
         promote(connection, job.id, request.requester, keeps_backoff=True)
         parameters = {"fetch": check.id, "user": request.asked_by, "earlier": job.requester}
         connection.execute(_RECORD_PROMOTION, parameters)
@@ -128,10 +124,3 @@ def promote_on_request(connection: Connection, request: CheckRequest, check: Che
     if is_promotion:
         connection.execute(_RECORD_PROMOTION, parameters)
     connection.execute(_CLEAR_VISITOR, parameters)
-
-
-def _limit_error(
-    connection: Connection, request: CheckRequest, check: Check
-) -> NotAllowedNow | None:
-    limits = {"at_once": request.limits.at_once, "per_day": request.limits.pages_per_day}
-    return promotion_refusal(connection, check.id, request.asked_by, **limits)

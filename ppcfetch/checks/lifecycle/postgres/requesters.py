@@ -1,13 +1,13 @@
 """Track the users who have requested a check, and let them withdraw.
 
-Several users can share one check. Each has a row in `followers` until they withdraw. A large check
-also needs somebody's agreement to its cost (*Read all*), which is recorded in its job's task.
+Several users can share one check. Each has a row in `followers` until they withdraw.
 """
 
 from collections.abc import Sequence
 
 from sqlalchemy import Connection, Engine, text
 
+from ppcfetch.checks.billing.agreement import remove_agreement
 from ppcfetch.checks.lifecycle.postgres.ends import cancel_check, stop_check
 from ppcfetch.checks.lifecycle.postgres.shared_checks import (
     STOPPED_BY_USER,
@@ -49,25 +49,6 @@ ORDER BY fetches.id LIMIT :count
 
 _REMOVE_FOLLOWER = text("DELETE FROM followers WHERE fetch_id = :fetch AND user_id = :user")
 
-# Moves or adds :who (a user ID, or "command") to the end of `confirmed_by`, the list of agreements.
-_ADD_AGREEMENT = text("""
-UPDATE jobs SET task = (task - 'unconfirmed') || jsonb_build_object(
-    'confirmed_by',
-    (coalesce(task -> 'confirmed_by', '[]') - CAST(:who AS text)) || to_jsonb(CAST(:who AS text))
-)
-WHERE id = :job AND task ? 'confirmed_by'
-""")
-
-# `withdrawn_at` makes the schedule revoke the user's agreement for scheduled checks of the domain.
-_REMOVE_AGREEMENT = text("""
-UPDATE jobs SET task = task || jsonb_build_object(
-    'confirmed_by', (task -> 'confirmed_by') - CAST(:who AS text),
-    'withdrawn_at', coalesce(task -> 'withdrawn_at', '{}')
-        || jsonb_build_object(CAST(:who AS text), clock_timestamp())
-)
-WHERE id = :job AND task ? 'confirmed_by'
-""")
-
 # Keeps the schedule from immediately continuing a check that the user has stopped.
 _DEFER_CONTINUATION = text("""
 UPDATE domains SET continued_at = now()
@@ -102,12 +83,6 @@ def is_requester(connection: Connection, check_id: int, user_id: int | None) -> 
     return bool(connection.scalar(_IS_FOLLOWER, {"fetch": check_id, "user": user_id}))
 
 
-def add_agreement(connection: Connection, job_id: int, user_id: int | None) -> None:
-    """Add the agreement of a user or command to a job, if its task has a `confirmed_by` list."""
-    account = "command" if user_id is None else str(user_id)
-    connection.execute(_ADD_AGREEMENT, {"job": job_id, "who": account})
-
-
 def _withdraw(connection: Connection, check_id: int, user_id: int) -> bool:
     connection.execute(_LOCK_REQUESTS, {"fetch": check_id})
     requester = f"user:{user_id}"
@@ -118,7 +93,7 @@ def _withdraw(connection: Connection, check_id: int, user_id: int) -> bool:
     if not check.is_wanted_by_others([requester]):
         cancel_check(connection, check_id)
         return False
-    connection.execute(_REMOVE_AGREEMENT, {"job": check.job_id, "who": str(user_id)})
+    remove_agreement(connection, check.job_id, user_id)
     if check.agreed == (str(user_id),):  # None of the others has agreed to pay for the rest.
         stop_check(connection, check.job_id, STOPPED_BY_USER)
         connection.execute(_DEFER_CONTINUATION, {"fetch": check_id})

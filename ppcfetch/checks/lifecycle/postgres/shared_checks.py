@@ -8,20 +8,18 @@ implied.
 
 import json
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.checks.billing.handover import unable_to_take_over
+from ppcfetch.checks.billing.steps import bill_successor
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.ends import stop_check
-from ppcfetch.checks.lifecycle.postgres.handover import hand_over, unable_to_take_over
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMIT_CODES
 from ppcfetch.checks.lifecycle.shared_check import (
     COMMAND,
     IMPORT,
     UNKNOWN,
-    NewPayer,
     SharedCheck,
     background_requester,
 )
@@ -74,19 +72,9 @@ WITH wanted AS (
 UPDATE fetches SET also_wanted = true WHERE id = ANY(ARRAY(SELECT id FROM wanted))
 """)
 
-_CHANGE_PAYER = text("""
-UPDATE jobs SET payer = :payer, max_searches = CASE WHEN :keeps_ceiling THEN max_searches END
-WHERE id = :job
-""")
-
 _LIMIT_TO_NEWEST_PAGE = text("""
 UPDATE jobs SET task = (task - 'was_newest_page') || '{"newest_page": true}' WHERE id = :job
 RETURNING state = 'running' OR pages > 0 AS has_begun
-""")
-
-_END_WAIT_FOR_PAYER = text("""
-UPDATE jobs SET wait_reason = NULL, error = NULL, due_at = least(due_at, clock_timestamp())
-WHERE id = :job AND wait_reason = ANY(CAST(:limits AS text[]))
 """)
 
 
@@ -135,22 +123,12 @@ def leave_checks(
         background = check.without(leaving).background
         if background != check.background:
             background_by_job[check.job_id] = background
-        # Pass on both costs: the billed searches (the payer), and the daily pages (`hand_over`).
-        remaining = check.without(excluded)
-        if payer := check.next_payer(excluded):
-            _change_payer(connection, check, payer)
-            remaining = replace(remaining, payer=payer.account or check.payer)
-        hand_over(connection, remaining)
+        payer = check.next_payer(excluded)
+        if payer and payer.account is None and check.was_newest_page:
+            _limit_to_newest_page(connection, check.job_id)
+        bill_successor(connection, check.without(excluded), payer)
     _store_wanted_by(connection, background_by_job)
     return unwanted
-
-
-def _change_payer(connection: Connection, check: SharedCheck, payer: NewPayer) -> None:
-    terms = {"payer": payer.account, "keeps_ceiling": payer.keeps_ceiling}
-    connection.execute(_CHANGE_PAYER, {"job": check.job_id, **terms})
-    connection.execute(_END_WAIT_FOR_PAYER, {"job": check.job_id, "limits": PAYER_LIMIT_CODES})
-    if payer.account is None and check.was_newest_page:
-        _limit_to_newest_page(connection, check.job_id)
 
 
 def _limit_to_newest_page(connection: Connection, job_id: int) -> None:

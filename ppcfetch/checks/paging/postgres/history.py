@@ -11,11 +11,13 @@ SELECT domains.checked_at IS NOT NULL AS was_checked,
     coalesce(domains.walked_ads, domains.ads - fetches.new) > 0 OR domains.mark IS NOT NULL
         AS had_ads,
     domains.mark,
-    (SELECT progressed_at < now() - interval '1 hour' FROM jobs WHERE id = job_id) IS true
-        AS has_waited,
+    -- A pause of an hour or two is normal at a provider's hourly limit.
+    (jobs.progressed_at < now() - interval '3 hours') IS true AS has_waited,
     fetches.found,
-    now()
-FROM fetches JOIN domains USING (domain)
+    now(),
+    coalesce(jobs.searches, 0) AS searches,
+    jobs.max_searches
+FROM fetches JOIN domains USING (domain) LEFT JOIN jobs ON jobs.id = fetches.job_id
 WHERE fetches.id = :fetch
 """)
 

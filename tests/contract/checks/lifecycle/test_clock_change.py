@@ -6,8 +6,8 @@ import pytest
 
 from ppcfetch.archive.postgres.blocks import read_block_statuses, record_block
 from ppcfetch.archive.postgres.request_count import database_time
+from ppcfetch.checks.billing.user_limits import pages_read
 from ppcfetch.checks.lifecycle.check import CheckReason
-from ppcfetch.checks.lifecycle.postgres.budget import pages_read
 from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.operations.clock_change import correct_future_times

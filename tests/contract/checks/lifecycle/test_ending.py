@@ -111,7 +111,7 @@ def test_a_retry_is_refused_when_a_newer_check_is_active(database: Rig) -> None:
     newer = database.ask(reason=CheckReason.SCHEDULE)
     before = database.row(job_id)
 
-    with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.check.id}"):
+    with pytest.raises(NotAllowedNow, match=f"superseded by check {newer.check.id}"):
         database.dead.retry(job_id)
 
     assert database.row(job_id) == before
@@ -123,7 +123,7 @@ def test_a_retry_is_refused_when_a_newer_check_has_read_the_domain(database: Rig
     newer = database.ask(reason=CheckReason.SCHEDULE)
     database.write(database.lease(newer.jobs[0][0], pool=Pool.BULK), last=True)
 
-    with pytest.raises(NotAllowedNow, match=f"superseded by fetch {newer.check.id}"):
+    with pytest.raises(NotAllowedNow, match=f"superseded by check {newer.check.id}"):
         database.dead.retry(job_id)
 
     assert database.row(job_id).state is JobState.DEAD

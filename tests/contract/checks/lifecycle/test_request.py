@@ -5,8 +5,8 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.archive.ad import ArchivePage
+from ppcfetch.checks.billing.user_limits import BudgetUsed
 from ppcfetch.checks.lifecycle.check import CHECK_JOB, CheckReason, CheckState
-from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
 from ppcfetch.checks.lifecycle.request import (
     AlreadyFresh,

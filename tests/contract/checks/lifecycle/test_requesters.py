@@ -7,8 +7,8 @@ from datetime import timedelta
 import pytest
 from sqlalchemy import text
 
+from ppcfetch.checks.billing.user_limits import BudgetUsed
 from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
-from ppcfetch.checks.lifecycle.postgres.budget import BudgetUsed
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
 from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest, RequestedCheck
 from ppcfetch.domains.domain_name import DomainName

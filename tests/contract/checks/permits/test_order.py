@@ -5,7 +5,7 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.ad_content.request import queue_countries
-from ppcfetch.checks.permits.forecast import read_upcoming
+from ppcfetch.checks.permits.upcoming import read_upcoming
 from ppcfetch.errors import ArchiveRejected
 from ppcfetch.pool import Pool
 from tests.contract.checks.permits.mix import BUSY, HUGE, THREE_LOOK_UPS, Ask, Mix

@@ -48,6 +48,6 @@ def test_stored_domains_and_checks_get_their_gaps(empty_database_url):
     walks = [Checkpoint.from_json(stored) for (stored,) in rows]
     assert [(walk.reading, walk.rereading, walk.read_at) for walk in walks] == [
         (Reading(BEGAN, OLDEST), Reading(), BEGAN),
-        (Reading(BEGAN, delayed_at=BEGAN, end=ListingEnd.LAST_PAGE), Reading(BEGAN), LATER),
+        (Reading(BEGAN, delayed_from=BEGAN, end=ListingEnd.LAST_PAGE), Reading(BEGAN), LATER),
         (Reading(BEGAN, OLDEST), Reading(), BEGAN),
     ]

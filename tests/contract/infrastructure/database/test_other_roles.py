@@ -7,8 +7,7 @@ from structlog.testing import capture_logs
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import restore
 from ppcfetch.infrastructure.database.engine import maintenance_engine
-from ppcfetch.operations.servers import database_facts
-from ppcfetch.operations.servers.postgres import diagnose_database
+from ppcfetch.operations.servers.postgres import database_facts, diagnose_database
 from tests.contract.infrastructure.database.test_schemas import backup_of, run, set_path
 from tests.support.logins import as_login
 from tests.support.partitioning import STEPS, take_step

@@ -3,7 +3,7 @@
 import pytest
 
 from ppcfetch.infrastructure.database import migrate
-from ppcfetch.notifications.draft import prepare_notification
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import read_subscription
 from tests.contract.database_rig import RealRig
 from tests.contract.pages_rig import ad, fetched
@@ -76,7 +76,7 @@ def test_domains_that_come_into_scope_bring_only_later_news(earlier):
     def told():
         with earlier.engine.connect() as connection:
             subscription = read_subscription(connection, 1)
-        notice = prepare_notification(earlier.engine, subscription, is_test=False)[0].notice
+        notice = prepare_notification(earlier.engine, subscription, is_test=False).notice
         return {one["domain"].partition(".")[0]: one["new_ads"] for one in notice.data}
 
     def all_get_new_ads(ads):

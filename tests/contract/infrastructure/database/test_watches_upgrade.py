@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import psycopg
 import pytest
 
+from ppcfetch.checks.billing.allowance import PAYER_LIMITS
 from ppcfetch.checks.lifecycle.check import CheckDepth
-from ppcfetch.checks.lifecycle.postgres.spending import PAYER_LIMITS
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.watches.schedule import schedule
 from tests.contract.database_rig import RealRig

@@ -32,9 +32,9 @@ from ppcfetch.infrastructure.clock import SystemClock
 from ppcfetch.infrastructure.database.backup import back_up
 from ppcfetch.lists.summary import store_missing_summaries
 from ppcfetch.notifications.delivery import NotificationSender, send_notification
-from ppcfetch.notifications.draft import prepare_notification
 from ppcfetch.notifications.due import MESSAGE, queue_due
 from ppcfetch.notifications.due_rule import MAX_WAIT
+from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from ppcfetch.operations.shared_settings import record_shared_settings
 from ppcfetch.pool import Pool
@@ -197,9 +197,9 @@ class Installation:
         """Return a test notification about all that a person follows."""
         subscriptions = self.site.services.subscriptions
         subscriptions.add(person.id, SubscriptionOptions(), self.webhook("test"))
-        notice = prepare_notification(self.engine, subscriptions.of(person.id)[-1], is_test=True)[
-            0
-        ].notice
+        notice = prepare_notification(
+            self.engine, subscriptions.of(person.id)[-1], is_test=True
+        ).notice
         self.run("DELETE FROM subscriptions WHERE address = :to", to=self.webhook("test"))
         return notice
 

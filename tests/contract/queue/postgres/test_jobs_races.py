@@ -153,7 +153,7 @@ def test_a_retry_that_waited_for_a_newer_check_is_refused(
         retried = start()
         other.commit()
 
-    with pytest.raises(NotAllowedNow, match="superseded by fetch"):
+    with pytest.raises(NotAllowedNow, match="superseded by check"):
         retried.result()
     assert postgres.row(job_id).state is JobState.DEAD
 

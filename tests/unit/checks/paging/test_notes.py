@@ -41,4 +41,4 @@ def test_a_later_pass_makes_up_for_a_delay_unless_it_has_a_gap(second_page, has_
             walk = checkpoint_after(walk, reply, times=RequestTimes(LATER, LATER))
 
     assert walk.reading.may_lack_running_ads != has_caught_up
-    assert walk.reading.top_at == (LATER if has_caught_up else NOON)
+    assert walk.reading.top_read_at == (LATER if has_caught_up else NOON)

@@ -1,11 +1,15 @@
 """The supervisor keeps programs running for months."""
 
 import os
+import shutil
 import signal
 import sys
 from collections.abc import Callable
 from pathlib import Path
 
+import pytest
+
+from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.local_servers.supervisor import MAX_LOG_BYTES, Program, Supervisor
 from tests.support.waiting import wait_until
 
@@ -57,6 +61,18 @@ def test_a_program_that_cannot_be_started_again_is_tried_later(tmp_path: Path) -
     program.log.rmdir()
     look_until(supervisor, lambda: "ended with code 3" in lines[-1])
     supervisor.stop()
+
+
+def test_a_full_disk_is_named_instead_of_the_step_that_it_made_fail(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    full = shutil.disk_usage(tmp_path)._replace(free=0)
+    monkeypatch.setattr(shutil, "disk_usage", lambda _folder: full)
+
+    with pytest.raises(PpcFetchError, match=r"^the disk is full: make room in "):
+        Supervisor(grace_seconds=1, print_line=print).run_once(
+            a_program(tmp_path, "raise SystemExit(1)")
+        )
 
 
 def look_until(supervisor: Supervisor, has_happened: Callable[[], bool]) -> None:

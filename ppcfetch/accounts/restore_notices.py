@@ -1,0 +1,49 @@
+"""Store the notice that tells each user of a restore, from the site's opening until dismissed."""
+
+from dataclasses import dataclass
+from datetime import datetime
+
+from sqlalchemy import Connection, Engine, text
+
+from ppcfetch.accounts.passwords import NO_PASSWORD
+from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.restored import RestoreNotice
+
+_ADD_NOTICES = text("""
+UPDATE users SET restored_at = :restored_at,
+    -- A notice that is still unread is merged with the new one, and then names no backup.
+    restored_to = CASE WHEN restored_at IS NULL THEN CAST(:restored_to AS timestamptz) END,
+    has_revoked_secrets = has_revoked_secrets OR :has_revoked_secrets
+WHERE password_hash <> ALL(:no_password)  -- Whoever has never signed in has nothing to repeat.
+""").bindparams(no_password=[*NO_PASSWORD])
+
+_DISMISS_NOTICE = text("""
+UPDATE users SET restored_at = NULL, restored_to = NULL, has_revoked_secrets = false
+WHERE id = :user AND restored_at IS NOT NULL
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class UserRestoreNotice:
+    """What a signed-in user is told about a restore."""
+
+    restored_at: datetime
+    restored_to: datetime | None
+    """When the backup was made; None if that is unknown."""
+    has_revoked_secrets: bool
+
+
+def tell_users(connection: Connection, notice: RestoreNotice, *, has_revoked_secrets: bool) -> None:
+    """Give every user a notice of this restore."""
+    parameters = {
+        "restored_at": notice.restored_at,
+        "restored_to": notice.made_at if notice.is_age_known else None,
+        "has_revoked_secrets": has_revoked_secrets,
+    }
+    connection.execute(_ADD_NOTICES, parameters)
+
+
+def dismiss_user_notice(engine: Engine, user_id: int) -> None:
+    """Remove one user's notice, if there is one."""
+    with translate_db_errors(), engine.begin() as connection:
+        connection.execute(_DISMISS_NOTICE, {"user": user_id})

@@ -1,0 +1,49 @@
+"""Read the state of the transcriber, the OCR process that extracts the text of ads from pictures.
+
+`ppcfetch.ad_content.transcribe` is that process, and writes the rows that are read here.
+"""
+
+from dataclasses import dataclass
+from datetime import timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.catalogue.unread import UNCLEAR, UNSUPPORTED
+
+_HEARTBEAT_TIMEOUT = timedelta(minutes=2)
+
+_SELECT_RECENT_HEARTBEAT = text("""
+SELECT engine, seconds AS seconds_per_picture
+FROM json_to_record((SELECT CAST(value AS json) FROM facts WHERE name = 'transcriber'))
+    AS heartbeat (engine text, seconds float, at timestamptz)
+WHERE at >= clock_timestamp() - CAST(:timeout AS interval)
+""").bindparams(timeout=_HEARTBEAT_TIMEOUT)
+
+_COUNT_PICTURES_AWAITING_MODEL = text(f"""
+SELECT unread AS writing_system, count(DISTINCT picture) AS pictures FROM ad_content
+-- `unread` says why OCR failed. Any value but these two is a writing system without a model.
+WHERE unread NOT IN ('{UNCLEAR}', '{UNSUPPORTED}') AND picture IS NOT NULL
+GROUP BY unread ORDER BY pictures DESC, unread
+""")  # noqa: S608 -- our own names
+
+
+@dataclass(frozen=True, slots=True)
+class Transcriber:
+    """A running OCR process, with the name of its OCR engine and its recent speed."""
+
+    engine: str
+    time_per_picture: timedelta
+
+
+def read_transcriber(connection: Connection) -> Transcriber | None:
+    """Return the transcriber that sent the last heartbeat, or None if none is running."""
+    heartbeat = connection.execute(_SELECT_RECENT_HEARTBEAT).one_or_none()
+    if heartbeat is None:
+        return None
+    return Transcriber(heartbeat.engine, timedelta(seconds=heartbeat.seconds_per_picture))
+
+
+def count_pictures_awaiting_models(connection: Connection) -> dict[str, int]:
+    """Count the pictures that wait for an OCR model, by writing system, largest count first."""
+    rows = connection.execute(_COUNT_PICTURES_AWAITING_MODEL)
+    return {row.writing_system: row.pictures for row in rows}

@@ -1,0 +1,112 @@
+"""Read what earlier checks have shown about a domain's size, from which the next check is priced.
+
+The ad archive lists the most recently shown ads first. A *full* check reads all of them. A *short*
+check reads back to the *high-water mark*, the time before which all ads are already stored. Either
+is *complete* if it gets to its end, but may *stop* earlier at its limit of billed searches.
+"""
+
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING, read_default_ceiling
+from ppcfetch.checks.lifecycle.check import CheckDepth, CheckKind, choose_check_kind
+
+RETRY_STOPPED_AFTER = timedelta(days=30)
+"""For this long after a check has stopped, the next check is expected to be longer than it was."""
+
+# One row per domain, with the fields of `DomainSize`. OFFSET 0 forces one index lookup per domain.
+_SELECT_SIZES = text("""
+SELECT asked.domain, clock_timestamp() AS now, complete.*, partly_read.*, stopped.*
+FROM unnest(CAST(:domains AS text[])) AS asked (domain)
+LEFT JOIN LATERAL (
+    SELECT checked_at, walked_at AS fully_checked_at, mark AS high_water_mark, ads AS expected_ads,
+        agreed_ads AS most_ads_read, short_requests AS short_check_pages,
+        doubted_from AS missing_ads_since
+    FROM check_sizes WHERE domain = asked.domain OFFSET 0
+) complete ON true
+LEFT JOIN LATERAL (
+    SELECT ads AS partly_read_ads,
+        CASE WHEN is_early_count_exact THEN early_count END AS partly_read_running_ads,
+        (SELECT max(start_mark) FROM fetches WHERE domain = asked.domain AND needs_consent)
+            AS partly_read_mark
+    FROM domains WHERE domain = asked.domain AND partly_read_at IS NOT NULL OFFSET 0
+) partly_read ON true
+LEFT JOIN LATERAL (
+    SELECT max(tried.pages) AS insufficient_pages FROM domains JOIN fetches AS tried USING (domain)
+    WHERE domain = asked.domain
+        AND domains.attempted_at IS DISTINCT FROM domains.checked_at  -- the last check fell short
+        AND tried.needs_consent  -- it stopped at its limit
+        AND tried.pages > 1  -- a single page says nothing about the length
+        AND tried.id > coalesce(domains.complete_fetch_id, 0)
+        AND tried.finished_at > clock_timestamp() - CAST(:retry_after AS interval)
+        -- With a mark, the next check can be short. Only another short check predicts its length,
+        -- and only if the archive listed the ads in order.
+        AND (domains.mark IS NULL OR (tried.until IS NOT NULL AND tried.in_order))
+        -- Skip it if the archive's total has fallen since, as from 800-900 ads to 700-800.
+        AND (tried.total_lower >= domains.total_upper AND tried.total_upper > domains.total_upper)
+            IS NOT true
+) stopped ON true
+""")
+
+
+@dataclass(frozen=True, slots=True)
+class DomainSize:
+    """The facts that decide the price of a domain's checks. The defaults mean an unknown domain."""
+
+    now: datetime
+    default_ceiling: int = DEFAULT_SEARCH_CEILING
+    """The searches that a check may use without anybody's agreement."""
+    checked_at: datetime | None = None
+    """The end of the last complete check, full or short."""
+    fully_checked_at: datetime | None = None
+    high_water_mark: datetime | None = None
+    expected_ads: int = 0
+    most_ads_read: int = 0
+    """The most ads that any complete check has read."""
+    short_check_pages: int = 1
+    missing_ads_since: datetime | None = None
+    """If the ads shown since this time seem to have vanished, which another check must confirm."""
+    insufficient_pages: int = 0
+    """The most pages after which a check has recently stopped, with no complete check since."""
+    partly_read_ads: int = 0
+    """The stored ads of a *partly read* domain, whose checks have all stopped before their end."""
+    partly_read_running_ads: int | None = None
+    """Its running ads, if a stopped check has read all of them."""
+    partly_read_mark: datetime | None = None
+    """The high-water mark of its stopped checks."""
+
+    @property
+    def is_unknown(self) -> bool:
+        """Whether nothing is known about the number of ads yet."""
+        return self.checked_at is None and not self.expected_ads
+
+    @property
+    def is_partly_read(self) -> bool:
+        """Whether a stopped check has stored some ads, but no check has been complete."""
+        return self.checked_at is None and self.partly_read_ads > 0
+
+    def plan_check(self, depth: CheckDepth) -> tuple[CheckKind, datetime | None]:
+        """Return whether the next check is full or short, and how far back a short one reads."""
+        is_full_ruled_out = depth == depth.without_full_checks
+        if self.missing_ads_since and is_full_ruled_out:
+            return CheckKind.SHORT, self.missing_ads_since  # Look for the missing ads again.
+        mark = self.high_water_mark
+        kind = choose_check_kind(
+            mark, self.fully_checked_at, now=self.now, full_every=depth.full_every, full=depth.full
+        )
+        return kind, mark - depth.overlap if mark and kind is CheckKind.SHORT else None
+
+
+def read_sizes(connection: Connection, domains: Collection[str]) -> Mapping[str, DomainSize]:
+    """Return the size of each domain, by its name."""
+    default_ceiling = read_default_ceiling(connection)
+    parameters = {"domains": list(domains), "retry_after": RETRY_STOPPED_AFTER}
+    sizes = {}
+    for row in connection.execute(_SELECT_SIZES, parameters).mappings():
+        known = {name: value for name, value in row.items() if value is not None}
+        domain = known.pop("domain")
+        sizes[domain] = DomainSize(default_ceiling=default_ceiling, **known)
+    return sizes

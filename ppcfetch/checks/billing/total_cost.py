@@ -1,0 +1,98 @@
+"""Estimate how many searches (requests that a provider bills) checking a set of domains costs."""
+
+from collections.abc import Collection
+from dataclasses import dataclass
+from datetime import timedelta
+
+from sqlalchemy import Connection, text
+
+from ppcfetch.checks.billing.domain_size import read_sizes
+from ppcfetch.checks.billing.price import CheckPrice, describe_price, price_check
+from ppcfetch.checks.lifecycle.check import RECENTLY_STOPPED_SQL, Check, CheckDepth
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import _
+
+# The domains with no active check, and no check that was completed or reached its ceiling within
+# `:window`. `IS NOT true` also keeps domains that were never checked.
+_SELECT_OUTDATED = text(f"""
+SELECT given.domain FROM unnest(CAST(:domains AS text[])) AS given (domain)
+LEFT JOIN domains ON domains.domain = given.domain
+WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
+    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = given.domain AND state = 'active')
+    AND NOT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE domain = given.domain)
+""")
+_SELECT_QUEUED = text("SELECT domain FROM fetches WHERE state = 'active' AND pages = 0")
+
+_UNKNOWN_DOMAIN_SEARCHES = 2
+
+
+@dataclass(frozen=True, slots=True)
+class Cost:
+    """The total searches for checking each domain of a set once."""
+
+    searches: int
+    """The estimate. A domain of unknown size counts as the minimum, one search."""
+    unknown: int
+    """Domains whose size is not known."""
+    ceiling: int = 0
+    """The most searches that the checks may use if the user agrees."""
+    unattended: int = 0
+    """The ceiling if the API or a command requests the checks."""
+    ordinary: int = 0
+    """The part of the estimate that needs no agreement."""
+    unattended_estimate: int = 0
+    """The estimate if a command requests the checks, each of which stops at its ceiling.
+
+    A domain of unknown size counts as two searches here, which is what "no ads" takes to confirm.
+    """
+
+    def describe(self, *, is_unattended: bool = False) -> str:
+        """Return the price in words, which say "at least" if a domain's size is unknown."""
+        ceiling = self.unattended if is_unattended else self.ceiling
+        return describe_price(min(self.searches, ceiling), ceiling, is_minimum=self.unknown > 0)
+
+
+def read_cost(
+    connection: Connection,
+    domains: Collection[DomainName],
+    window: timedelta | None = None,
+    depth: CheckDepth | None = None,
+) -> Cost:
+    """Return the expected cost of the domains' next checks.
+
+    `window` is the age at which a domain is outdated. If it is given, fresh domains and domains
+    with an active check cost nothing. `depth` sets how far back checks read.
+    """
+    names = [domain.name for domain in domains]
+    if window is not None:
+        names = list(connection.scalars(_SELECT_OUTDATED, {"domains": names, "window": window}))
+    sizes = read_sizes(connection, names).values()
+    prices = [price_check(size, depth or CheckDepth()) for size in sizes]
+    return Cost(
+        searches=sum(price.estimate for price in prices),
+        unknown=sum(size.is_unknown for size in sizes),
+        ceiling=sum(price.ceiling for price in prices),
+        unattended=sum(price.unattended_ceiling for price in prices),
+        ordinary=sum(min(price.estimate, price.default_ceiling) for price in prices),
+        unattended_estimate=sum(
+            min(
+                _UNKNOWN_DOMAIN_SEARCHES if size.is_unknown else price.estimate,
+                price.unattended_ceiling,
+            )
+            for size, price in zip(sizes, prices, strict=True)
+        ),
+    )
+
+
+def read_queued_cost(connection: Connection, depth: CheckDepth) -> Cost:
+    """Return the expected cost of the checks that are queued and have not begun."""
+    domains = [DomainName(name) for name in connection.scalars(_SELECT_QUEUED)]
+    return read_cost(connection, domains, depth=depth)
+
+
+def describe_remaining_price(check: Check, price: CheckPrice) -> str:
+    """Return what the remainder of a check costs, as a sentence."""
+    if not price.is_known or (check.total is None and not price.needs_agreement):
+        template = _("The number of ads is unknown. The next {} searches read 100 ads each.")
+        return template.format(price.ceiling)
+    return _("The rest costs {}.").format(describe_price(price.estimate, price.ceiling))

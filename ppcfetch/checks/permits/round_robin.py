@@ -1,0 +1,98 @@
+"""Calculate how many permits background jobs use until one of them, the *target*, is done.
+
+A permit allows one page. `rule` grants them in three nested round robins: among users, among each
+user's requesters (such as their lists and their schedule), and among each requester's jobs. So the
+count goes from the inside out. For a target with 3 pages left:
+
+- The job ahead of it has 2 pages left, so their requester needs 5 permits.
+- The user's other requester has 1 page left, so the user needs 6.
+- Another user has 100 pages left and gets a permit before each of those 6, so the total is 12.
+"""
+
+from collections import Counter
+from collections.abc import Callable, Iterable, Sequence
+from math import ceil
+
+from ppcfetch.checks.permits.queued_work import Work
+from ppcfetch.checks.permits.rule import PermitTurns, Urgency
+
+
+def count_background_permits(
+    target: Work, all_work: Iterable[Work], turns: PermitTurns, round_pages: int
+) -> int:
+    """Count the permits until `target` is done. A job reads `round_pages` pages at a stretch."""
+    user, requester = target.request.user, target.request.requester
+    siblings = []  # The other jobs of the target's requester.
+    pages_by_requester, pages_by_user = Counter[str](), Counter[str]()
+    for work in all_work:
+        if work is target or work.is_urgent:
+            continue
+        if work.request.requester == requester:
+            siblings.append(work)
+        elif work.request.user == user:
+            pages_by_requester[work.request.requester] += work.pages_left
+        else:
+            pages_by_user[work.request.user] += work.pages_left
+
+    def requester_served_at(name: str) -> float:
+        return turns.served_at(Urgency.BACKGROUND, user, name)
+
+    def user_served_at(name: str) -> float:
+        return turns.served_at(Urgency.BACKGROUND, name)
+
+    permits = target.pages_left + _count_sibling_pages(target, siblings, round_pages)
+    permits += _count_other_pages(requester, permits, pages_by_requester, requester_served_at)
+    permits += _count_other_pages(user, permits, pages_by_user, user_served_at)
+    return permits
+
+
+def _count_other_pages(
+    member: str, own_pages: int, pages_by_other: Counter[str], served_at: Callable[[str], float]
+) -> int:
+    """Return the pages that the others in a round robin read while `member` reads `own_pages`."""
+    total = 0
+    for other, pages in pages_by_other.items():
+        goes_later = served_at(other) > served_at(member)  # The least recently served goes first.
+        total += min(pages, own_pages - 1 if goes_later else own_pages)
+    return total
+
+
+def _count_sibling_pages(target: Work, siblings: Sequence[Work], round_pages: int) -> int:
+    """Return the pages that the target's siblings read before it is done.
+
+    They go in queue order, with one exception. Most new domains have only one page, so a new
+    domain's second page waits for the first pages of the next few. With new domains A, B and C of
+    3, 1 and 1 pages, the order is A B C A A: both B and C *overtake* A.
+    """
+    overtaken = [job for job in siblings if _overtakes(target, job)]
+    is_done_by_overtaking = bool(overtaken) and target.pages_left == 1
+    overtaken_from = min((job.request.turn for job in overtaken), default=0)
+    total = 0
+    for sibling in siblings:
+        pages = _pages_in_queue_order(target, sibling, round_pages)
+        if is_done_by_overtaking and sibling.request.turn >= overtaken_from:
+            # The target is like C, which waits only for the first pages of A and B.
+            is_unread_new_domain = sibling.request.first_check_pages == 0
+            pages = min(pages, 1) if is_unread_new_domain else 0
+        elif _overtakes(sibling, target):
+            pages = max(pages, 1)  # The target is like A, which waits for B's first page.
+        total += min(pages, sibling.pages_left)
+    return total
+
+
+def _overtakes(job: Work, ahead: Work) -> bool:
+    has_second_page = ahead.pages_read + ahead.pages_left > 1
+    return has_second_page and job.request.may_pass(ahead.request)
+
+
+def _pages_in_queue_order(target: Work, sibling: Work, round_pages: int) -> int:
+    """Return the most pages that a sibling reads before the target is done, without overtaking.
+
+    At 10 pages a round, a target of 25 pages takes 3 rounds. A sibling ahead of it reads 30 pages
+    meanwhile, and one behind it 20.
+    """
+    rounds = ceil((target.pages_read % round_pages + target.pages_left) / round_pages)
+    if (sibling.request.turn, sibling.request.job) > (target.request.turn, target.request.job):
+        rounds -= 1
+    read_in_current_round = sibling.pages_read % round_pages
+    return max(rounds * round_pages * sibling.job_count - read_in_current_round, 0)

@@ -1,0 +1,164 @@
+"""Write the file of `ppcfetch backup` without destroying another backup.
+
+Only an intact backup of the same database is replaced. Any other backup is renamed, because it may
+be the last copy of a lost site. Databases are told apart by their *epoch*, a random ID that each
+installation, each restore and each `db go-live` chooses anew.
+
+Backups into one folder lock it, wait up to ten minutes for each other, and delete what killed
+backups have left.
+
+`deploy/compose` applies the same rules in shell, because its containers cannot see the folder.
+"""
+
+import fcntl
+import gzip
+import os
+import time
+import zlib
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from itertools import count
+from pathlib import Path
+from typing import IO, cast
+
+import click
+
+from ppcfetch.cli.files import (
+    CountingWriter,
+    atomic_write,
+    holds_data,
+    is_stream,
+    new_file,
+    open_folder,
+)
+from ppcfetch.errors import PpcFetchError
+from ppcfetch.infrastructure.database.backup import (
+    BLOCK_BYTES,
+    HEADER_START,
+    Backup,
+    back_up,
+    epoch_in_header,
+)
+
+_UNFINISHED_PREFIX = "unfinished-ppcfetch-backup."
+_ABANDONED_SECONDS = 3600
+_MAX_WAIT_SECONDS = 600
+_GZIP_START = b"\x1f\x8b"
+_NO_BACKUP = "this file is not a backup of ppcfetch, and stays as it is: choose another name"
+
+
+def write_backup(url: str, path: Path) -> tuple[Backup, int]:
+    """Write a backup to a file or a stream; return its metadata and its size in bytes.
+
+    Raises: OSError, PpcFetchError.
+    """
+    if is_stream(path):
+        with new_file(path) as out:
+            return _write_to(url, out)
+    target = Path(os.path.realpath(path))
+    with _lock_folder(target.parent):
+        _delete_unfinished(target.parent)
+        older = OlderBackup(target)
+        with atomic_write(
+            target,
+            prefix=_UNFINISHED_PREFIX,
+            # This runs at the end of the block, when `summary` has been assigned.
+            before_replacing=lambda: older.keep_unless_of(summary.epoch),
+        ) as out:
+            summary, size = _write_to(url, out)
+    if older.kept_as:
+        click.echo(
+            f"The older file is kept as {older.kept_as}, because it is from before release 0.17.0,"
+            " a restore or a failover, or is of another database, or damaged. Delete it when you no"
+            " longer need it.",
+            err=True,
+        )
+    return summary, size
+
+
+def _write_to(url: str, out: IO[bytes]) -> tuple[Backup, int]:
+    writer = CountingWriter(out)
+    return back_up(url, cast("IO[bytes]", writer)), writer.size
+
+
+@contextmanager
+def _lock_folder(folder: Path) -> Iterator[None]:
+    """Let backups into one folder take turns, but never let the lock prevent a backup."""
+    with ExitStack() as stack:
+        # A network drive may have no locks for folders, and a drop folder cannot be opened.
+        with suppress(OSError):
+            _wait_for_lock(stack.enter_context(open_folder(folder)), folder)
+        yield
+
+
+def _wait_for_lock(descriptor: int, folder: Path) -> None:
+    """Give up in the end, because the holder may hang, or be the script that has started us."""
+    for seconds in range(_MAX_WAIT_SECONDS):
+        with suppress(BlockingIOError):
+            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            return
+        if not seconds:
+            click.echo(f"Waiting for another backup into {folder} to end.", err=True)
+        time.sleep(1)
+
+
+def _delete_unfinished(folder: Path) -> None:
+    """Delete old unfinished backups. On a network drive, a new one may be another machine's."""
+    for unfinished in folder.glob(f"{_UNFINISHED_PREFIX}*"):
+        # In a shared folder, the file may be another user's, or have been finished meanwhile.
+        with suppress(PermissionError, FileNotFoundError):
+            if time.time() - unfinished.stat().st_mtime > _ABANDONED_SECONDS:
+                unfinished.unlink()
+
+
+class OlderBackup:
+    """The file, if any, that has the name of a new backup."""
+
+    def __init__(self, path: Path) -> None:
+        """Read the file. Raises: OSError; PpcFetchError if it has content but is no backup."""
+        self._path = path
+        self._epoch: str | None = None
+        self._modified_ns: int | None = None
+        self.kept_as: Path | None = None
+        """The file's new name, if `keep_unless_of` has renamed it."""
+        if holds_data(path):
+            self._modified_ns = path.stat().st_mtime_ns
+            with path.open("rb") as file:
+                self._epoch = _read_epoch(file)
+
+    def keep_unless_of(self, epoch: str | None) -> None:
+        """Rename the file, unless it is an intact backup of the database with this epoch.
+
+        For example, `day-3` becomes `day-3.kept-1`, or `day-3.kept-2` if that name is taken.
+        """
+        if not holds_data(self._path):
+            return
+        # On a network drive, another machine does not see our lock, and may have taken the name.
+        is_unchanged = self._path.stat().st_mtime_ns == self._modified_ns
+        if is_unchanged and epoch is not None and epoch == self._epoch:
+            return
+        names = (f"{self._path}.kept-{number}" for number in count(1))
+        self.kept_as = self._path.rename(next(name for name in names if not os.path.lexists(name)))
+
+
+def _read_epoch(file: IO[bytes]) -> str | None:
+    """Return a backup's epoch; None if the backup has none, or is damaged or uncompressed.
+
+    Raises: PpcFetchError if the file is certainly no backup.
+    """
+    start = file.read(len(HEADER_START))
+    if start == HEADER_START:
+        return None
+    if not start.startswith(_GZIP_START):
+        raise PpcFetchError(_NO_BACKUP)
+    file.seek(0)
+    try:
+        with gzip.GzipFile(fileobj=file) as lines:
+            header = lines.readline(BLOCK_BYTES)
+            while lines.read(BLOCK_BYTES):  # gzip compares its checksum at the end.
+                pass
+    except (gzip.BadGzipFile, EOFError, zlib.error):
+        return None
+    if not header.startswith(HEADER_START):
+        raise PpcFetchError(_NO_BACKUP)
+    return epoch_in_header(header)

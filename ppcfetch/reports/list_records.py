@@ -1,0 +1,98 @@
+"""Turn the rows of a list's table into records: one for each domain, with every figure by name.
+
+The list's file and the API both send these records. They are built from the rows and the daily
+counts that the list's page shows, so the three cannot differ.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import date, datetime
+from typing import Any
+
+from sqlalchemy import Connection
+
+from ppcfetch.catalogue.extent import EXTENT_FIELDS
+from ppcfetch.days import archive_day
+from ppcfetch.lists.choice import RowChoice, filter_and_sort
+from ppcfetch.lists.roles import read_roles
+from ppcfetch.lists.rows import ListedDomain, read_countries, read_list_rows
+from ppcfetch.news.queries.takedowns import read_takedowns
+from ppcfetch.reports.facts import read_averages
+from ppcfetch.reports.offer_coverage import read_offer_coverage
+from ppcfetch.reports.overview import compared_domains
+from ppcfetch.reports.period import ReportPeriod
+
+RECORD_COLUMNS = (
+    *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
+    *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
+    *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids", "role"),
+    *("taken_down_on", "running_ads", "average_running_ads", "average_running_ads_before"),
+    *EXTENT_FIELDS,
+    *("are_offers_compared", "ads_in_period", "words_known"),
+)
+"""The keys of a record, in the order of the file's columns."""
+
+
+def read_list_records(
+    connection: Connection,
+    choice: RowChoice,
+    viewer: int,
+    period: ReportPeriod | None,
+    *,
+    is_over: bool = False,
+) -> Iterator[tuple[ListedDomain, dict[str, Any]]]:
+    """Return each chosen row of a list, on any page, with its record. Unknown values are None.
+
+    The averages and the figures about offers need a `period`. `is_over` says whether that has ended
+    in the reader's time zone.
+    """
+    list_id = choice.list_id
+    rows = filter_and_sort(connection, read_list_rows(connection, list_id, viewer).rows, choice)
+    domains = [row.domain for row in rows]
+    countries = read_countries(connection, rows)
+    takedowns = {event.domain.name: event.day for event in read_takedowns(connection, domains)}
+    averages: Mapping[str, Sequence[int | None]] = {}
+    coverages = {}
+    if period:
+        averages = read_averages(connection, domains, period, is_over=is_over)
+        compared = compared_domains(read_roles(connection, list_id))
+        coverages = dict(read_offer_coverage(connection, compared, period))
+
+    def build_record(row: ListedDomain) -> dict[str, Any]:
+        name, extent = row.domain.name, row.extent
+        average, average_before = averages.get(name, (None, None))
+        ads_in_period, words_known, are_offers_compared = coverages.get(name, (None, None, None))
+        has_figures = row.checked_at is not None
+        return {
+            "domain": name,
+            "state": row.standing,
+            "payer": row.advertiser or row.advertiser_id,
+            "whose_account": (row.verdict or "unknown") if row.advertiser_id else None,
+            "active_advertisers": row.payers if has_figures else None,
+            "active": row.active,
+            "ads": row.ads,
+            "active_of_other": row.active_of_other,
+            "countries": countries.get(name, ()),
+            "first_shown": _day_of(row.first_shown),
+            "last_shown": _day_of(row.last_shown),
+            "checked_at": extent.time_of_count(row.checked_at),
+            "new": row.new,
+            "unreviewed": row.unreviewed,
+            "unreviewed_advertisers": row.unreviewed_names,
+            "payer_id": row.advertiser_id,
+            "unreviewed_ids": row.unreviewed_ids,
+            "role": row.role,
+            "taken_down_on": takedowns.get(name),
+            "running_ads": extent.running_ads,
+            "average_running_ads": average,
+            "average_running_ads_before": average_before,
+            **extent.fields,
+            "are_offers_compared": are_offers_compared,
+            "ads_in_period": ads_in_period if has_figures else None,
+            "words_known": words_known if has_figures else None,
+        }
+
+    return ((row, build_record(row)) for row in rows)
+
+
+def _day_of(moment: datetime | None) -> date | None:
+    return archive_day(moment) if moment else None

@@ -1,0 +1,109 @@
+"""Remove from each part of a client report whatever would reveal a hidden domain.
+
+A hidden domain, say ash.example, is one of the author's domains that this client must not learn of.
+Its advertiser, Ash Ltd, may also pay for ads to a domain that the report shows, say elm.example.
+"""
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from itertools import combinations
+
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import sanitise_text
+from ppcfetch.news.event import Event
+from ppcfetch.news.queries.volume_details import without_third_parties
+from ppcfetch.reports.brand_use import BrandUse
+from ppcfetch.reports.current_offers import CurrentOffer, Shop
+from ppcfetch.reports.facts import Facts
+from ppcfetch.reports.hidden_domains import HiddenDomains
+from ppcfetch.reports.saved_ads import SavedAd
+from ppcfetch.text.folding import fold_text
+from ppcfetch.verdicts.names import Likeness, likeness
+
+
+def redact_events(hidden: HiddenDomains, events: Sequence[Event]) -> list[Event]:
+    """Drop the news about Ash Ltd, and keep the news about Elm without naming Ash Ltd."""
+    revealing = hidden.revealing_advertisers(event.advertiser_id for event in events)
+    kept = []
+    for event in events:
+        if event.advertiser_id not in revealing:
+            kept.append(event)
+        elif event.volume_change:
+            # "Elm launched 25 ads" stays. "Ash Ltd launched 25 ads to Elm's site" is dropped.
+            kept += without_third_parties([replace(event, payer="")])
+        elif event.copy_change and event.is_owners:
+            # "Elm cut a price, paid for by Ash Ltd" becomes "Elm cut a price".
+            kept.append(replace(event, payer=""))
+    return kept
+
+
+def redact_facts(
+    hidden: HiddenDomains, by_domain: Mapping[DomainName, Facts]
+) -> dict[DomainName, Facts]:
+    """Remove "paid for by Ash Ltd" from each domain's example ads."""
+    payer_ids = (payer_id for facts in by_domain.values() for payer_id in facts.payers)
+    revealing = hidden.revealing_advertisers(payer_ids)
+    redacted = {}
+    for domain, facts in by_domain.items():
+        payers = {key: name for key, name in facts.payers.items() if key not in revealing}
+        redacted[domain] = replace(facts, payers=payers)
+    return redacted
+
+
+def redact_shops(hidden: HiddenDomains, shops: Sequence[Shop]) -> list[Shop]:
+    """Remove "paid for by Ash Ltd" from the table of offers."""
+    offers = (current.offer for shop in shops for current in shop.offers)
+    revealing = hidden.revealing_advertisers(offer.advertiser_id for offer in offers if offer.payer)
+
+    def redact(current: CurrentOffer) -> CurrentOffer:
+        if current.offer.advertiser_id not in revealing:
+            return current
+        return replace(current, offer=replace(current.offer, payer=""))
+
+    return [replace(shop, offers=tuple(map(redact, shop.offers))) for shop in shops]
+
+
+def redact_stored_page(hidden: HiddenDomains, texts: Sequence[str]) -> Sequence[str]:
+    """Replace "Ash Ltd" with "[…]" in the texts of a report that has been sent already."""
+    options = hidden.options
+    # These stay, because the author may be the very agency that pays for the ads.
+    authors_texts = {options.title, options.sender, options.client_name, options.comment}
+    names = {sanitise_text(name) for name in hidden.revealing_names()} - {""}
+    for name in sorted(names, key=len, reverse=True):  # "Ash Ltd" must go before "Ash".
+        if any(likeness(name, domain) >= Likeness.BEGINS for domain in hidden.shown_domains):
+            continue  # "Oak Ltd" begins like oak.fr. If that is shown, it does not reveal oak.de.
+        whole_name = re.compile(rf"(?<!\w){re.escape(name)}(?!\w)")
+        texts = [text if text in authors_texts else whole_name.sub("[…]", text) for text in texts]
+    return texts
+
+
+def redact_brand_uses(hidden: HiddenDomains, uses: Sequence[BrandUse]) -> list[BrandUse]:
+    """Drop the uses of the client's brand by Ash Ltd or ash.example, and mentions of Ash."""
+    revealing = set(hidden.revealing_advertisers(use.target for use in uses))
+    revealing |= {use.target for use in uses if use.target in hidden.domains}
+    # A mention may be chance, as "next day" is for next.example. In a link that was already sent,
+    # the author could not overrule its removal.
+    if uses and not hidden.options.listed_by:
+        # If oak.de is hidden and oak.fr is shown, the word "Oak" is no secret.
+        shown = {_brand_of(domain) for domain in hidden.shown_domains}
+        secret = {_brand_of(DomainName(domain)) for domain in hidden.domains} - shown
+        revealing |= {use.target for use in uses if secret & _word_runs(f"{use.name} {use.quote}")}
+    return [use for use in uses if use.target not in revealing]
+
+
+def redact_saved_ads(hidden: HiddenDomains, ads: Sequence[SavedAd]) -> list[SavedAd]:
+    """Drop the author's saved ads that Ash Ltd ran as a third party."""
+    revealing = hidden.revealed_by(ads, hidden.domains) if ads else {}
+    return [ad for ad in ads if ad.id not in revealing]
+
+
+def _brand_of(domain: DomainName) -> str:
+    """Return the letters of a domain's first label: `fernhill` for fern-hill.example."""
+    return "".join(fold_text(domain.unicode.partition(".")[0]).split())
+
+
+def _word_runs(text: str) -> set[str]:
+    """Return each run of adjacent words, joined: "Fern Hill" gives fern, hill and fernhill."""
+    words = fold_text(text).split()
+    return {"".join(words[start:end]) for start, end in combinations(range(len(words) + 1), 2)}

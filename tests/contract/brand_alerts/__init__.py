@@ -1,0 +1,1 @@
+"""Editing brand alerts in PostgreSQL."""

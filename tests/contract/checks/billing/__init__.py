@@ -1,0 +1,1 @@
+"""What checks cost, and who pays."""

@@ -1,0 +1,89 @@
+"""The API's model of one domain in a list, which has the columns of the list's file."""
+
+from datetime import date, datetime
+
+from pydantic import Field
+
+from ppcfetch.lists.choice import RowChoice, Sort
+from ppcfetch.lists.roles import Role
+from ppcfetch.lists.rows import Standing
+from ppcfetch.reports.list_records import read_list_records
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.report import MAX_COMPARED
+from ppcfetch.verdicts import Verdict
+from web.api.answers import RunningAds, WithExtent
+from web.http.visitor import require_user, services
+from web.lists.periods import is_over
+
+_NEEDS_OFFERS = f"null without a period, and after the list's first {MAX_COMPARED} domains"
+
+
+class ListRow(WithExtent):
+    """A domain in a list. Until its first complete check, only `running_ads` has a figure."""
+
+    domain: str
+    state: Standing
+    advertiser_id: str | None = Field(description="who pays, somebody else before the owner")
+    advertiser: str | None
+    account: Verdict | None = Field(description="whose account it is for you; null: not reviewed")
+    running_ads: RunningAds = None
+    active: int | None
+    ads: int | None
+    first_shown: date | None
+    last_shown: date | None
+    checked_at: datetime | None = Field(description="of the check that `running_ads` describes")
+    verdict: str | None = Field(default=None, description="`account` as files write it")
+    new: int | None = Field(default=None, description="first shown in the 7 days before the check")
+    unreviewed: int | None = Field(
+        default=None, description="active advertisers that are not reviewed"
+    )
+    unreviewed_advertisers: list[str] = Field(default=[], description="the 20 newest, by name")
+    unreviewed_ids: list[str] = Field(default=[], description="their IDs")
+    role: Role = Role.CLIENT
+    taken_down_on: date | None = Field(default=None, description="day of a takedown that lasts")
+    payer: str | None = Field(default=None, description="`advertiser`, or else `advertiser_id`")
+    payer_id: str | None = Field(default=None, description="the same as `advertiser_id`")
+    whose_account: str | None = Field(default=None, description="the same as `verdict`")
+    active_advertisers: int | None = None
+    active_of_other: int | None = Field(
+        default=None, description="the payer's active ads, if the payer is somebody else"
+    )
+    countries: list[str] = Field(default=[], description="where its ads are known to have run")
+    average_running_ads: int | None = Field(
+        default=None,
+        description="the daily average in the period; null without a period, if too few days are"
+        " known, or if many rarely shown ads are missing from them",
+    )
+    average_running_ads_before: int | None = Field(
+        default=None,
+        description="the same for the month before a calendar month; else for as many days before"
+        " the period, but at least 30",
+    )
+    are_offers_compared: bool | None = Field(
+        default=None,
+        description="false if changes of its offers may be missing, because no check of the period"
+        f" has read all running ads or too few words are read; {_NEEDS_OFFERS}",
+    )
+    ads_in_period: int | None = Field(
+        default=None, description=f"stored ads that ran in the period; {_NEEDS_OFFERS}"
+    )
+    words_known: int | None = Field(
+        default=None, description="of `ads_in_period`, those whose words were read"
+    )
+
+
+def read_api_rows(list_id: int, period: ReportPeriod | None) -> list[ListRow]:
+    """Return the records of all domains of a list, with the API's other names for the payer."""
+    by_name = RowChoice(list_id, sort=Sort.DOMAIN)
+    has_ended = period is not None and is_over(period)
+    read, viewer = services().catalogue.read, require_user().id
+    api_rows = []
+    for row, record in read(read_list_records, by_name, viewer, period, is_over=has_ended):
+        record.update(
+            advertiser_id=row.advertiser_id,
+            advertiser=row.advertiser,
+            account=row.verdict,
+            verdict=record["whose_account"],
+        )
+        api_rows.append(ListRow.model_validate(record))
+    return api_rows
