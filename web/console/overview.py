@@ -27,7 +27,7 @@ from ppcfetch.watches.budget.monthly_report import read_spending
 from web.console import blueprint
 from web.console.requests import console, ops_services
 from web.console.responses import page, sentence
-from web.http.visitor import site
+from web.http.visitor import require_user, site
 
 RECENT_ACTIONS = 5
 ALARM_LINKS = {
@@ -58,14 +58,14 @@ class OperatorConcern:
 @blueprint.get("")
 def show_overview() -> Response:
     """Show the overview, the web equivalent of `ppcfetch status`."""
-    overview = console().overview()
+    overview, read = console().overview(), ops_services().catalogue.read
     return page(
         "overview",
         overview=overview,
         concerns=list(_collect_concerns(overview)),
         backlog=describe_ad_backlog(overview.backlog),
-        entries=ops_services().catalogue.read(read_audit_log, RECENT_ACTIONS, without=SIGN_INS),
-        spending=ops_services().catalogue.read(read_spending) if site().source.is_billed else None,
+        entries=read(read_audit_log, RECENT_ACTIONS, without=SIGN_INS),
+        spending=read(read_spending, require_user().id) if site().source.is_billed else None,
         most=MAX_COUNTED_JOBS,
         switched_off=list(_disabled_features()),
     )

@@ -6,6 +6,8 @@ from typing import Any
 
 from sqlalchemy import Connection, Row, text
 
+from ppcfetch.followed import visible_lists_sql
+
 _MAX_ROWS = 100
 _MAX_DOMAINS = 10
 
@@ -22,7 +24,8 @@ GROUP BY email ORDER BY searches DESC, email LIMIT :count
 """)
 
 _SUM_BY_LIST = text(f"""{_THIS_MONTH_SQL}
-SELECT lists.name, email, CAST(sum(searches) AS bigint) AS searches, count(*) OVER () AS rows
+SELECT (SELECT name FROM ({visible_lists_sql(":viewer")}) seen WHERE seen.id = lists.id) AS name,
+    email, CAST(sum(searches) AS bigint) AS searches, count(*) OVER () AS rows
 FROM (SELECT domain, sum(searches) AS searches FROM month GROUP BY domain) domains
 JOIN list_domains USING (domain)
 JOIN lists ON lists.id = list_id
@@ -43,14 +46,17 @@ class Spending:
     people: Sequence[Row[Any]]
     """`name` is None for CLI commands and deleted users. `rows` is the count before truncation."""
     lists: Sequence[Row[Any]]
-    """A list's total includes all searches for its current domains, whoever requested them."""
+    """A list's total includes all searches for its current domains, whoever requested them.
+
+    `name` is None if the viewer may not see the list, because the name may reveal a client.
+    """
     domains: Sequence[Row[Any]]
 
 
-def read_spending(connection: Connection) -> Spending:
+def read_spending(connection: Connection, viewer_id: int) -> Spending:
     """Return the searches since the first of this month in UTC."""
     return Spending(
         connection.execute(_SUM_BY_USER, {"count": _MAX_ROWS}).all(),
-        connection.execute(_SUM_BY_LIST, {"count": _MAX_ROWS}).all(),
+        connection.execute(_SUM_BY_LIST, {"count": _MAX_ROWS, "viewer": viewer_id}).all(),
         connection.execute(_SUM_BY_DOMAIN, {"count": _MAX_DOMAINS}).all(),
     )

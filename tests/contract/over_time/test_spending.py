@@ -157,9 +157,6 @@ def test_a_list_shows_the_price_of_the_full_check_that_is_due(start):
     assert "This costs about 8 searches, at most 11." in preview
     assert 'name="max_searches" value="11"' in preview
     assert (site.billed - before, site.states()) == (8, {LARGE: "done"})
-    report = text_of(Person(site.site, "olga", operator=True).get("/ops").text)
-    for row in ("ada@year.example 8 0", "Shops 8 ada@year.example", f"{LARGE} 8"):
-        assert row in report
 
     site.passes(31 * DAY, step=31 * DAY)
     [(list_id,)] = site.postgres.run("SELECT id FROM lists")
@@ -169,6 +166,27 @@ def test_a_list_shows_the_price_of_the_full_check_that_is_due(start):
     site.worker.work()
     assert "that now costs about 8 searches, at most 11" in from_an_old_page.text
     assert site.billed == before
+
+
+@pytest.mark.parametrize(
+    ("change", "shown"),
+    [
+        ("shared = false", "A private list"),
+        ("shared = true", "Shops"),
+        ("for_team = true", "Shops"),
+    ],
+)
+def test_operators_see_what_a_list_has_cost_but_not_a_private_lists_name(start, change, shown):
+    site = start("serpapi")
+    site.ada.post("/lists", name="Shops", domains="ads-150.example")
+    site.worker.work()
+    site.postgres.run(f"UPDATE lists SET {change}")
+
+    report = text_of(Person(site.site, "olga", operator=True).get("/ops").text)
+
+    for row in ("ada@year.example 2 0", f"{shown} 2 ada@year.example", "ads-150.example 2"):
+        assert row in report
+    assert ("Shops" in report) == (shown == "Shops")
 
 
 def test_watching_a_large_domain_starts_no_check_whose_price_was_not_shown(start):
