@@ -133,7 +133,7 @@ def send_notification(
     The task has the keys `subscription` (its ID) and `test` (whether the user asked for a test
     notification). Between preparing and sending, the checkpoint has `notice` (the content), `until`
     (the time up to which it covers the news), `held` (the IDs of the events that are deferred to a
-    later notification) and `id` (the message ID, which every retry reuses).
+    later notification), `id` (the message ID, which every retry reuses) and `audience` (see below).
 
     The job ends early if there is nothing to report, or the subscription is paused or deleted.
 
@@ -145,7 +145,11 @@ def send_notification(
     if subscription is None or (subscription.next_at is None and not task["test"]):
         steps.save(run, {}, ended=True)
         return
-    if "notice" not in run.lease.job.checkpoint:  # A retry reuses the saved content.
+    # A retry reuses the saved content, unless the user has since chosen another list or kind of
+    # receiver. One client's channel would otherwise get the news that was written for another's.
+    saved = run.lease.job.checkpoint
+    audience = {"list": subscription.choice.list_id, "is_program": subscription.is_json_webhook}
+    if "notice" not in saved or saved.get("audience", audience) != audience:
         prepared = prepare_notification(database, subscription, is_test=task["test"])
         notice, until, position, deferred = prepared
         if notice is None:
@@ -155,7 +159,7 @@ def send_notification(
             steps.save(run, {}, write=record, ended=True)
             return
         checkpoint = {"notice": notice.to_json(), "until": until.isoformat(), "held": deferred}
-        steps.save(run, {**checkpoint, "id": secrets.token_hex(12)})
+        steps.save(run, {**checkpoint, "id": secrets.token_hex(12), "audience": audience})
         yield
     _send_saved_notice(run, subscription, database=database, steps=steps, outlet=outlet)
 

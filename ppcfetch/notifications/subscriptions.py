@@ -194,7 +194,7 @@ WHERE id = :id AND user_id = :user RETURNING id
 # The position in the news stays, so the new address gets what the old one has missed.
 _SET_WEBHOOK = text("""
 UPDATE subscriptions SET address = :address, secret = coalesce(:secret, secret), problem = NULL,
-    -- A pause that a failed delivery has caused ends, but one that the user has chosen stays.
+    -- A pause ends only if the last delivery or test has failed, which the new address may mend.
     next_at = CASE WHEN problem IS NOT NULL THEN coalesce(next_at, :next) ELSE next_at END
 WHERE id = :id AND user_id = :user
 """)

@@ -14,6 +14,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.redis.connections import connect
 from ppcfetch.infrastructure.redis.keys import Keys
+from ppcfetch.lists.lists import Lists
 from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions, Subscriptions
 from ppcfetch.operations.hidden_names import hide_name
@@ -159,6 +160,32 @@ def test_a_new_address_gets_the_news_that_a_deleted_webhook_has_missed(reader: R
     assert received[-1].startswith(b"POST /new")
     assert b"Summit Resale" in received[-1]
     assert (reader.subscription.secret, reader.subscription.problem) == (old.secret, None)
+
+
+def test_a_retry_gives_one_client_s_channel_no_news_that_was_written_for_another_list(reader):
+    received = []
+
+    def receive(connection):
+        received.append(connection.request())
+        status = b"503 Away" if received[-1].startswith(b"POST /old") else b"204 No Content"
+        connection.send(b"HTTP/1.1 " + status + b"\r\n\r\n")
+
+    for number, domain in enumerate((SHOP, "other-client.example"), start=1):
+        reader.checked(domain, 9, new_ad(number, "Company"))
+        reader.checked(domain, 1, new_ad(number, "Company"), new_ad(10 + number, "Summit Resale"))
+    engine, loopback = reader.postgres.engine, [ip_network("127.0.0.0/8")]
+    shop_only = SubscriptionOptions(Lists(engine, engine).create(1, "Shop", [DomainName(SHOP)]))
+    with serving(receive) as server:
+        old = reader.subscribed(webhook=f"{server.address}/old")
+        reader.comes_due()
+        assert reader.works(networks=loopback) != []
+
+        reader.subscriptions.change(1, old.id, shop_only, f"{server.address}/new")
+        assert reader.works(networks=loopback) == []
+
+    refused, delivered = received
+    assert (b"other-client" in refused, b"other-client" in delivered) == (True, False)
+    assert SHOP.encode() in delivered
 
 
 def test_a_webhook_gets_its_message_after_an_outage_of_a_day(reader: Reader) -> None:
