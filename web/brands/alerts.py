@@ -163,7 +163,8 @@ def _render_look_up(domain: DomainName) -> Response | None:
     has_ended_check = any(check.state is not CheckState.ACTIVE for check in state.checks)
     if has_ended_check or "unchecked" in request.args:
         return None
-    is_waiting = any(check.is_requested_by(require_user().id) for check in state.checks)
+    user_id = require_user().id
+    is_waiting = any(services().requesters.include(check.id, user_id) for check in state.checks)
     page = render_template("brands/look_up.html", domain=domain, is_waiting=is_waiting)
     return make_response(page)
 

@@ -148,6 +148,15 @@ def test_a_brand_is_looked_up_before_its_form_so_that_its_accounts_can_be_ticked
     assert "your own accounts may be missing" not in page
 
 
+def test_a_look_up_that_joins_another_user_s_check_shows_the_wait(product, ada):
+    Person(product.site, "ben", operator=False).post(f"{PAGE}/look-up")
+    assert "Look it up" in ada.get(PAGE).text
+
+    form = ada.post(f"{PAGE}/look-up").location
+
+    assert "when the check has ended" in ada.get(form).text
+
+
 def test_a_form_without_a_look_up_warns_that_the_own_accounts_will_be_reported(ada):
     [form] = html.fromstring(ada.get(PAGE).text).xpath("//a[contains(., 'without a look')]/@href")
 
