@@ -24,7 +24,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, Retryable
 from ppcfetch.infrastructure.clock import Clock, SystemClock
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
-from ppcfetch.infrastructure.database.restored import is_drill
+from ppcfetch.infrastructure.database.restored import is_closed_after_restore, is_drill
 from ppcfetch.operations.verification import (
     DueVerification,
     find_due_verification,
@@ -121,7 +121,7 @@ def _find_permitted_verification(settings: Settings, database: Engine) -> DueVer
     """Return which verification is due, or None if there is none or this worker must not run it.
 
     Paid providers are skipped, because their searches cost money and their API is documented. So
-    are restore rehearsals (drills), and sources that do not match the database.
+    are restore rehearsals (drills), closed sites, and sources that do not match the database.
     """
     source = find_source(settings)
     if source.is_billed:
@@ -130,6 +130,8 @@ def _find_permitted_verification(settings: Settings, database: Engine) -> DueVer
     if due is None or is_drill(database):
         return None
     with translate_db_errors(), database.connect() as connection:
+        if is_closed_after_restore(connection):
+            return None
         origin = read_origin(connection)
     return due if origin.kind is None or origin.accepts(source) else None
 

@@ -20,6 +20,7 @@ from ppcfetch.wiring.verification import Verifier
 from ppcfetch.wiring.worker import open_worker
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import MOMENT
+from tests.contract.operations.test_restore import mark_restored
 from tests.support.archives.emulated import behave, running_emulator, truth
 from tests.support.archives.sources import KEY, PROVIDERS, behave_as_provider, billed, settings_for
 from tests.support.waiting import wait_until
@@ -105,6 +106,19 @@ def verify_if_due(settings, engine, *, is_allowed=True):
     limiters = dict.fromkeys(RequestKind, Limiter(is_allowed=is_allowed))
     with suppress(NotYet):
         Verifier(settings, engine, limiters, SystemClock()).run()
+
+
+def test_a_site_that_is_closed_after_a_restore_verifies_nothing(commands, emulator):
+    settings = Settings(archive_url=emulator.url, archive_requests_per_second=10_000)
+    commands.database.ask("shop.example")
+    mark_restored(commands.database.engine)
+
+    verify_if_due(settings, commands.database.engine)
+    assert emulator.calls.requests()["total"] == 0
+
+    commands.run("db", "dismiss-restore")
+    verify_if_due(settings, commands.database.engine)
+    assert emulator.calls.requests()["total"] > 0
 
 
 def test_workers_verify_once_then_weekly_while_they_check_and_after_a_job_has_died(
