@@ -310,7 +310,8 @@ def _confirm(question: str, address: EmailAddress, losses: Sequence[str]) -> Non
         for loss in losses:
             click.echo(f"  {loss}", err=True)
         command = f"ppcfetch user disable {address.text}"
-        click.echo(f"To lock the user out and keep the links, run `{command}`.", err=True)
+        click.echo(f"To lock the user out and delete nothing, run `{command}`.", err=True)
+        click.echo("The user's links then stop working until you enable the account.", err=True)
     click.confirm(question, abort=True, err=True)
 
 
