@@ -1,5 +1,6 @@
 """At a provider, searches go at once while the hour has room, and never beyond its limit."""
 
+import re
 from datetime import timedelta
 from random import Random
 
@@ -139,7 +140,7 @@ def test_a_look_up_that_needs_more_searches_than_are_left_waits_for_all_of_them(
     site.look_up("ads-0.example")  # An empty first page is requested twice.
     site.passes(HOUR / 2)
     assert (site.billed, site.states()) == (1, {"ads-0.example": "active"})
-    assert "Trying again in 3" in site.page("ads-0.example")
+    assert re.search("Trying again in (29|3[0-9])", site.page("ads-0.example"))
 
     site.passes(HOUR)
     assert site.states() == {"ads-0.example": "done"}
@@ -160,9 +161,11 @@ def test_a_wait_for_the_next_hour_is_explained_and_needs_nobody(start):
     why = explain_job(worker.engine, inspector, worker.settings, DomainName(domain)).why
 
     assert "This site may use 50 searches an hour" in list_page
-    assert "The checks continue in about 40 minutes. Done in about 100 minutes" in list_page
-    assert "This check continues in about 40 minutes." in words_of(site.page(domain))
-    assert any("continues by itself in about 40 minutes" in reason for reason in why)
+    # The moved clock also advances with real time, so a slow machine may lose a minute.
+    wait = "in about (39|40) minutes"
+    assert re.search(f"The checks continue {wait}. Done in about (99|100) minutes", list_page)
+    assert re.search(f"This check continues {wait}", words_of(site.page(domain)))
+    assert any(re.search(f"continues by itself {wait}", reason) for reason in why)
     assert is_pool_throttled(worker.engine, inspector, Pool.BULK)
     assert (site.alarms(), site.late()) == ({}, "")
     assert "Checks are running as usual." in site.ada.get("/status").text
@@ -179,7 +182,7 @@ def test_an_ad_s_details_leave_the_last_searches_to_first_pages_and_say_how_long
     site.worker.work()
 
     assert site.billed == 1
-    assert "The archive is asked in about 60 minutes." in site.ada.get(address).text
+    assert re.search("The archive is asked in about (59|60) minutes", site.ada.get(address).text)
 
 
 def test_a_check_that_waited_ends_without_the_top_if_its_payer_s_allowance_is_used(start):
