@@ -36,6 +36,8 @@ def home() -> str:
     catalogue = services().catalogue
     now = catalogue.read(read_now)
     is_demo = site().invented
+    # Ask this first. If the last check ended after the cards were read, they would stay incomplete.
+    is_filling = is_demo and _is_demo_loading()
     return render_template(
         "pages/home.html",
         cards=_read_cards(archive_day(now)),
@@ -43,7 +45,7 @@ def home() -> str:
         now=now,
         counts=catalogue.counts(),
         demo_email=DEMO_EMAIL if is_demo and _has_demo_list() else None,
-        is_filling=is_demo and _is_demo_loading(),
+        is_filling=is_filling,
     )
 
 

@@ -120,6 +120,18 @@ def test_the_demo_waits_for_its_rivals_only_while_one_is_being_checked(site):
     assert words(demo.visitor().get("/"), "#browse[hx-get]")
 
 
+def test_the_demo_s_page_asks_again_if_a_check_ends_after_the_cards_were_read(site, monkeypatch):
+    site.store(a_fetch(CheckState.ACTIVE, domain=DomainName(DEMO_RIVALS[0])))
+
+    def read_cards_slowly(_today):
+        site.run("DELETE FROM fetches")
+        return ""
+
+    monkeypatch.setattr("web.pages.home._read_cards", read_cards_slowly)
+
+    assert words(site.variant(invented=True).visitor().get("/"), "#browse[hx-get]")
+
+
 def test_the_demo_waits_for_counts_and_previews_but_not_for_ocr(site):
     visitor, rival = site.variant(invented=True).visitor(), DEMO_RIVALS[0]
     site.store(a_fetch(domain=DomainName(rival)), ads=[an_ad(1)], count=1)
