@@ -169,18 +169,14 @@ def test_a_list_shows_the_price_of_the_full_check_that_is_due(start):
 
 
 @pytest.mark.parametrize(
-    ("change", "shown"),
-    [
-        ("shared = false", "A private list"),
-        ("shared = true", "Shops"),
-        ("for_team = true", "Shops"),
-    ],
+    ("access", "shown"), [("private", "A private list"), ("shared", "Shops"), ("team", "Shops")]
 )
-def test_operators_see_what_a_list_has_cost_but_not_a_private_lists_name(start, change, shown):
+def test_operators_see_what_a_list_has_cost_but_not_a_private_lists_name(start, access, shown):
     site = start("serpapi")
     site.ada.post("/lists", name="Shops", domains="ads-150.example")
     site.worker.work()
-    site.postgres.run(f"UPDATE lists SET {change}")
+    share = "UPDATE lists SET shared = :shared, for_team = :team"
+    site.postgres.run(share, shared=access == "shared", team=access == "team")
 
     report = text_of(Person(site.site, "olga", operator=True).get("/ops").text)
 
