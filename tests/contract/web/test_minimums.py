@@ -107,7 +107,9 @@ def test_a_count_that_has_just_fallen_is_a_minimum_for_every_reader(ada, rival, 
     assert counts_in(records()) == {(13, "true")}
 
 
-def test_the_mark_is_the_same_for_any_period_and_however_old_the_count_is(ada, rival):
+def test_the_mark_is_the_same_for_any_period_and_however_old_the_count_is(site, ada, rival):
+    # Further east, a period that ends today is already over at night, and shows an average.
+    site.run("UPDATE users SET time_zone = 'America/Los_Angeles'")
     rival.runs(13, days(-100), by=OAK)
     rival.runs(47, days(-100, -25), by=OAK)
     rival.checked(-20)
