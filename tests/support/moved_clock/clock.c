@@ -4,6 +4,7 @@
 
 #define _GNU_SOURCE
 #include <dlfcn.h>
+#include <semaphore.h>
 #include <spawn.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -50,6 +51,13 @@ int utimensat(int folder, const char *path, const struct timespec times[2], int 
     clock_gettime(CLOCK_REALTIME, now);
     now[1] = now[0];
     return syscall(SYS_utimensat, folder, path, times ? times : now, flags);
+}
+
+/* Some builds of Python give their locks a deadline on the wall clock. The kernel's is not moved. */
+int sem_timedwait(sem_t *semaphore, const struct timespec *deadline) {
+    struct timespec unmoved = {deadline->tv_sec - SHIFT, deadline->tv_nsec};
+    __typeof__(sem_timedwait) *original = dlsym(RTLD_NEXT, "sem_timedwait");
+    return original(semaphore, &unmoved);
 }
 
 static size_t length(char *const variables[]) {
