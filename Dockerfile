@@ -1,6 +1,6 @@
 # The image of the site, the workers and the migrations. It has no servers of its own.
 # `docker build --target emulator .` makes one of the archive emulator instead.
-FROM python:3.12-slim-bookworm AS base
+FROM python:3.15-slim-bookworm AS base
 # Process 1 ignores SIGTERM until it has a handler, so tini takes that place.
 RUN apt-get update && \
     apt-get install --yes --no-install-recommends tini && \

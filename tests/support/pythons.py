@@ -1,6 +1,7 @@
 """The versions of Python that ppcfetch supports."""
 
 import shutil
+import sys
 
 import pytest
 
@@ -12,9 +13,9 @@ OLDEST, NEWEST = VERSIONS[0], VERSIONS[-1]
 _NEWEST_PROGRAM = ROOT / f".venv/conda/python-{NEWEST}/bin/python"
 
 
-def has_newest_python():
-    """Return whether `make package` has installed the newest Python."""
-    return not IS_BARE and _NEWEST_PROGRAM.is_file()
+def oldest_python():
+    """Return the Python of Debian 12, on which servers run. Other systems get this Python."""
+    return shutil.which(f"python{OLDEST}", path="/usr/bin") or sys.executable
 
 
 def newest_python():
