@@ -19,6 +19,7 @@ from ppcfetch.cli.files import open_folder
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import verify
 from tests.e2e.test_compose import compose
+from tests.support.moved_clock import needs_the_real_clock
 from tests.support.source import ROOT
 from tests.support.waiting import PATIENCE, wait_until
 
@@ -170,6 +171,7 @@ def test_two_backups_at_once_keep_only_the_older_file(start_backup, compose, fil
 
 
 @pytest.mark.proof
+@needs_the_real_clock("the kernel dates new files by the real one")
 @pytest.mark.parametrize("ending", [signal.SIGHUP, signal.SIGKILL])
 def test_a_killed_backup_leaves_nothing_once_a_later_one_has_run(
     start_backup, compose, file, ending

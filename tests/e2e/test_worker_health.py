@@ -12,6 +12,7 @@ from redis import Redis
 from ppcfetch.infrastructure.local_servers.valkey import EmbeddedValkey
 from ppcfetch.operations.servers.new_connections import check_redis_login
 from tests.e2e.deployment import SHORT_LEASES, Deployment
+from tests.support.moved_clock import needs_the_real_clock
 from tests.support.servers.embedded import heal, libpq
 from tests.support.source import ROOT
 from tests.support.waiting import wait_until
@@ -48,6 +49,7 @@ def test_a_worker_is_healthy_without_redis_and_unhealthy_when_it_hangs(
 
 
 @pytest.mark.proof
+@needs_the_real_clock("the kernel dates new files by the real one")
 def test_the_check_fails_as_soon_as_the_worker_is_killed_but_not_while_it_is_slow(deployment):
     check = ("worker", "--pool", "bulk", "--check")
     file = deployment.folder / "var" / "worker-bulk.alive"
