@@ -4,6 +4,8 @@ An automatic retry would repeat commands that are not idempotent. The client for
 a socket timeout above the blocking time, or every read of an empty stream would fail.
 """
 
+import os
+import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -137,6 +139,7 @@ def make_pool(url: str, *, timeout: timedelta, connect_timeout: timedelta) -> Co
             socket_timeout=timeout.total_seconds(),
             socket_connect_timeout=connect_timeout.total_seconds(),
             health_check_interval=HEALTH_CHECK_SECONDS,
+            **_tls_options(url),
         )
         pool.make_connection()  # validates the options without connecting
     except (TypeError, RedisError):
@@ -150,6 +153,19 @@ def make_pool(url: str, *, timeout: timedelta, connect_timeout: timedelta) -> Co
             " a / in the password as %2F"
         ) from None
     return pool
+
+
+def _tls_options(url: str) -> dict[str, list[ssl.VerifyFlags]]:
+    """Turn off Python's strict checks for an operator's own authority, as `tls.py` does for HTTPS.
+
+    A URL that sets the driver's verification flags itself is left alone.
+    """
+    names = parse_qs(url.partition("?")[2])
+    if not url.startswith("rediss") or any(name.endswith("_verify_flags") for name in names):
+        return {}
+    if os.environ.get("SSL_CERT_FILE") or any(name.startswith("ssl_ca_") for name in names):
+        return {"ssl_exclude_verify_flags": [ssl.VERIFY_X509_STRICT]}
+    return {}
 
 
 def _validate_options(url: str, allowed: frozenset[str]) -> None:

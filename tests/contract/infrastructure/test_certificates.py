@@ -1,4 +1,4 @@
-"""Which certificates HTTPS and mail accept, with and without an authority in SSL_CERT_FILE."""
+"""Which certificates HTTPS, mail and Redis accept, with and without an operator's own authority."""
 
 import shutil
 import ssl
@@ -8,10 +8,13 @@ from datetime import timedelta
 
 import certifi
 import pytest
+from redis import Redis, RedisError
 
 from ppcfetch.errors import MessageNotSent
 from ppcfetch.infrastructure import http
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
+from ppcfetch.infrastructure.redis.connections import REDIS_TIMEOUT, make_pool
+from tests.support.servers.daemons import daemons, program
 from tests.support.servers.mail import PASSWORD, USER, mailbox
 from tests.support.servers.raw_server import serving
 from tests.support.source import ROOT
@@ -131,3 +134,44 @@ def test_mail_waits_if_ssl_cert_file_does_not_fit(monkeypatch, trusted, reason):
         pytest.raises(MessageNotSent, match=reason),
     ):
         send_mail_to(box)
+
+
+def ping_redis(certificate, query=""):
+    """Start a Redis that presents this certificate, and send it a command."""
+    with daemons() as prepare:
+        server = prepare("redis")
+        file = server.write("pem", (CERTIFICATES / certificate).read_text())
+        key = server.write("key", KEY.read_text())
+        lines = ["bind 127.0.0.1", "port 0", f"tls-port {server.port}", "tls-auth-clients no"]
+        lines += [f"tls-cert-file {file}", f"tls-key-file {key}"]
+        server.start(program("redis-server"), server.write("conf", "\n".join(lines)))
+        url = f"rediss://localhost:{server.port}/0{query}"
+        pool = make_pool(url, timeout=REDIS_TIMEOUT, connect_timeout=REDIS_TIMEOUT)
+        with Redis.from_pool(pool) as client:
+            return client.ping()
+
+
+@pytest.mark.proof
+def test_redis_trusts_an_authority_that_strict_verification_refuses(authority, monkeypatch):
+    monkeypatch.delenv("SSL_CERT_FILE", raising=False)
+    assert ping_redis("good.pem", f"?ssl_ca_certs={authority}")
+
+    monkeypatch.setenv("SSL_CERT_FILE", authority)
+    assert ping_redis("good.pem")
+
+
+@pytest.mark.proof
+@pytest.mark.parametrize(
+    ("certificate", "option", "reason"),
+    [
+        ("unknown-authority.pem", "", "unable to get local issuer certificate"),
+        ("wrong-host.pem", "", "Hostname mismatch"),
+        ("expired.pem", "", "certificate has expired"),
+        ("good.pem", "&ssl_include_verify_flags=VERIFY_X509_STRICT", "not marked critical"),
+    ],
+)
+def test_redis_refuses_a_bad_certificate_despite_an_own_authority(
+    authority, certificate, option, reason
+):
+    with pytest.raises(RedisError, match=reason):
+        ping_redis(certificate, f"?ssl_ca_certs={authority}{option}")
