@@ -77,7 +77,7 @@ servers: test-needs $(SERVERS) ## test the stream and the rate limit on other ve
 	@ALL_SERVERS=1 $(PYTEST) $(PARALLEL) tests/contract -k "redis-server- or valkey-server-" \
 		--hypothesis-profile thorough
 
-package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel on the newest Python, and from a fresh clone
+package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel on the oldest and newest Python, and from a fresh clone
 	@$(PYTEST) $(PACKAGE_TESTS)
 
 suite: $(PROOF_NEEDS) $(NEWEST_PYTHON) ## run the tests of test, package and proof together, which is quicker than in turn
