@@ -5,6 +5,7 @@ import ssl
 from contextlib import closing
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 
 import certifi
 import pytest
@@ -158,6 +159,16 @@ def test_redis_trusts_an_authority_that_strict_verification_refuses(authority, m
 
     monkeypatch.setenv("SSL_CERT_FILE", authority)
     assert ping_redis("good.pem")
+
+
+@pytest.mark.proof
+def test_redis_stays_strict_if_only_the_system_trusts_the_authority(authority, monkeypatch):
+    monkeypatch.delenv("SSL_CERT_FILE", raising=False)
+    trusting_context = partial(ssl.create_default_context, cafile=authority)
+    monkeypatch.setattr(ssl, "create_default_context", trusting_context)
+
+    with pytest.raises(RedisError, match="not marked critical"):
+        ping_redis("good.pem")
 
 
 @pytest.mark.proof
