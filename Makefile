@@ -38,7 +38,7 @@ COMMA := ,
 BENCH_FILES = $(patsubst %,tests/bench/test_%.py,$(subst $(COMMA), ,$(or $(ONLY),$(GUARDS))))
 UV := $(BIN)/uv --quiet --no-config --system-certs
 COMPILE := $(UV) pip compile --universal \
-	--python-version 3.11 --no-strip-extras --no-annotate --generate-hashes \
+	--python-version 3.14 --no-strip-extras --no-annotate --generate-hashes \
 	--custom-compile-command "make lock"
 # Optional parts are never compiled, and never fail the install.
 OPTIONAL := $(INSTALL) --only-binary :all:
@@ -149,7 +149,7 @@ screenshots: test-needs ## follow the walk-throughs and take the pictures of the
 	@$(BIN)/python -m tests.support.screenshots
 
 # Locks have hashes but no registry URLs, so any mirror works and none can swap a file. They cover
-# all platforms from Python 3.11.0, and give each Python the newest release that it can use. Each OCR
+# all platforms from Python 3.14, and give each Python the newest release that it can use. Each OCR
 # engine has its own, because their wheels come late for a new Python.
 lock: .venv/dev.stamp ## pin all requirements again, with hashes (UPGRADE=--upgrade for newer ones)
 	@$(COMPILE) $(UPGRADE) pyproject.toml --group install --extra read --output-file requirements.lock

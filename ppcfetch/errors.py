@@ -77,7 +77,7 @@ class WaitReason(StrEnum):
     UNREADABLE = "unreadable"
 
     @classmethod
-    def of(cls, stored: str | None) -> "WaitReason | None":
+    def of(cls, stored: str | None) -> WaitReason | None:
         """Parse a stored code; return None if it is empty or comes from a newer release."""
         return cls(stored) if stored and stored in tuple(cls) else None
 

@@ -98,7 +98,7 @@ class SiteConfig:
     only_country: str | None = None
     """The country that the database is restricted to; None for all countries."""
 
-    def without_demo_access(self) -> "SiteConfig":
+    def without_demo_access(self) -> SiteConfig:
         """Return this configuration without the access that only the demo's defaults allow."""
         return replace(self, **self.access_to_real_ads) if self.access_to_real_ads else self
 

@@ -15,7 +15,7 @@ from workers.threads import Mailbox, Signal
 
 RETRY_SECONDS = 0.1
 
-_Batch = Sequence[tuple[ActiveLease, EndedRun]]
+type _Batch = Sequence[tuple[ActiveLease, EndedRun]]
 
 
 class Settler:

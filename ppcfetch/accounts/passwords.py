@@ -89,7 +89,7 @@ class Passwords:
         with self._hashing_slot():
             try:
                 self._hasher.verify(password_hash or self._dummy_hash, candidate)
-            except (VerificationError, InvalidHashError):
+            except VerificationError, InvalidHashError:
                 return False
         return password_hash is not None
 

@@ -23,7 +23,7 @@ class Registration:
     """The allowed domains, such as `@agency.example`. If empty, every domain is allowed."""
 
     @classmethod
-    def parse(cls, written: str) -> "Registration":
+    def parse(cls, written: str) -> Registration:
         """Parse `open`, `closed`, or domains such as `@agency.example`. Raises: ValueError."""
         if written in {"open", "closed"}:
             return cls(is_open=written == "open")
@@ -32,7 +32,7 @@ class Registration:
             raise ValueError("must be open, closed, or domains such as @agency.example")
         return cls(domains=domains)
 
-    def allows(self, email: "EmailAddress") -> bool:
+    def allows(self, email: EmailAddress) -> bool:
         """Return whether the owner of this address may register."""
         domain = "@" + email.canonical.rpartition("@")[2]
         return self.is_open and (not self.domains or domain in map(_canonical, self.domains))

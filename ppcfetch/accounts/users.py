@@ -64,7 +64,7 @@ class EmailAddress:
     text: str
 
     @classmethod
-    def parse(cls, typed: str) -> "EmailAddress":
+    def parse(cls, typed: str) -> EmailAddress:
         """Normalise and validate user input. Raises: NotAllowedNow if it is not an address."""
         address = typed.strip().lower()
         # Check the length first, so that the regex never runs on unbounded input.

@@ -68,7 +68,7 @@ class ReaderProcess:
         try:
             _send(process.stdin, body)
             return pickle.load(process.stdout)  # noqa: S301 - from our own process
-        except (EOFError, BrokenPipeError, pickle.UnpicklingError):
+        except EOFError, BrokenPipeError, pickle.UnpicklingError:
             code = process.wait()
             self.close()
             raise PpcFetchError(f"the OCR engine ended with code {code}") from None

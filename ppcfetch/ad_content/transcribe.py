@@ -110,9 +110,9 @@ ORDER BY read_at DESC LIMIT :count
 """)
 
 
-Reader = Callable[[bytes], Words | None]
+type Reader = Callable[[bytes], Words | None]
 """Returns the words in a picture, or None if they cannot be read."""
-AnyReader = Callable[[bytes], Transcript | Words | str | None]
+type AnyReader = Callable[[bytes], Transcript | Words | str | None]
 """Like `Reader`, but may also return a `Transcript`, or plain text for a banner."""
 
 

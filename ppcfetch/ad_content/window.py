@@ -41,7 +41,7 @@ MAX_ADVERTISERS = 200
 MAX_SEARCHED = 20_000
 """How many ads of other advertisers are scanned when the active ads exceed the preview limit."""
 
-AdKey = tuple[str, str]
+type AdKey = tuple[str, str]
 """The IDs of advertiser and creative."""
 
 

@@ -40,12 +40,12 @@ class CopyEvent:
         """Whether a phrase or offer is no longer shown."""
         return self.away_since is not None
 
-    def replacing(self, old: Sighting) -> "CopyEvent":
+    def replacing(self, old: Sighting) -> CopyEvent:
         """Return a copy that records `old` as the phrase and ad shown before the copy change."""
         copy_change = replace(self.change, old_phrase_id=old.phrase.id, old_topic=old.phrase.topic)
         return replace(self, change=copy_change, old_creative_id=old.version.creative_id)
 
-    def restate(self, better: "CopyEvent") -> None:
+    def restate(self, better: CopyEvent) -> None:
         """Replace the kind and the quoted ads, as when "now also advertises" becomes a cut."""
         copy_change = self.change
         self.change = replace(

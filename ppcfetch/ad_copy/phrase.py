@@ -56,7 +56,7 @@ class Phrase:
     """What the phrase offers, such as a price of $80."""
     is_variant: bool = False
     """Whether the phrase makes a known offer in other words."""
-    name: "Phrase | None" = None
+    name: Phrase | None = None
     """The context quoted before an offer: the whole headline, and perhaps one more phrase."""
     former_topics: tuple[int, ...] = ()
     """Topic and family IDs under earlier rules, by which reports identify deselected rows."""

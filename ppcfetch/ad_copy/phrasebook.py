@@ -46,7 +46,7 @@ _MISREAD_SEPARATOR_PATTERN = re.compile(
     r" [Il] | ?[Il](?=[A-Z])|(?<=[a-z])I |[,.] ?(?=\S)| ?[-–](?!\d+ ?%) ?| "
 )
 
-_Search = Callable[[Collection[str]], Iterable[Phrase]]
+type _Search = Callable[[Collection[str]], Iterable[Phrase]]
 
 
 class Phrasebook:

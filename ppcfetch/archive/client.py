@@ -24,7 +24,7 @@ from ppcfetch.archive.wire.details import details_request
 from ppcfetch.archive.wire.names import advertiser_request, suggestions_request
 from ppcfetch.archive.wire.page import PATH, is_empty_response, read_page, request_body
 from ppcfetch.archive.wire.refusal import raise_for_archive_error
-from ppcfetch.archive.wire.request import Parsed, WireRequest
+from ppcfetch.archive.wire.request import WireRequest
 from ppcfetch.archive.wire.response import EmptyBody
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import (
@@ -221,7 +221,7 @@ class ArchiveClient:
         # Only an empty first page means that the total is zero.
         return page if cursor is not None else replace(page, total=TotalRange(0, 0))
 
-    def _send_verified(
+    def _send_verified[Parsed](
         self, route: Route, request: WireRequest[Parsed | None], deadline: float, *, force: bool
     ) -> Parsed | None:
         """Send a request, and rule out a silent block if the response is empty."""
@@ -273,7 +273,7 @@ class ArchiveClient:
 
         return self._send(route, WireRequest(PATH, request_body(query, cursor), parse), deadline)
 
-    def _send(self, route: Route, request: WireRequest[Parsed], deadline: float) -> Parsed:
+    def _send[Parsed](self, route: Route, request: WireRequest[Parsed], deadline: float) -> Parsed:
         timeout = timedelta(seconds=deadline - time.monotonic())
         if timeout <= timedelta(0):
             raise ArchiveUnavailable("no time was left to ask the archive")

@@ -17,7 +17,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveBlocked, ArchiveUnavailable, ControlHasNoAds
 from ppcfetch.infrastructure.clock import Clock, SystemClock
 
-Search = Callable[[Query, float], ArchivePage]
+type Search = Callable[[Query, float], ArchivePage]
 """Requests a query's first page, given a deadline on the monotonic clock."""
 
 

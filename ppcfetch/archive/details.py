@@ -77,7 +77,7 @@ class Exposure:
     count_due: date | None = None
     """When the archive will publish the impressions, if it has not yet."""
 
-    def completed_by(self, earlier: "Exposure | None") -> "Exposure":
+    def completed_by(self, earlier: Exposure | None) -> Exposure:
         """Return a copy whose missing values are filled in from `earlier`."""
         if earlier is None:
             return self
@@ -177,7 +177,7 @@ class AdDetails:
         totals = self.total.platforms if self.total else None
         return lower_bounds | (totals or {})
 
-    def completed_by(self, earlier: "AdDetails") -> "AdDetails":
+    def completed_by(self, earlier: AdDetails) -> AdDetails:
         """Return a copy with gaps filled from `earlier`, which may be from a richer source."""
         earlier_countries = earlier.countries or {}
         updated_countries = {
@@ -232,7 +232,7 @@ class AdDetails:
         return stored
 
     @classmethod
-    def from_json(cls, stored: object) -> "AdDetails":
+    def from_json(cls, stored: object) -> AdDetails:
         """Rebuild the details from the output of `to_json`."""
         return msgspec.convert(stored, cls)
 

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import partial
-from typing import Any, TypeVar
+from typing import Any
 
 from ppcfetch.archive.ad import PAGE_SIZE, Ad, AdFormat, ArchivePage, Preview, PreviewKind, Query
 from ppcfetch.archive.client import ArchiveClient
@@ -50,8 +50,7 @@ _CURSOR_AT_EPOCH = 0x3FBCFFFFFFFFFFFFFF
 _CURSOR_TICKS_PER_SECOND = 4_000_000
 _CURSOR_TOLERANCE = timedelta(days=1)
 
-T = TypeVar("T")
-ProbeOutcome = tuple[bool | None, str]
+type ProbeOutcome = tuple[bool | None, str]
 """Whether a probe passed (None if inconclusive), and a description of what it observed."""
 
 
@@ -92,7 +91,9 @@ class ProbeContext:
     """Set if the probes dropped the site's country filter, because the domain used to verify empty
     results has no ads in that country. This does not mean that the archive has changed."""
 
-    def send(self, request_kind: RequestKind, request: Callable[..., T], *arguments: object) -> T:
+    def send[T](
+        self, request_kind: RequestKind, request: Callable[..., T], *arguments: object
+    ) -> T:
         """Call a client method under the rate limit, passing it the egress as `via`."""
         self.last_request_kind = request_kind
         if self.paced is None:

@@ -186,7 +186,7 @@ _WITHDRAW_HIT = (
     """,
 )
 
-_Hit = dict[str, Any]
+type _Hit = dict[str, Any]
 
 
 def match_queued(connection: Connection) -> int:

@@ -229,7 +229,7 @@ def read_page_token(text: str | None, sort: AdSort) -> PageToken | None:
     try:
         parts = json.loads(base64.b64decode(text + "=" * (-len(text) % 4), b"-_", validate=True))
         return _token_from_json(parts, sort)
-    except (binascii.Error, ValueError, OverflowError, RecursionError):
+    except binascii.Error, ValueError, OverflowError, RecursionError:
         return None
 
 

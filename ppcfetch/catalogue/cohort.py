@@ -46,7 +46,7 @@ class Cohort:
     by_start: bool = True
 
     @classmethod
-    def parse(cls, arguments: Mapping[str, str]) -> "Cohort | None":
+    def parse(cls, arguments: Mapping[str, str]) -> Cohort | None:
         """Parse `started=2026-12-15..2026-12-21`, or `ended=…`. Raises: InvalidFilter."""
         used = [name for name in _EXCLUSIVE_FILTERS if arguments.get(name)]
         if "started" not in used and "ended" not in used:

@@ -115,7 +115,7 @@ class Figures:
         }
         return counts[shown]
 
-    def __add__(self, other: "Figures") -> "Figures":
+    def __add__(self, other: Figures) -> Figures:
         return Figures(
             self.held + other.held,
             self.active + other.active,
@@ -162,7 +162,7 @@ class AsOf:
         object.__setattr__(self, "removed_on", self.removed_on or self.taken_down_on)
 
     @classmethod
-    def past(cls, day: date) -> "AsOf":
+    def past(cls, day: date) -> AsOf:
         """Return the view from a past day, which ignores everything that has happened since."""
         return cls(day, day)
 

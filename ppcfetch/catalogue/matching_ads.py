@@ -87,7 +87,7 @@ def _select_ads(
 
 
 def _select_from_large_domain(
-    connection: Connection, page: DomainPage, reader: "_NewestAdsReader", *, is_outlined: bool
+    connection: Connection, page: DomainPage, reader: _NewestAdsReader, *, is_outlined: bool
 ) -> MatchingAds:
     """Load one batch of ads in full and the others as outlines, and take totals from counters."""
     query, as_of = reader.query, reader.as_of
@@ -161,7 +161,7 @@ def _merge_for_filtering(domain: DomainName, outlines: Iterable[Outline]) -> Seq
 
 def _count_known_values(
     ads: Iterable[StoredAd],
-    filtered: "FilteredAds",
+    filtered: FilteredAds,
     query: DomainQuery,
     as_of: AsOf,
     *,

@@ -41,7 +41,7 @@ class Period:
             raise InvalidFilter(problem.format(self.last, self.first))
 
     @classmethod
-    def parse(cls, first: str | None, last: str | None) -> "Period":
+    def parse(cls, first: str | None, last: str | None) -> Period:
         """Return the period between two typed days, which may be empty. Raises: InvalidFilter."""
         return cls(parse_day(first), parse_day(last))
 

@@ -6,7 +6,7 @@ It never writes. The ads are stored by checks.
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import timedelta
-from typing import Concatenate, ParamSpec, TypeVar, overload
+from typing import Concatenate, overload
 
 from sqlalchemy import Connection, Engine, text
 
@@ -33,9 +33,6 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.snapshot import snapshot
-
-P = ParamSpec("P")
-R = TypeVar("R")
 
 SUMMARY_ADVERTISERS = 100
 
@@ -93,7 +90,7 @@ class Catalogue:
         self._lease = lease
         self._window = window
 
-    def read(
+    def read[**P, R](
         self,
         query_function: Callable[Concatenate[Connection, P], R],
         *args: P.args,

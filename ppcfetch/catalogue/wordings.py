@@ -31,7 +31,7 @@ _WORD_PATTERN = re.compile(rf"\s*[{_CJK}]|\s*[^\s{_CJK}]+\s*")
 """Matches a word with the space around it. Each Chinese or Japanese character counts as a word."""
 _DASHES_TO_HYPHEN = dict.fromkeys(range(0x2010, 0x2016), "-")
 
-OutlineGroup = Sequence[Outline]
+type OutlineGroup = Sequence[Outline]
 """A group of duplicate ads, like `SameAds` but as outlines."""
 
 

@@ -162,11 +162,11 @@ def verify(save: Path | None, *, as_json: bool) -> None:
     sys.exit(not verify_archive(save, as_json=as_json))
 
 
-def _print_ad(ad: "Ad") -> None:
+def _print_ad(ad: Ad) -> None:
     click.echo(json.dumps(_ad_to_json(ad), ensure_ascii=False))
 
 
-def _ad_to_json(ad: "Ad") -> dict[str, str | int | None]:
+def _ad_to_json(ad: Ad) -> dict[str, str | int | None]:
     return {
         "advertiser": ad.advertiser_id,
         "creative": ad.creative_id,

@@ -157,7 +157,7 @@ def _read_epoch(file: IO[bytes]) -> str | None:
             header = lines.readline(BLOCK_BYTES)
             while lines.read(BLOCK_BYTES):  # gzip compares its checksum at the end.
                 pass
-    except (gzip.BadGzipFile, EOFError, zlib.error):
+    except gzip.BadGzipFile, EOFError, zlib.error:
         return None
     if not header.startswith(HEADER_START):
         raise PpcFetchError(_NO_BACKUP)

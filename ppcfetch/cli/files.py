@@ -33,7 +33,7 @@ def is_standard_output(path: Path) -> bool:
     """Return whether the path refers to standard output, as `-` and `/dev/stdout` do."""
     try:
         return path == STDIO_PATH or os.path.samestat(path.stat(), os.fstat(sys.stdout.fileno()))
-    except (OSError, AttributeError):  # no such file, or no standard output
+    except OSError, AttributeError:  # no such file, or no standard output
         return False
 
 

@@ -141,7 +141,7 @@ def _idle_until_sigterm() -> None:
     signal.pause()
 
 
-def _print_sample(engine: "Engine", models_dir: Path | None, count: int, *, as_json: bool) -> None:
+def _print_sample(engine: Engine, models_dir: Path | None, count: int, *, as_json: bool) -> None:
     from ppcfetch.ad_content.screenshots import PictureReader
     from ppcfetch.ad_content.transcribe import read_sample
     from ppcfetch.archive.content import Words
@@ -152,7 +152,7 @@ def _print_sample(engine: "Engine", models_dir: Path | None, count: int, *, as_j
         print_rows(rows, as_json=as_json, title="Words in pictures", empty=empty)
 
 
-def _transcribe_until_stopped(engine: "Engine", models_dir: Path | None) -> None:
+def _transcribe_until_stopped(engine: Engine, models_dir: Path | None) -> None:
     from ppcfetch.ad_content.reader_process import ReaderProcess
     from ppcfetch.ad_content.transcribe import transcribe_all
     from workers.signals import on_signals

@@ -36,7 +36,7 @@ json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON f
 reason_option = click.option("--reason", help="Your reason, for the audit log.")
 
 
-def audit_entry(action: "AuditAction", reason: str | None) -> "OperatorAction":
+def audit_entry(action: AuditAction, reason: str | None) -> OperatorAction:
     """Return an audit log entry for the system user. Uses the UID, because $USER can be faked."""
     from ppcfetch.infrastructure.audit import OperatorAction
 
@@ -70,7 +70,7 @@ def prefix_errors(file: Path) -> Iterator[None]:
     except OSError as error:
         reason = error.strerror or "it cannot be read"
         raise PpcFetchError(f"{file}: {reason[:1].lower()}{reason[1:]}") from None
-    except (ConfigurationError, Unavailable):
+    except ConfigurationError, Unavailable:
         raise
     except PpcFetchError as error:
         raise PpcFetchError(f"{file}: {error}") from None

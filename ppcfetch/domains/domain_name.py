@@ -59,7 +59,7 @@ class DomainName:
     name: str
 
     @classmethod
-    def parse(cls, text: str) -> "DomainName":
+    def parse(cls, text: str) -> DomainName:
         """Return the registrable domain of a name or a pasted link.
 
         Private suffixes count: ``one.github.io`` is a site of its own, and so is ``github.io``.

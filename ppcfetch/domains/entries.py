@@ -21,7 +21,7 @@ _ENTRY_PATTERN = re.compile(
         | ;(?=\w+=)     # a parameter such as ;jsessionid=1,
         # and any separator that neither follows a slash nor comes before another link
         | (?<!/)[,;]++(?=\S)(?!\W?(?:https?://|www\.))
-    )*)?                # not possessive: Python 3.11.2 would then match too much
+    )*+)?
     """,
     re.VERBOSE | re.IGNORECASE,
 )

@@ -78,12 +78,12 @@ class Progress(Enum):
     WAITING = auto()  # The rest must be retried later.
 
     @classmethod
-    def after_batch(cls, size: int, limit: int) -> "Progress":
+    def after_batch(cls, size: int, limit: int) -> Progress:
         """Return `UNFINISHED` if a batch was full, because more rows may be left."""
         return cls.FINISHED if size < limit else cls.UNFINISHED
 
 
-Step = Callable[[Connection, QueuedDays], date | Progress]
+type Step = Callable[[Connection, QueuedDays], date | Progress]
 
 
 class DeferredErrors:

@@ -12,7 +12,7 @@ from sqlalchemy import Engine, text
 from ppcfetch.incidents.rig import Rig
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 
-Figures = Mapping[str, int | float]
+type Figures = Mapping[str, int | float]
 """The measurements of one queue in a replay, by name."""
 
 # One row per check, with the fields of `CheckEvidence`. A check rereads its first pages on purpose,

@@ -29,7 +29,7 @@ GROUP = "naive"
 BLOCK_MS = 50
 NAIVE_REDIS_TIMEOUT = timedelta(seconds=5)
 
-Task = tuple[bytes, str]
+type Task = tuple[bytes, str]
 """The ID and the domain of a message that a worker has received."""
 
 

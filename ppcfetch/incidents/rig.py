@@ -48,7 +48,7 @@ STALL_LEASES = 60
 HIGH_RETRY_LIMIT = "1000"
 """A limit on starts and attempts so high that leases lost on a slow machine never fail a job."""
 
-Process = subprocess.Popen[bytes]
+type Process = subprocess.Popen[bytes]
 
 
 @dataclass

@@ -58,7 +58,7 @@ class AuditAction(StrEnum):
     OTHER = "other"
 
     @classmethod
-    def _missing_(cls, _value: object) -> "AuditAction":
+    def _missing_(cls, _value: object) -> AuditAction:
         """Map an unknown action, written by a newer release, to `OTHER`."""
         return cls.OTHER
 

@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from functools import cache
 from ipaddress import IPv4Address, IPv6Address, ip_address
-from typing import Any, TypeVar
+from typing import Any
 
 import anyio
 import certifi
@@ -37,7 +37,6 @@ MAX_DNS_LOOKUPS = 64
 _POLL_SECONDS = 0.25
 _LOOP_LOCK = threading.Lock()
 
-T = TypeVar("T")
 
 _ssl_context = cache(client_context)  # Loading the public authorities is slow.
 
@@ -291,7 +290,7 @@ def _translate_error(error: Exception, *, connected: bool) -> RequestFailed:
     return RequestFailed(reason, connected=connected, timed_out=timed_out)
 
 
-def _run_on_loop(
+def _run_on_loop[T](
     coroutine: Coroutine[Any, Any, T], is_abandoned: Callable[[], bool] | None = None
 ) -> T:
     with _LOOP_LOCK:

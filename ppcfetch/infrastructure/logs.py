@@ -28,7 +28,7 @@ _ATOMIC_BYTES = 4096
 class _Batch(threading.local):
     """This thread's buffered text for each stream inside `batched_logs`; otherwise None."""
 
-    buffers: "dict[_SafeStream, str] | None" = None
+    buffers: dict[_SafeStream, str] | None = None
 
 
 _batch = _Batch()
@@ -98,7 +98,7 @@ class _SafeStream:
         try:
             self._stream.write(text)
             self._stream.flush()
-        except (OSError, ValueError):  # the disk is full, or nobody reads any more
+        except OSError, ValueError:  # the disk is full, or nobody reads any more
             self._failures += 1
         else:
             self._failures = 0

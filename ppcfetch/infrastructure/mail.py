@@ -156,7 +156,7 @@ class MailServer:
         try:
             parts = urlsplit(url)
             port = parts.port or PORTS[parts.scheme]
-        except (ValueError, KeyError):
+        except ValueError, KeyError:
             parts, port = urlsplit(""), 0
         if not parts.hostname or parts.path.strip("/") or parts.query or parts.fragment:
             raise ValueError(
@@ -220,7 +220,7 @@ def can_send_to(server: MailServer, address: str) -> bool:
         with closing(_SmtpSession(server, PROBE_DEADLINE)) as session:
             session.handshake()
             return session.has_extn("smtputf8")
-    except (smtplib.SMTPException, OSError, UnicodeError):
+    except smtplib.SMTPException, OSError, UnicodeError:
         return True  # The server cannot be asked now, so do not reject the address.
 
 
@@ -230,7 +230,7 @@ def render(template: str, **values: object) -> str:
 
 
 @cache
-def _templates() -> "Environment":
+def _templates() -> Environment:
     import jinja2  # noqa: PLC0415 - every command imports this module, and few write mail
 
     return jinja2.Environment(
@@ -314,7 +314,7 @@ class _HeaderPolicy(EmailPolicy):
     def fold_binary(self, name: str, value: Any) -> bytes:
         return super(_HeaderPolicy, self._for_header(name)).fold_binary(name, value)
 
-    def _for_header(self, name: str) -> "_HeaderPolicy":
+    def _for_header(self, name: str) -> _HeaderPolicy:
         if name in {"From", "To"}:  # Addresses cannot be encoded; they are sent with SMTPUTF8.
             return self.clone(utf8=True)
         has_links = name.lower().startswith("list-")

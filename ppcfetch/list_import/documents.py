@@ -67,7 +67,7 @@ def read_mail(content: bytes) -> tuple[str, Sequence[str]]:
             and (part.is_attachment() or part.get_filename())
             and part.get_content_maintype() != "image"
         ]
-    except (MessageError, LookupError, ValueError, AttributeError, RecursionError):
+    except MessageError, LookupError, ValueError, AttributeError, RecursionError:
         raise NotText(_("This e-mail cannot be read. Copy its text and paste it.")) from None
     if body and body.get_content_subtype() == "html":
         text = html_text(encoded)
@@ -160,5 +160,5 @@ def _json_cell(value: object) -> str:
 def _parse_json(text: str) -> object:
     try:
         return json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None

@@ -32,9 +32,9 @@ MAX_COLUMNS = 50
 """The maximum number of a table's columns that the user can choose from."""
 BATCH_SIZE = 500
 
-Stored = Callable[[Sequence[DomainName]], Collection[DomainName]]
+type Stored = Callable[[Sequence[DomainName]], Collection[DomainName]]
 """A function that filters domains to those already stored."""
-_Candidates = Iterator[tuple[int, DomainCandidate]]
+type _Candidates = Iterator[tuple[int, DomainCandidate]]
 """Domain candidates with their line numbers."""
 _ASCII_WORD = re.compile(r'[^ \t,;|/"]+')
 
@@ -266,7 +266,7 @@ class DomainList:
             self._hiding_notes[note.format(_quote_names(hidden))] = None
 
     def _scan_row(
-        self, row: Row, table: InputTable, selected: Collection[int] | None, tally: "_ColumnTally"
+        self, row: Row, table: InputTable, selected: Collection[int] | None, tally: _ColumnTally
     ) -> _Candidates:
         """Yield a row's domains and rejections.
 
@@ -304,7 +304,7 @@ class DomainList:
                 yield line, self._explain_no_domain(cells, selected or ())
 
     def _scan_cells(
-        self, row: Row, layout: Layout, selected: Collection[int] | None, tally: "_ColumnTally"
+        self, row: Row, layout: Layout, selected: Collection[int] | None, tally: _ColumnTally
     ) -> _Candidates:
         line, cells = row
         needs_role = _is_imported(selected) and any(map(free_text.may_have_domain, cells))

@@ -12,9 +12,9 @@ MAX_CELL_LINES = 100
 MAX_BACKTRACKED_LINES = 10_000
 """After backtracking over this many lines in total, stop looking ahead for closing quotes."""
 
-Line = tuple[int, str]
+type Line = tuple[int, str]
 """A line's number and text."""
-Row = tuple[int, Sequence[str]]
+type Row = tuple[int, Sequence[str]]
 """The number of a row's first line, and the row's cells."""
 
 
@@ -40,7 +40,7 @@ class _CsvLines:
         self._pushed_back: deque[Line] = deque()
         self._backtracked = 0
 
-    def __iter__(self) -> "_CsvLines":
+    def __iter__(self) -> _CsvLines:
         return self
 
     def __next__(self) -> Line:

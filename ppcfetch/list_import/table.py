@@ -138,9 +138,9 @@ class _DomainCell:
     """Whether there are no other words."""
 
 
-_DomainCells = Mapping[int, _DomainCell]
+type _DomainCells = Mapping[int, _DomainCell]
 """The cells of one row that have a domain, by column."""
-_Body = Sequence[tuple[Sequence[str], _DomainCells]]
+type _Body = Sequence[tuple[Sequence[str], _DomainCells]]
 """The rows below the header that have a domain, each as (all cells, cells with a domain)."""
 
 

@@ -130,7 +130,7 @@ def _validate_zip(content: bytes) -> None:
     try:
         with ZipFile(BytesIO(content)) as zip_file:
             parts = zip_file.infolist()
-    except (BadZipFile, ValueError, NotImplementedError):
+    except BadZipFile, ValueError, NotImplementedError:
         raise NotText(_UNREADABLE) from None
     if not any(part.filename.lower().startswith(_DOCUMENT_PARTS) for part in parts):
         raise NotText(UNPACK_FIRST)

@@ -34,7 +34,7 @@ _WEB_URL_PATTERN = re.compile(r"https?://|www\.", re.IGNORECASE)
 """Matches web links, as opposed to links to a sheet, a file or an e-mail address."""
 _DOMAIN_HINT_PATTERN = re.compile(r"\.[^\W\d]")
 
-_Rows = Iterable[tuple[int, list[str]]]
+type _Rows = Iterable[tuple[int, list[str]]]
 """Each row's number and cell texts. Rows ("lines") count from 1, and columns from 0."""
 
 

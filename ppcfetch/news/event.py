@@ -80,7 +80,7 @@ class Event:
     verdict: Verdict | None = None
     """Whose account the advertiser is, for the viewer. None if unknown or followed directly."""
     finding: BrandFindingNews | None = None
-    parts: Sequence["Event"] = ()
+    parts: Sequence[Event] = ()
 
     # For display. These four fields are empty until `selection.with_details` loads them.
     title: str = ""
@@ -110,7 +110,7 @@ class Event:
     phrases: Sequence[Phrase] = ()
     """The parsed phrase, followed by the old phrase if there is one."""
 
-    steps: Sequence["Event"] = ()
+    steps: Sequence[Event] = ()
     has_rough_day: bool = False
     """Whether the copy change is an edit, made at some time between two checks days apart."""
     unread: int = 0
@@ -131,7 +131,7 @@ class Event:
     resumed_on: date | None = None
     """The day on which a stop ended."""
 
-    under: Sequence["Event"] = ()
+    under: Sequence[Event] = ()
     more_under: int = 0
     """How many more rows belong in `under`, but were not loaded."""
     unloaded_net_impact: float = 0
@@ -140,7 +140,7 @@ class Event:
     """Whether the viewer follows the domain only as a rival of a client."""
     is_known: bool = False
     """Whether the viewer already knows of this, from earlier news or because a client did it."""
-    opened: Sequence["Event"] = ()
+    opened: Sequence[Event] = ()
     """The first events of `parts` or `under`, for the expanded row. Set by `with_details`."""
     message_quote: str = ""
     """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
@@ -178,7 +178,7 @@ class Event:
         return self.away_since + timedelta(days=1) if self.away_since else self.day
 
     @property
-    def members(self) -> list["Event"]:
+    def members(self) -> list[Event]:
         """The stored events that the row's sentence covers: all `steps` of all `parts`."""
         return [step for part in self.parts or (self,) for step in part.steps or (part,)]
 
@@ -215,7 +215,7 @@ class Event:
         return NEWS[self.copy_change.kind if self.copy_change else self.kind]
 
     @property
-    def latest(self) -> "Event":
+    def latest(self) -> Event:
         """The last of `steps`, or the event itself if there are none."""
         return self.steps[-1] if self.steps else self
 

@@ -57,7 +57,7 @@ _MARKDOWN_PATTERN = re.compile(r"[\\*_~`|\[\]#&$]|\A[-+]|(?<=\d)[.)](?= )")
 _LOOKALIKES = str.maketrans("*_~`", "\u2217\uff3f\u223c\u02cb")
 """Google Chat cannot escape its markup characters, so similar characters replace them."""
 
-_Json = dict[str, Any]
+type _Json = dict[str, Any]
 
 
 class Service(StrEnum):

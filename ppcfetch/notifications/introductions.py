@@ -20,7 +20,7 @@ from ppcfetch.news.grouping.ranking import is_update, is_warning, rank
 from ppcfetch.news_kinds import Kind
 from ppcfetch.verdicts.names import Likeness
 
-AdvertisersByDomain = Mapping[DomainName, Sequence[PayingAdvertiser]]
+type AdvertisersByDomain = Mapping[DomainName, Sequence[PayingAdvertiser]]
 
 
 def read_existing_advertisers(

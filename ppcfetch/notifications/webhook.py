@@ -59,7 +59,7 @@ _APPS_SCRIPT_OUTPUT_PATTERN = re.compile(r"(?:https?://[^/]+)?/(?:macros|a/macro
 
 The path is `/macros/echo`, or `/a/macros/agency.example/echo` in a Google Workspace."""
 
-Network = IPv4Network | IPv6Network
+type Network = IPv4Network | IPv6Network
 
 
 @dataclass(frozen=True, slots=True)

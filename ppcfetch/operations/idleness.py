@@ -100,7 +100,7 @@ def _false_columns(engine: Engine, statement: TextClause) -> frozenset[str]:
     try:
         with translate_db_errors(), engine.begin() as connection:
             row = connection.execute(statement).mappings().one_or_none()
-    except (PpcFetchError, exc.DBAPIError):
+    except PpcFetchError, exc.DBAPIError:
         return frozenset()  # Skip nothing: a locked or broken table must not stop other tasks.
     if row is None:
         return frozenset()

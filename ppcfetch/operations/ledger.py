@@ -24,7 +24,7 @@ WHERE state IN ('queued', 'running') AND admitted
 ORDER BY id
 """)
 
-LedgerSnapshot = tuple[Mapping[int, Pool], Sequence[Delivery]]
+type LedgerSnapshot = tuple[Mapping[int, Pool], Sequence[Delivery]]
 """A snapshot of both servers: the pool of each due or running job by ID, and all live messages."""
 
 

@@ -11,7 +11,7 @@ from sqlalchemy import Engine, text
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import write_fact
 
-Values = Mapping[str, object]
+type Values = Mapping[str, object]
 """Setting values, keyed by environment variable."""
 
 _FACT_PREFIX = "settings of "

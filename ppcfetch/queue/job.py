@@ -81,7 +81,7 @@ class Job:
     wait_reason: WaitReason | None = None
     """The code of that error, if it has one."""
 
-    def advanced(self, checkpoint: Mapping[str, Any], *, ended: bool = False) -> "Job":
+    def advanced(self, checkpoint: Mapping[str, Any], *, ended: bool = False) -> Job:
         """Return the job as it is after one more stored step."""
         return replace(
             self,

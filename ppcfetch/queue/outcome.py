@@ -102,7 +102,9 @@ class Leave:
     reason: str
 
 
-Outcome = Done | RetryLater | Postpone | Stopped | WaitForPermit | HandBack | Spill | Dead | Leave
+type Outcome = (
+    Done | RetryLater | Postpone | Stopped | WaitForPermit | HandBack | Spill | Dead | Leave
+)
 
 
 class DeliveryAction(StrEnum):

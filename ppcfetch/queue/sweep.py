@@ -28,7 +28,7 @@ SWEEP_JITTER = 0.1
 PRUNE_FRACTION = 0.25
 """The part of the sweep lock's lifetime that deleting old rows may take."""
 
-SweepTask = Callable[[], int]
+type SweepTask = Callable[[], int]
 """A task that handles work that has become due, such as checks, and returns a count."""
 
 

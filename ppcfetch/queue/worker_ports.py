@@ -7,7 +7,7 @@ handler runs one leased job, and saves its progress in steps.
 from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from ppcfetch.errors import DatabaseFull, DatabaseUnavailable, DatabaseUnfit, NotYet, WaitReason
 from ppcfetch.infrastructure.clock import Clock
@@ -30,8 +30,6 @@ FIRST_RETRY_SECONDS = 0.05
 MAX_RETRY_SECONDS = 1.0
 WAIT_FOR_OPERATOR = timedelta(minutes=1)
 
-T = TypeVar("T")
-
 
 class JobRun(Protocol):
     """One execution of a leased job, as its handler sees it."""
@@ -50,11 +48,11 @@ class JobRun(Protocol):
         ...
 
 
-Handler = Callable[[JobRun], Iterator[object]]
+type Handler = Callable[[JobRun], Iterator[object]]
 """Runs a job to its end; yields whenever it may be stopped without losing work."""
 
 
-def retry_while_leased(run: JobRun, clock: Clock, write: Callable[[], T]) -> T:
+def retry_while_leased[T](run: JobRun, clock: Clock, write: Callable[[], T]) -> T:
     """Call `write`, retrying while the database is unavailable and the lease may be valid.
 
     `write` must itself verify the lease in the database.

@@ -84,7 +84,7 @@ class RivalChange:
     """The words that the client reads."""
     topics: Collection[int] = ()
     """The topics of all offers that the row reports."""
-    under: Sequence["RivalChange"] = ()
+    under: Sequence[RivalChange] = ()
     """Nested rows, ticked or not: a launch's first offers and ad messages, or a stop's endings."""
     impact: float = 0
     """The size of the change times the fraction of ads affected."""

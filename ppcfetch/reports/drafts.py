@@ -19,7 +19,7 @@ MAX_REPLACED = 20
 """At most this many overwritten texts are kept per user and client."""
 _MAX_CARRY_OVER_AGE = timedelta(days=4)
 
-Fields = Mapping[str, str]
+type Fields = Mapping[str, str]
 """A form's values by field name. An empty field is the same as a missing one."""
 SET_FIELDS = ("rival", "confirmed", "pinned")
 """The checkbox groups. Each value is the sorted, space-separated keys of the ticked boxes."""
@@ -37,12 +37,12 @@ class ReportDraft:
     edits: Edits
 
     @classmethod
-    def of(cls, options: ReportOptions) -> "ReportDraft":
+    def of(cls, options: ReportOptions) -> ReportDraft:
         """Extract the draft from the report options."""
         return cls(options.period, options.comment, frozenset(options.ticked or ()), options.edits)
 
     @classmethod
-    def of_fields(cls, period: ReportPeriod, fields: Fields) -> "ReportDraft":
+    def of_fields(cls, period: ReportPeriod, fields: Fields) -> ReportDraft:
         """Build a draft from form fields; the inverse of `fields`."""
         edits = Edits(
             names=_with_prefix(fields, "name:"),

@@ -69,7 +69,7 @@ class Edits:
         """Return whether the author has chosen a row to open the report."""
         return bool(self.lead) and self.lead in (row.key, *row.former_keys)
 
-    def of_domains(self, domains: Collection[str]) -> "Edits":
+    def of_domains(self, domains: Collection[str]) -> Edits:
         """Return the edits without the names, pins and rewordings of any other domains."""
         return Edits(
             {domain: name for domain, name in self.names.items() if domain in domains},

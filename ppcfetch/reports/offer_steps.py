@@ -26,7 +26,7 @@ from ppcfetch.text.prices.roles import AmountRole
 
 _MAX_STEPS = 8
 """A chart shows this many of the latest steps, and only counts earlier ones."""
-_Phrases = Mapping[tuple[str, int], Phrase]
+type _Phrases = Mapping[tuple[str, int], Phrase]
 
 # One row (a "sighting") per requested `OfferInAd`: the offer's phrase in that ad, and the days on
 # which it was shown. Here and below, `domain || ''` only steers the planner's choice of index.

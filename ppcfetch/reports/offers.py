@@ -32,7 +32,7 @@ from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 
 _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
-_Phrases = Mapping[tuple[str, int], Phrase]
+type _Phrases = Mapping[tuple[str, int], Phrase]
 
 
 class OfferState(StrEnum):

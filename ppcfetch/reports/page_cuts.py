@@ -42,7 +42,7 @@ _FIRST_STEP_PATTERN = re.compile(rf"(?:{_QUOTE}|(?! for )[^;,])*")
 """Matches the text after a quoted offer, up to where later changes or other wordings begin."""
 _LIST_SEPARATOR = "(?:,? and |, )"
 
-_RowKey = frozenset[str]
+type _RowKey = frozenset[str]
 """A row's dependencies, which identify the row and its sentence in the summary."""
 
 

@@ -20,22 +20,22 @@ class ReportPeriod:
     last: date
 
     @classmethod
-    def until(cls, last: date) -> "ReportPeriod":
+    def until(cls, last: date) -> ReportPeriod:
         """Return the 30 days ending on `last`: an ad shown in them counts as active on that day."""
         return cls(last - ACTIVE_PERIOD + DAY, last)
 
     @classmethod
-    def month_until(cls, last: date) -> "ReportPeriod":
+    def month_until(cls, last: date) -> ReportPeriod:
         """Return the period from the first of the month to `last`."""
         return cls(last.replace(day=1), last)
 
     @classmethod
-    def month_before(cls, today: date) -> "ReportPeriod":
+    def month_before(cls, today: date) -> ReportPeriod:
         """Return the last whole month before a day."""
         return cls.month_until(today.replace(day=1) - DAY)
 
     @classmethod
-    def parse(cls, first: str, last: str, today: date) -> "ReportPeriod":
+    def parse(cls, first: str, last: str, today: date) -> ReportPeriod:
         """Return the period between two ISO dates. Raises: NotAllowedNow, which says why not.
 
         The day after `today` is already today for readers further east, and is read as `today`.
@@ -84,12 +84,12 @@ class ReportPeriod:
         return self.last + DAY
 
     @property
-    def charted(self) -> "ReportPeriod":
+    def charted(self) -> ReportPeriod:
         """The days that its charts show: at least the 13 weeks up to its end."""
         return ReportPeriod(min(self.first, self.last - _MIN_CHART_SPAN), self.last)
 
     @property
-    def before(self) -> "ReportPeriod":
+    def before(self) -> ReportPeriod:
         """The period of the same length that ends where this one begins."""
         return ReportPeriod(self.first - self.days * DAY, self.first - DAY)
 

@@ -63,7 +63,7 @@ class StoredPage:
         """Return the `body` element with the texts in their places."""
         return document_fromstring(_fill_slots(self.markup, self.texts)).body
 
-    def with_body(self, body: HtmlElement) -> "StoredPage":
+    def with_body(self, body: HtmlElement) -> StoredPage:
         """Wrap an edited `read_body` for `show_page`. Literal braces are escaped as slot 1."""
         return StoredPage(_to_html(body).replace("{", "{1}"), [self.texts[0], "{"])
 

@@ -24,7 +24,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.verdicts.rule import UserVerdict, Verdict
 from ppcfetch.verdicts.team import is_in_team, is_team_domain
 
-AdvertiserKey = tuple[str, str]
+type AdvertiserKey = tuple[str, str]
 """A domain and the ID of an advertiser."""
 
 MARKED_OTHER = """

@@ -360,7 +360,7 @@ def _why_not_ready(settings: Settings) -> str | None:
         connection.request("GET", "/readyz")
         response = connection.getresponse()
         return None if response.status == HTTPStatus.OK else str(json.load(response)["reason"])
-    except (OSError, HTTPException, ValueError, KeyError):
+    except OSError, HTTPException, ValueError, KeyError:
         return "no response yet"
     finally:
         connection.close()

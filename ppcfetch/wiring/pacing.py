@@ -52,7 +52,7 @@ _REDIS_KEYS = {
     RequestKind.SCRIPTS: SCRIPT_KEYS,
 }
 
-Limiters = Mapping[RequestKind, PoliteRateLimiter]
+type Limiters = Mapping[RequestKind, PoliteRateLimiter]
 
 
 def build_pace_limits(settings: Settings) -> PaceLimits:

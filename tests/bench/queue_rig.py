@@ -82,7 +82,7 @@ class Queues:
         assert row is not None
         return len(ids) / float(row[0])
 
-    def drain_raw(self, loops: Sequence["Raw"], count: int) -> float:
+    def drain_raw(self, loops: Sequence[Raw], count: int) -> float:
         """Let plain loops share this many messages; return messages per second."""
         with self.client.pipeline(transaction=False) as pipe:
             for number in range(count):

@@ -37,7 +37,7 @@ DEPTHS = 50
 MAX_GROWTH, MAX_OVER_BARE, MIN_EXPORT_RATE = 3, 5, 0.4
 MAX_CHART_GROWTH = 1.3
 
-Look = Callable[[], object]
+type Look = Callable[[], object]
 
 
 @pytest.fixture(scope="module")

@@ -39,7 +39,7 @@ FLAGS = (
 
 expect.set_options(timeout=PATIENCE * 1000)
 
-Window = Callable[..., Page]
+type Window = Callable[..., Page]
 
 
 class SilentHandler(WSGIRequestHandler):

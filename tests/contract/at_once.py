@@ -4,17 +4,16 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import contextmanager
 from threading import Barrier
-from typing import TypeVar
 
 from sqlalchemy import Connection
 
 from tests.contract.database_rig import RealRig
 from tests.support.waiting import wait_until
 
-Result = TypeVar("Result")
 
-
-def at_once(threads: ThreadPoolExecutor, *calls: Callable[[], Result]) -> list[Result | Exception]:
+def at_once[Result](
+    threads: ThreadPoolExecutor, *calls: Callable[[], Result]
+) -> list[Result | Exception]:
     """Start all calls at the same moment; return their results or errors."""
     barrier = Barrier(len(calls))
 
@@ -29,7 +28,7 @@ def at_once(threads: ThreadPoolExecutor, *calls: Callable[[], Result]) -> list[R
 
 
 @contextmanager
-def waiting_behind(
+def waiting_behind[Result](
     postgres: RealRig, threads: ThreadPoolExecutor, call: Callable[[], Result]
 ) -> Iterator[tuple[Connection, Callable[[], Future[Result]]]]:
     """Yield a connection that locks rows, and a function that starts the call and lets it wait."""

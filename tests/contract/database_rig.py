@@ -278,4 +278,4 @@ class RealRig(_Ports):
             empty_tables(connection)
 
 
-Rig = FakeRig | RealRig
+type Rig = FakeRig | RealRig

@@ -66,7 +66,7 @@ _COUNTED = {
     """,
 }
 
-Rows = list[Mapping[str, Any]]
+type Rows = list[Mapping[str, Any]]
 
 
 def drift(engine: Engine) -> dict[str, tuple[Rows, Rows]]:

@@ -160,7 +160,7 @@ class Deployment:
 
     def _popen(
         self, arguments: Sequence[str], environment: dict[str, str], log: Path
-    ) -> "subprocess.Popen[bytes]":
+    ) -> subprocess.Popen[bytes]:
         with log.open("wb") as out:
             return subprocess.Popen(
                 [sys.executable, *arguments],

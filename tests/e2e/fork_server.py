@@ -40,7 +40,7 @@ class ForkedProcess:
 class ForkServer:
     """The process that others are forked from; any thread can use it."""
 
-    def __init__(self, program: "subprocess.Popen[str]") -> None:
+    def __init__(self, program: subprocess.Popen[str]) -> None:
         self._program = program
         self._lock = Lock()
 

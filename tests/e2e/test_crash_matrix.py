@@ -77,7 +77,7 @@ def lanes(
     valkey_server: EmbeddedValkey,
     fork_server: ForkServer,
     tmp_path_factory: pytest.TempPathFactory,
-) -> Iterator["SimpleQueue[Lane]"]:
+) -> Iterator[SimpleQueue[Lane]]:
     """Return one lane for each case that runs at the same time."""
     heal(valkey_server)
     flush(valkey_server.url)
@@ -105,7 +105,7 @@ def lanes(
 
 @pytest.mark.proof
 @pytest.mark.timeout(1800)
-def test_no_crash_at_any_step_loses_or_doubles_anything(lanes: "SimpleQueue[Lane]") -> None:
+def test_no_crash_at_any_step_loses_or_doubles_anything(lanes: SimpleQueue[Lane]) -> None:
     """Every ad is stored once, every job has ended, and no message is left."""
     cases = _cases()
 

@@ -24,7 +24,7 @@ def test_every_request_during_a_restart_is_answered(deployment: Deployment) -> N
     ):
         page = f"http://127.0.0.1:{address.getsockname()[1]}/livez"
 
-        def start() -> "subprocess.Popen[bytes]":
+        def start() -> subprocess.Popen[bytes]:
             command = AS_SYSTEMD.format(sys.executable)
             return subprocess.Popen(
                 ["/bin/sh", "-c", command], env=deployment.environment(), stdin=address.fileno()

@@ -23,7 +23,7 @@ LINGERS_LEASES = 1
 class Fates:
     """The faults of one run (see `wires.Fates`)."""
 
-    def __init__(self, world: "World", faults: list[Fault], clogs: list[Clog]) -> None:
+    def __init__(self, world: World, faults: list[Fault], clogs: list[Clog]) -> None:
         self.world = world
         self.waiting = list(faults)
         self.lasting = 0  # how many are under way

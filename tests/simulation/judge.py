@@ -27,7 +27,7 @@ LONGEST_REST = MAX_DELAY.total_seconds()
 class Judge:
     """The judge of one run; I, L and their numbers name the promises."""
 
-    def __init__(self, world: "World") -> None:
+    def __init__(self, world: World) -> None:
         self.world = world
         self.is_over = False
         self.quiet_since: float | None = None

@@ -14,7 +14,7 @@ from ppcfetch.queue.job import Job
 from ppcfetch.queue.lease import Lease, LeaseLimits
 from ppcfetch.queue.outcome import ATTEMPTS_IN_OUTAGE, Dead, Outcome
 
-Shown = tuple[datetime | None, datetime | None]
+type Shown = tuple[datetime | None, datetime | None]
 
 FACTS = (
     "progress", "starts", "reports", "retries", "calls", "answered_with_errors", "first_looks",

@@ -42,7 +42,7 @@ class MovingArchive(SimArchive):
     is_still = False
     latency = (0.05, 0.3)
 
-    def __init__(self, world: "World", dice: random.Random) -> None:
+    def __init__(self, world: World, dice: random.Random) -> None:
         self._dice = dice
         counts = [dice.randint(24, 40), *(dice.randint(1, 10) for _ in range(dice.randint(1, 3)))]
         super().__init__(world, {a_domain(n).name: c for n, c in enumerate(counts)})

@@ -105,7 +105,7 @@ class WatchedSigns:
 class Process:
     """A process from its start to its end; its threads (port Threads) are actors."""
 
-    def __init__(self, world: "World", post: Post, number: int) -> None:
+    def __init__(self, world: World, post: Post, number: int) -> None:
         self.world = world
         self.post = post
         self.name = f"{post.host}/{post.pool}#{number}"

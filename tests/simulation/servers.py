@@ -210,7 +210,7 @@ class SimArchive:
 
     def __init__(
         self,
-        world: "World",
+        world: World,
         pages: Mapping[str, int],
         *,
         poison: str | None = None,
@@ -262,7 +262,7 @@ class SimArchive:
 class Visit:
     """What one run sees of the archive and the rate limit (ports Archive and RateLimiter)."""
 
-    def __init__(self, world: "World", process: "Process", run: JobRun) -> None:
+    def __init__(self, world: World, process: Process, run: JobRun) -> None:
         self._world = world
         self._process = process
         self._run = run

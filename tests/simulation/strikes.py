@@ -40,15 +40,15 @@ def pool_of(fault: Fault) -> Pool:
 # ---- to processes
 
 
-def kill(fates: "Fates", fault: Fault, victim: Process) -> None:
+def kill(fates: Fates, fault: Fault, victim: Process) -> None:
     victim.die("killed")
 
 
-def cut_power(fates: "Fates", fault: Fault, victim: Process) -> None:
+def cut_power(fates: Fates, fault: Fault, victim: Process) -> None:
     victim.die("lost power", closes_sockets=False)
 
 
-def lose_sessions(fates: "Fates", fault: Fault, victim: Process) -> None:
+def lose_sessions(fates: Fates, fault: Fault, victim: Process) -> None:
     """It has no session, and goes on working, at once or after a freeze in which it looks dead."""
     world = fates.world
     busy = [process for process in world.processes if process.holds_work]
@@ -60,7 +60,7 @@ def lose_sessions(fates: "Fates", fault: Fault, victim: Process) -> None:
         world.start(victim.post)
 
 
-def cut_off(fates: "Fates", fault: Fault, victim: Process, *, server: Server) -> None:
+def cut_off(fates: Fates, fault: Fault, victim: Process, *, server: Server) -> None:
     """The proxy before one server is down for a busy worker, and a new worker starts beside it."""
     busy = [process for process in fates.world.processes if process.holds_work]
     victim = victim if victim.holds_work or not busy else busy[0]
@@ -77,12 +77,12 @@ def cut_off(fates: "Fates", fault: Fault, victim: Process, *, server: Server) ->
     fates.lasts(fault.length, heal)
 
 
-def lose_sessions_briefly(fates: "Fates", fault: Fault, victim: Process) -> None:
+def lose_sessions_briefly(fates: Fates, fault: Fault, victim: Process) -> None:
     """A proxy cuts its connections, and it is back with its next poll."""
     _look_absent(fates, victim, RECONNECT_SECONDS * fault.pick)
 
 
-def _look_absent(fates: "Fates", victim: Process, seconds: float) -> None:
+def _look_absent(fates: Fates, victim: Process, seconds: float) -> None:
     database = fates.world.database
     database.absent.add(victim.name)
     victim.sessionless_until = max(victim.sessionless_until, fates.world.scheduler.now + seconds)
@@ -94,21 +94,21 @@ def _look_absent(fates: "Fates", victim: Process, seconds: float) -> None:
     fates.lasts(seconds, reconnect)
 
 
-def pause(fates: "Fates", fault: Fault, victim: Process) -> None:
+def pause(fates: Fates, fault: Fault, victim: Process) -> None:
     victim.paused_until = fates.world.scheduler.now + fault.length
     fates.lasts(fault.length, lambda: None)
 
 
-def stop(fates: "Fates", fault: Fault, victim: Process) -> None:
+def stop(fates: Fates, fault: Fault, victim: Process) -> None:
     victim.stop()
 
 
-def stop_and_kill(fates: "Fates", fault: Fault, victim: Process) -> None:
+def stop_and_kill(fates: Fates, fault: Fault, victim: Process) -> None:
     victim.stop()
     fates.lasts(0.05 + fault.pick, lambda: victim.die("killed at the end of its grace"))
 
 
-def partition(fates: "Fates", fault: Fault, victim: Process) -> None:
+def partition(fates: Fates, fault: Fault, victim: Process) -> None:
     server = Server.REDIS if fault.pick < 0.5 else Server.DATABASE
     way = int(fault.pick * 1000) % 3
     wire = victim.wires[server]
@@ -123,7 +123,7 @@ def partition(fates: "Fates", fault: Fault, victim: Process) -> None:
     fates.lasts(fault.length, heal)
 
 
-def expire_name(fates: "Fates", fault: Fault, victim: Process) -> None:
+def expire_name(fates: Fates, fault: Fault, victim: Process) -> None:
     """The lock is gone, and a deploy starts another process beside the first."""
     fates.world.redis.expire_name(victim.consumer)
     if fault.pick < 0.7:
@@ -133,24 +133,24 @@ def expire_name(fates: "Fates", fault: Fault, victim: Process) -> None:
 # ---- to servers
 
 
-def flush(fates: "Fates", fault: Fault) -> None:
+def flush(fates: Fates, fault: Fault) -> None:
     fates.world.redis.flushall()
 
 
-def rewind(fates: "Fates", fault: Fault) -> None:
+def rewind(fates: Fates, fault: Fault) -> None:
     backups = fates.world.backups
     fates.world.redis.rewind(backups[int(fault.pick * len(backups))])
 
 
-def delete_stream(fates: "Fates", fault: Fault) -> None:
+def delete_stream(fates: Fates, fault: Fault) -> None:
     fates.world.redis.delete_stream(pool_of(fault))
 
 
-def destroy_group(fates: "Fates", fault: Fault) -> None:
+def destroy_group(fates: Fates, fault: Fault) -> None:
     fates.world.redis.destroy_group(pool_of(fault))
 
 
-def delete_consumer(fates: "Fates", fault: Fault) -> None:
+def delete_consumer(fates: Fates, fault: Fault) -> None:
     holding = [
         (pool, entry.consumer)
         for pool, stream in fates.world.redis.state.streams.items()
@@ -161,7 +161,7 @@ def delete_consumer(fates: "Fates", fault: Fault) -> None:
         fates.world.redis.delete_consumer(*holding[int(fault.pick * len(holding))])
 
 
-def delete_entry(fates: "Fates", fault: Fault) -> None:
+def delete_entry(fates: Fates, fault: Fault) -> None:
     entries = [
         (pool, show(one))
         for pool, stream in fates.world.redis.state.streams.items()
@@ -171,11 +171,11 @@ def delete_entry(fates: "Fates", fault: Fault) -> None:
         fates.world.redis.delete_entry(*entries[int(fault.pick * len(entries))])
 
 
-def database_away(fates: "Fates", fault: Fault) -> None:
+def database_away(fates: Fates, fault: Fault) -> None:
     fates.is_out("database", fault.length)
 
 
-def restart_database(fates: "Fates", fault: Fault) -> None:
+def restart_database(fates: Fates, fault: Fault) -> None:
     """All locks are gone, and each process is absent until it next takes or renews a lease."""
     database = fates.world.database
     returning = {process.name for process in fates.world.processes} - database.absent
@@ -184,15 +184,15 @@ def restart_database(fates: "Fates", fault: Fault) -> None:
     database.returning |= returning
 
 
-def database_read_only(fates: "Fates", fault: Fault) -> None:
+def database_read_only(fates: Fates, fault: Fault) -> None:
     fates.is_out("writes", fault.length)
 
 
-def database_full(fates: "Fates", fault: Fault) -> None:
+def database_full(fates: Fates, fault: Fault) -> None:
     fates.is_out("space", fault.length)
 
 
-def rewind_database(fates: "Fates", fault: Fault) -> None:
+def rewind_database(fates: Fates, fault: Fault) -> None:
     """A standby gets nothing more from now on, and is promoted a moment later."""
     world = fates.world
     backup, facts = world.database.backup(), world.ledger.backup()
@@ -208,28 +208,28 @@ def rewind_database(fates: "Fates", fault: Fault) -> None:
     fates.lasts(fault.pick * MAX_LAG_SECONDS, promote)
 
 
-def database_clock_back(fates: "Fates", fault: Fault) -> None:
+def database_clock_back(fates: Fates, fault: Fault) -> None:
     """What the database believes to be recent, or not yet due, stays so for as much longer."""
     fates.world.database.advance(timedelta(seconds=-fault.length))
     fates.world.judge.patience += fault.length
 
 
-def add_unknown_kind(fates: "Fates", fault: Fault) -> None:
+def add_unknown_kind(fates: Fates, fault: Fault) -> None:
     """A newer release, running beside this one, queues a job of a kind that only it knows."""
     task, pool = {"since": "tomorrow"}, pool_of(fault)
     new = NewJob("recheck", task, subject="tomorrow", requester="newer release", pool=pool)
     fates.world.database.put(new)
 
 
-def redis_away(fates: "Fates", fault: Fault) -> None:
+def redis_away(fates: Fates, fault: Fault) -> None:
     fates.is_out("redis", fault.length)
 
 
-def redis_full(fates: "Fates", fault: Fault) -> None:
+def redis_full(fates: Fates, fault: Fault) -> None:
     fates.is_out("memory", fault.length)
 
 
-def archive(fates: "Fates", fault: Fault) -> None:
+def archive(fates: Fates, fault: Fault) -> None:
     rest = timedelta(seconds=int(4 + 9 * fault.pick) + 0.5)
     answers: dict[str, list[Exception]] = {
         "archive unavailable": [cut_body() for _ in range(1 + int(fault.pick * 7))],
@@ -242,7 +242,7 @@ def archive(fates: "Fates", fault: Fault) -> None:
     fates.world.archive.answers += answers[fault.kind]
 
 
-def lose_domain(fates: "Fates", fault: Fault) -> None:
+def lose_domain(fates: Fates, fault: Fault) -> None:
     """From now on the archive fails for a domain, which takes hours to use up a job's attempts."""
     world = fates.world
     domains = list(world.archive.pages)
@@ -250,13 +250,13 @@ def lose_domain(fates: "Fates", fault: Fault) -> None:
     world.haste = HASTE
 
 
-def repeat_ads(fates: "Fates", fault: Fault) -> None:
+def repeat_ads(fates: Fates, fault: Fault) -> None:
     """From now on the archive lists the ads of a domain again and again, under new cursors."""
     domains = list(fates.world.archive.pages)
     fates.world.archive.endless.add(domains[int(fault.pick * len(domains))])
 
 
-def cancel(fates: "Fates", fault: Fault) -> None:
+def cancel(fates: Fates, fault: Fault) -> None:
     checks = fates.world.database.checks.values()
     active = [one.id for one in checks if one.state is CheckState.ACTIVE]
     if active:
@@ -264,7 +264,7 @@ def cancel(fates: "Fates", fault: Fault) -> None:
         fates.later(0, lambda: fates.world.site_database.cancel(fetch_id))
 
 
-def retry(fates: "Fates", fault: Fault) -> None:
+def retry(fates: Fates, fault: Fault) -> None:
     def retry() -> None:
         for job_id, row in sorted(fates.world.database.jobs.items()):
             if row.job.state is JobState.DEAD:
@@ -275,28 +275,28 @@ def retry(fates: "Fates", fault: Fault) -> None:
     fates.later(0, retry)
 
 
-def pause_pool(fates: "Fates", fault: Fault) -> None:
+def pause_pool(fates: Fates, fault: Fault) -> None:
     database, pool = fates.world.database, pool_of(fault)
     if pool not in database.pauses:
         database.pauses[pool] = Pause(pool, database.moment(), "operator")
         fates.lasts(fault.length, lambda: database.pauses.pop(pool))
 
 
-def rubbish(fates: "Fates", fault: Fault) -> None:
+def rubbish(fates: Fates, fault: Fault) -> None:
     fates.world.redis.add_rubbish(pool_of(fault), b"{not json")
 
 
-def redis_clock_back(fates: "Fates", fault: Fault) -> None:
+def redis_clock_back(fates: Fates, fault: Fault) -> None:
     """Set the clock of the Redis host back by up to nine leases; all others are right."""
     fates.world.redis.advance(timedelta(seconds=-3 * fault.length))
 
 
-def redis_clock_forward(fates: "Fates", fault: Fault) -> None:
+def redis_clock_forward(fates: Fates, fault: Fault) -> None:
     """Set it forward by more than three leases: every name lock expires at once."""
     fates.world.redis.advance(timedelta(seconds=30))
 
 
-BY_PROCESS: dict[str, Callable[["Fates", Fault, Process], None]] = {
+BY_PROCESS: dict[str, Callable[[Fates, Fault, Process], None]] = {
     "kill": kill,
     "power cut": cut_power,
     "sessions lost": lose_sessions,
@@ -309,7 +309,7 @@ BY_PROCESS: dict[str, Callable[["Fates", Fault, Process], None]] = {
     "partition": partition,
     "name expired": expire_name,
 }
-BY_SERVER: dict[str, Callable[["Fates", Fault], None]] = {
+BY_SERVER: dict[str, Callable[[Fates, Fault], None]] = {
     "flush": flush,
     "rewind": rewind,
     "stream deleted": delete_stream,

@@ -81,7 +81,7 @@ class Fates(Protocol):
         """Seconds until the call is done."""
         ...
 
-    def reached(self, wire: "Wire", call: str, side: Side) -> None:
+    def reached(self, wire: Wire, call: str, side: Side) -> None:
         """Let due faults strike. Raises: the error of a lost call."""
         ...
 

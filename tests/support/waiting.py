@@ -2,9 +2,6 @@
 
 import time
 from collections.abc import Callable
-from typing import TypeVar
-
-Value = TypeVar("Value")
 
 PATIENCE = 90.0
 """Seconds after which a wait counts as hung. It ends failing tests and measures no speed."""
@@ -13,7 +10,7 @@ _FIRST_PAUSE = 0.005
 _MAX_PAUSE = 0.05
 
 
-def wait_until(
+def wait_until[Value](
     predicate: Callable[[], Value], *, describe: str, timeout: float = PATIENCE, rest: float = 0
 ) -> Value:
     """Return the first true value of the predicate.

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from functools import wraps
 from http import HTTPStatus
 from types import NoneType
-from typing import Any, Generic, TypeVar, get_args, get_origin, get_type_hints
+from typing import Any, get_args, get_origin, get_type_hints
 
 from flask import Response, request
 from pydantic import ValidationError
@@ -20,11 +20,10 @@ from web.http.problems import InvalidApiRequest, WrongValue
 
 MAX_BODY_BYTES = 2**20
 """The size limit of a request body, enough for a thousand URLs."""
-Body = TypeVar("Body", bound=Answer)
 
 
 @dataclass(frozen=True, slots=True)
-class ApiResponse(Generic[Body]):
+class ApiResponse[Body: Answer]:
     """A response body with a custom status or headers."""
 
     body: Body

@@ -114,7 +114,7 @@ class FreshnessBar:
         parts = (escape(self.headline).striptags(), self.detail.striptags())
         return " ".join(part for part in parts if part)
 
-    def with_details(self, *sentences: str | Markup) -> "FreshnessBar":
+    def with_details(self, *sentences: str | Markup) -> FreshnessBar:
         """Return a copy with the non-empty `sentences` appended to the details."""
         return replace(self, detail=join_details(self.detail, *sentences))
 

@@ -11,7 +11,7 @@ import threading
 from collections import OrderedDict
 from collections.abc import Hashable
 from dataclasses import replace
-from typing import Generic, NamedTuple, TypeVar
+from typing import NamedTuple
 
 from flask import current_app
 
@@ -33,16 +33,14 @@ _IDS_PER_OUTLINE = 12
 _BASE_WEIGHT = 20
 """The weight of a page without ads."""
 
-T = TypeVar("T")
 
-
-class _Entry(NamedTuple, Generic[T]):
+class _Entry[T](NamedTuple):
     version: object
     value: T
     weight: int
 
 
-class VersionedCache(Generic[T]):
+class VersionedCache[T]:
     """A thread-safe LRU cache that holds one version per key and limits the total weight."""
 
     def __init__(self, capacity: int) -> None:

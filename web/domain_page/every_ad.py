@@ -34,7 +34,7 @@ from web.http.visitor import services
 ADS_ON_PAGE = 24
 MAX_TOKEN_LENGTH = 200
 SORTS = {AdSort.LAST_SHOWN: _("Last shown"), AdSort.FIRST_SHOWN: _("Newest")}
-_UrlArguments = dict[str, str | None]
+type _UrlArguments = dict[str, str | None]
 
 
 def render(domain: DomainName) -> str:

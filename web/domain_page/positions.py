@@ -4,12 +4,9 @@ The browser sends the IDs of the items on screen. They get current data but keep
 """
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
-def keep_positions(
+def keep_positions[T](
     ranked: Sequence[T], ids_on_screen: Sequence[str], ids_of: Callable[[T], Iterable[str]]
 ) -> Sequence[T]:
     """Move each item that is on screen to its ID's index; the others fill the gaps by rank.

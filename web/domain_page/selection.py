@@ -11,7 +11,7 @@ from dataclasses import dataclass, fields, replace
 from datetime import date
 from enum import StrEnum
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any
 from urllib.parse import parse_qsl, urlencode, urlsplit, urlunsplit
 
 from flask import request, url_for
@@ -32,8 +32,6 @@ MAX_PLACE_LENGTH = 100
 _MAX_PAGE_DIGITS = 6
 EARLIEST_DAY = date(2018, 1, 1)
 """The earliest day accepted for `on`. Google's ad archive began later."""
-
-_Enum = TypeVar("_Enum", bound=StrEnum)
 
 
 class Order(StrEnum):
@@ -251,12 +249,14 @@ def _default_order(shown: Shown) -> Order:
     return Order.NEWEST if shown is Shown.RUNNING else Order.LONGEST
 
 
-def parse_enum(enum_type: type[_Enum], text: str | None) -> _Enum | None:
+def parse_enum[Enum: StrEnum](enum_type: type[Enum], text: str | None) -> Enum | None:
     """Return the enum member whose value is `text`, or None."""
     return next((member for member in enum_type if member == text), None)
 
 
-def _parse_choice(enum_type: type[_Enum], arguments: Mapping[str, str], name: str) -> _Enum | None:
+def _parse_choice[Enum: StrEnum](
+    enum_type: type[Enum], arguments: Mapping[str, str], name: str
+) -> Enum | None:
     """Return the value of the filter `name`, or None if it is empty. Raises: InvalidFilter."""
     text = arguments.get(name, "").strip().lower()
     choice = parse_enum(enum_type, text)

@@ -1,7 +1,5 @@
 """Render a guide's Markdown as HTML, so that the links that work on GitHub work on the site too."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -74,7 +74,7 @@ STATUS_BY_ERROR = {
     Unavailable: 503,
 }
 
-FormRenderer = Callable[[int, str], BaseResponse]
+type FormRenderer = Callable[[int, str], BaseResponse]
 """A function that renders a form again, given the HTTP status and the error message."""
 
 

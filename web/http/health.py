@@ -123,7 +123,7 @@ class HealthChecker:
             self._warn_throttled(errors)
         return health
 
-    def _start_probe(self, name: str) -> "Future[Any]":
+    def _start_probe(self, name: str) -> Future[Any]:
         """Return the future of a running or recently successful probe, or start a new probe."""
         with self._lock:
             if name in self._latest_probes:
@@ -135,7 +135,7 @@ class HealthChecker:
             self._latest_probes[name] = future, self._now()
             return future
 
-    def _await_error(self, future: "Future[Any]", deadline: float) -> str:
+    def _await_error(self, future: Future[Any], deadline: float) -> str:
         """Wait for a probe, and return its error message, or "" if it succeeded."""
         try:
             future.result(timeout=max(0.0, deadline - time.monotonic()))

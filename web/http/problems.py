@@ -46,7 +46,7 @@ class InvalidApiRequest(PpcFetchError):
         super().__init__("; ".join(parts))
 
     @classmethod
-    def of(cls, invalid: ValidationError) -> "InvalidApiRequest":
+    def of(cls, invalid: ValidationError) -> InvalidApiRequest:
         """Convert pydantic's validation errors, leaving out the submitted values."""
         return cls(
             *(

@@ -25,7 +25,7 @@ from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.redis.connections import make_pool
 from web.http.visitor import current_session, current_user, key_owner, site
 
-View = Callable[..., Any]
+type View = Callable[..., Any]
 
 IPV6_PREFIX_LENGTH = 64
 """An IPv6 visitor usually controls a whole /64 network, so its addresses share one counter."""

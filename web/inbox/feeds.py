@@ -54,7 +54,7 @@ class Feed:
     title: str
     page_url: str
     """The URL of the equivalent HTML page."""
-    items: Sequence["FeedItem"]
+    items: Sequence[FeedItem]
     next_url: str | None = None
 
 

@@ -170,7 +170,7 @@ def _unpack_field(field: str) -> bytes:
     try:
         packed = b64decode(request.form.get(f"carried-{field}", ""))
         return zlib.decompressobj().decompress(packed, MAX_BYTES)
-    except (ValueError, zlib.error):
+    except ValueError, zlib.error:
         raise NotAllowedNow(_("The form was damaged. Please send the list again.")) from None
 
 

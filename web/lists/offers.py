@@ -31,7 +31,7 @@ _COLUMNS = (
     *("current_since", "is_since_inferred", "phrase", "is_main"),
 )
 
-_Cell = str | int | bool | Decimal | date | None
+type _Cell = str | int | bool | Decimal | date | None
 
 
 @blueprint.get("/lists/<int:list_id>/offers.csv")

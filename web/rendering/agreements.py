@@ -59,7 +59,7 @@ class FirstChecks:
         )
 
     @property
-    def each(self) -> Sequence["FirstChecks"]:
+    def each(self) -> Sequence[FirstChecks]:
         """One instance per check, for forms with a button for each domain."""
         return [FirstChecks([check], outlook=self.outlook) for check in self.checks]
 

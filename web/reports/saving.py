@@ -42,7 +42,7 @@ from web.http.visitor import require_user, services
 from web.reports.edit_fields import ROW_KEY, edits_in
 from web.reports.form import CheckboxState, rivals_in
 
-Form = MultiDict[str, str]
+type Form = MultiDict[str, str]
 """The fields of a submitted form, or of one that is being filled in."""
 
 _WAS_PREFIX, _DRAFT_OF = "was_", "draft_of"
@@ -58,7 +58,7 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
     try:
         client = DomainName.parse(form["client"])
         period = ReportPeriod.parse(form["from"], form["to"], archive_today())
-    except (InvalidDomain, NotAllowedNow):
+    except InvalidDomain, NotAllowedNow:
         _set_baseline(form, _fields_for_all_periods(_parse_fields(form)))
         return None
     saved = services().report_choices.read_form(_form_key(list_id, client, period, links))

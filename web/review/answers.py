@@ -26,7 +26,7 @@ from web.review.rows import FINDING, PAYER, REVIEW_LABELS, is_htmx_request
 
 MAX_KEYS = 2 * REVIEW_PAGE_SIZE * MAX_QUESTIONS
 
-_Keys = Sequence[tuple[DomainName, str]]
+type _Keys = Sequence[tuple[DomainName, str]]
 
 
 @blueprint.post("/decisions")

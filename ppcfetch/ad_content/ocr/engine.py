@@ -10,7 +10,7 @@ from PIL import Image
 from ppcfetch.archive.content import Words
 from ppcfetch.catalogue.unread import UNCLEAR
 
-Box = tuple[int, int, int, int]
+type Box = tuple[int, int, int, int]
 """Left, top, right and bottom, in pixels."""
 SKIPPED_TEXT = "\N{REPLACEMENT CHARACTER}"
 """The placeholder for characters that an engine has skipped."""

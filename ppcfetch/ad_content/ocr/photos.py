@@ -21,7 +21,7 @@ LOGO_SIZE, LOGO_FILL = 13, 0.7
 WIDE_FILL = 0.65
 """A patch wider than half the picture could be lines that touch, unless it is this full."""
 
-Cell = tuple[int, int]
+type Cell = tuple[int, int]
 
 
 def without_photos(picture: Image.Image) -> Image.Image | None:

@@ -31,7 +31,7 @@ _FRAME_INK = 200
 """A pixel column with more ink than this (of 255) is the side of a frame, and is erased."""
 MARGIN = 4
 
-Span = tuple[int, int]
+type Span = tuple[int, int]
 """A start and an exclusive end along one axis, in pixels."""
 
 

@@ -25,7 +25,7 @@ from ppcfetch.text.prices.benefits import Benefit, measure_terms
 from ppcfetch.text.prices.terms import Terms
 
 _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
-_Offer = tuple[str, int]
+type _Offer = tuple[str, int]
 """An advertiser and a topic."""
 
 _DEQUEUE_ADS = text("""

@@ -77,7 +77,7 @@ class AdKind(StrEnum):
     INVENTED = "invented"
 
     @classmethod
-    def of(cls, source: Source) -> "AdKind":
+    def of(cls, source: Source) -> AdKind:
         """Return the kind that a source delivers."""
         return cls.INVENTED if source.is_invented else cls.REAL
 

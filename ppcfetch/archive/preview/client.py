@@ -99,7 +99,7 @@ class PreviewClient:
             return AdContent(ad.words)
         try:
             picture = self._fetch_picture(ad.picture_url, via, deadline, is_linked=True)
-        except (PreviewGone, PreviewUnreadable):
+        except PreviewGone, PreviewUnreadable:
             if ad.words is None:
                 raise
             return AdContent(ad.words)

@@ -66,6 +66,6 @@ def _unpack(url: str) -> bytes:
     try:
         unpacker = zlib.decompressobj(_GZIP_WBITS)
         message = unpacker.decompress(urlsafe_b64decode(f"{match[1]}=="), MAX_BYTES)
-    except (ValueError, zlib.error):
+    except ValueError, zlib.error:
         return b""
     return message if unpacker.eof else b""

@@ -78,7 +78,7 @@ def open_picture(body: bytes, max_pixels: int) -> Iterator[Image.Image]:
             if file.width * file.height <= max_pixels:
                 yield file
                 return
-    except (Image.DecompressionBombError, Image.DecompressionBombWarning):
+    except Image.DecompressionBombError, Image.DecompressionBombWarning:
         pass
     except Exception as exc:
         raise PreviewUnreadable(_("Its picture is damaged or not a picture.")) from exc

@@ -36,7 +36,7 @@ def web_link(text: str | None) -> str | None:
         parts = urlsplit(link)
         host, port = parts.hostname or "", parts.port
         DomainName.parse(f"//{host}")
-    except (ValueError, InvalidDomain):
+    except ValueError, InvalidDomain:
         return None
     is_public = "." in host and not host.endswith(_PRIVATE_SUFFIXES)
     is_unambiguous = port != 0 and "@" not in parts.netloc and "\\" not in link

@@ -30,5 +30,5 @@ def read_shopping_ad(html: str) -> tuple[Words, str] | None:
 def _parse_list(text: str) -> object:
     try:
         return loads("[" + unescape(text))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None

@@ -63,7 +63,7 @@ class Recording(msgspec.Struct, kw_only=True):
         return f"{json.dumps(content, indent=2)}\n".encode()
 
     @classmethod
-    def from_json(cls, content: dict[str, Any]) -> "Recording":
+    def from_json(cls, content: dict[str, Any]) -> Recording:
         """Return the recording in a decoded file. Raises: PpcFetchError with the reason."""
         if content[FORMAT_KEY] != _FORMAT_VERSION:
             raise PpcFetchError(

@@ -32,7 +32,7 @@ def read_saved(content: bytes, *, now: datetime) -> Recording | ArchivePage:
     """
     try:
         data = json.loads(content if b"\0" in content else json_text(content))  # UTF-16 has NULs
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         if FORMAT_KEY.encode() in content:
             raise PpcFetchError("the recording is cut or damaged JSON") from None
         data = None

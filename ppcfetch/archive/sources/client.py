@@ -20,7 +20,7 @@ from dataclasses import replace
 from datetime import timedelta
 from http import HTTPStatus
 from math import inf
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 from urllib.parse import urlencode
 
 from ppcfetch.archive.ad import Advertiser, ArchivePage, Query
@@ -53,11 +53,10 @@ _MAX_WASTED_SEARCHES = 5
 _MAX_JSON_VALUES = 100 * MAX_ROWS
 """The limit on JSON values, counted by commas. Millions of empty rows would take gigabytes."""
 
-_T = TypeVar("_T")
-Parameters = Mapping[str, str | int]
-Get = Callable[[str, Parameters, Callable[[bytes], _T]], _T]
+type Parameters = Mapping[str, str | int]
+type Get[T] = Callable[[str, Parameters, Callable[[bytes], T]], T]
 """``get(path, parameters, parse)`` sends a request and returns ``parse(body)``."""
-Pay = Callable[[int], Callable[[], None]]
+type Pay = Callable[[int], Callable[[], None]]
 """``pay(searches)`` charges for a request or raises, and returns a function that refunds it."""
 
 
@@ -200,7 +199,7 @@ class ProviderClient(ArchiveClient, ABC):
     def _getter(self, route: Route, deadline: float) -> Get[Any]:
         """Return a `Get` function that charges for requests, and stops at a monotonic deadline."""
 
-        def get(path: str, parameters: Parameters, parse: Callable[[bytes], _T]) -> _T:
+        def get[T](path: str, parameters: Parameters, parse: Callable[[bytes], T]) -> T:
             timeout = min(timedelta(seconds=deadline - time.monotonic()), self.source.deadline)
             if timeout <= timedelta(0):
                 raise ArchiveUnavailable(f"no time was left to ask {self.source.title}")
@@ -214,7 +213,7 @@ class ProviderClient(ArchiveClient, ABC):
                         refund()
                     raise_for_provider_error(response, provider=self.source.title, now=self._now())
                     return self._parse_response(response.body, parse)
-            except (ArchiveUnreached, ProxyFailed):
+            except ArchiveUnreached, ProxyFailed:
                 refund()
                 raise
             except ArchiveUnavailable:
@@ -231,7 +230,7 @@ class ProviderClient(ArchiveClient, ABC):
             return 0
         return self.source.profile_cost if "get_advertiser" in parameters else 1
 
-    def _parse_response(self, body: bytes, parse: Callable[[bytes], _T]) -> _T:
+    def _parse_response[T](self, body: bytes, parse: Callable[[bytes], T]) -> T:
         if body.count(b",") > _MAX_JSON_VALUES:
             raise ArchiveUnreadable(f"{self.source.title}'s response is too long", field="body")
         try:

@@ -86,7 +86,7 @@ class _WireExposure(msgspec.Struct):
     last_day: int | None = field(name="5", default=None)
     count_due: int | None = field(name="6", default=None)
     counted_from: int | None = field(name="7", default=None)
-    platforms: "list[_WireExposure] | None" = field(name="8", default=None)
+    platforms: list[_WireExposure] | None = field(name="8", default=None)
 
 
 class _Payer(msgspec.Struct):

@@ -107,7 +107,7 @@ def error_text(body: bytes) -> str:
     """Return the message of an error body, or its text if there is none."""
     try:
         message = decode(body, Anomalies()).cursor
-    except (ArchiveUnavailable, ArchiveChanged):
+    except ArchiveUnavailable, ArchiveChanged:
         message = None
     return one_line(message if message is not None else body.decode("utf-8", "replace"))
 

@@ -66,7 +66,7 @@ def retry_after(
     try:
         instant = parsedate_to_datetime(value)
         delay = (instant if instant.tzinfo else instant.replace(tzinfo=UTC)) - now
-    except (ValueError, OverflowError):
+    except ValueError, OverflowError:
         return None
     return min(max(delay, timedelta(0)), longest)
 

@@ -3,17 +3,14 @@
 import json
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from typing import Generic, TypeVar
 from urllib.parse import urlencode
 
 REQUEST_CONTEXT = {"1": 1, "2": 0, "3": 2840}
 """Selects commercial ads, as seen from the United States. Political ads (topic 2) are not read."""
 
-Parsed = TypeVar("Parsed")
-
 
 @dataclass(frozen=True, slots=True)
-class WireRequest(Generic[Parsed]):
+class WireRequest[Parsed]:
     """A form, the path to post it to, and the function that parses the response body."""
 
     path: str

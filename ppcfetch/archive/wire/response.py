@@ -11,7 +11,7 @@ Repairs are counted in an `Anomalies` object, which turns them into warnings.
 import json
 import re
 from functools import cache
-from typing import Any, ClassVar, NoReturn, TypeVar, get_args, get_origin
+from typing import Any, ClassVar, NoReturn, get_args, get_origin
 
 import msgspec
 from msgspec import field, structs
@@ -84,9 +84,6 @@ class WirePage(msgspec.Struct, gc=False, frozen=True):
     status: int | None = field(name="9", default=None)
 
 
-StructT = TypeVar("StructT", bound=msgspec.Struct)
-
-
 class EmptyBody(ArchiveUnavailable):
     """The response body was empty. Unlike ``{}``, that may be a glitch rather than "no ads"."""
 
@@ -101,7 +98,9 @@ def decode(body: bytes, anomalies: Anomalies) -> WirePage:
     return decode_as(WirePage, body, anomalies)
 
 
-def decode_as(struct_type: type[StructT], body: bytes, anomalies: Anomalies) -> StructT:
+def decode_as[StructT: msgspec.Struct](
+    struct_type: type[StructT], body: bytes, anomalies: Anomalies
+) -> StructT:
     """Decode a response body into a struct, counting repairs in `anomalies`.
 
     Raises: EmptyBody; ArchiveUnavailable for damaged JSON; ArchiveUnreadable, with the path of the
@@ -122,11 +121,11 @@ def decode_as(struct_type: type[StructT], body: bytes, anomalies: Anomalies) -> 
 
 
 @cache
-def _decoder(struct_type: type[StructT]) -> msgspec.json.Decoder[StructT]:
+def _decoder[StructT: msgspec.Struct](struct_type: type[StructT]) -> msgspec.json.Decoder[StructT]:
     return msgspec.json.Decoder(struct_type)
 
 
-def _decode_tolerantly(
+def _decode_tolerantly[StructT: msgspec.Struct](
     struct_type: type[StructT], text: bytes, strict_error: msgspec.DecodeError, anomalies: Anomalies
 ) -> StructT:
     """Decode legal JSON that the strict decoder refused.

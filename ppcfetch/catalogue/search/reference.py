@@ -26,7 +26,7 @@ class ArchiveReference:
     domain: str | None = None
 
     @classmethod
-    def parse(cls, typed: str, own_host: str = "") -> "ArchiveReference | None":
+    def parse(cls, typed: str, own_host: str = "") -> ArchiveReference | None:
         """Extract the IDs and the domain, or return None if the text has none of them.
 
         An ID counts only by itself, or in a link to the archive or to this site (`own_host`).

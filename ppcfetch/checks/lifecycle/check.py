@@ -46,7 +46,7 @@ class CheckReason(StrEnum):
     SCHEDULE = "schedule"
 
     @classmethod
-    def _missing_(cls, _value: object) -> "CheckReason":
+    def _missing_(cls, _value: object) -> CheckReason:
         """Treat an unknown reason, stored by a newer release, as a command."""
         return cls.COMMAND
 
@@ -87,7 +87,7 @@ class CheckTask:
     """Whether the check stops after its first page, as it would at its ceiling."""
 
     @classmethod
-    def from_json(cls, stored: Mapping[str, Any]) -> "CheckTask":
+    def from_json(cls, stored: Mapping[str, Any]) -> CheckTask:
         """Return the task that `to_json` made. Raises: KeyError, TypeError, InvalidDomain."""
         return cls(
             domain=DomainName(stored["domain"]),
@@ -121,7 +121,7 @@ class CheckDepth:
     """How far a short check reads beyond the high-water mark."""
 
     @property
-    def without_full_checks(self) -> "CheckDepth":
+    def without_full_checks(self) -> CheckDepth:
         """A copy that chooses a short check wherever possible, even after a suspected takedown."""
         return replace(self, full=False, full_every=timedelta.max)
 
@@ -278,7 +278,7 @@ class Shrinkage:
     """The number of ads gone, once the loss is confirmed."""
 
     @classmethod
-    def of(cls, found: int, before: int, *, was_doubted: bool) -> "Shrinkage":
+    def of(cls, found: int, before: int, *, was_doubted: bool) -> Shrinkage:
         """Compare the ad counts, and confirm a loss only if the previous check suspected it too.
 
         A silent block cannot cause this: an empty response counts only after a query for a domain

@@ -45,7 +45,7 @@ class Gaps:
         """Whether the domain's counts are only lower bounds."""
         return self.stays_short or self.gap_after is not None
 
-    def is_filled_in(self, later: "Gaps") -> bool:
+    def is_filled_in(self, later: Gaps) -> bool:
         """Return whether one of these gaps no longer exists in the `later` state."""
         has_caught_up = self.gap_after is not None and later.gap_after is None
         return has_caught_up or (self.stays_short and not later.stays_short)

@@ -65,7 +65,7 @@ class SharedCheck:
         """Return whether a requester wants the check."""
         return requester in (*self.users, *self.background, self.visitor)
 
-    def without(self, leaving: Collection[str]) -> "SharedCheck":
+    def without(self, leaving: Collection[str]) -> SharedCheck:
         """Return a copy without the requesters in `leaving`."""
         leaving_accounts = {account_of(user) for user in self.users if user in leaving}
         return replace(

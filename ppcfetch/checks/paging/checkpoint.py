@@ -76,7 +76,7 @@ class Checkpoint:
     """Whether the cursor may have expired, because the check was interrupted for a while."""
 
     @classmethod
-    def from_json(cls, stored: Mapping[str, Any]) -> "Checkpoint":
+    def from_json(cls, stored: Mapping[str, Any]) -> Checkpoint:
         """Return the checkpoint that `to_json` made."""
         values = dict(stored)
         for name in _TIME_FIELDS & stored.keys():
@@ -111,7 +111,7 @@ class Checkpoint:
         is_other_page = not self.restarted or self.lap_pages != self.rejected_after
         return self.cursor is not None and is_other_page and self.restarts < MAX_RESTARTS
 
-    def restart(self) -> "Checkpoint":
+    def restart(self) -> Checkpoint:
         """Return the start of the same pass, after the archive has rejected its cursor."""
         return Checkpoint(
             until=self.until,
@@ -125,11 +125,11 @@ class Checkpoint:
             rejected_after=self.lap_pages,
         )
 
-    def from_the_top(self) -> "Checkpoint":
+    def from_the_top(self) -> Checkpoint:
         """Return the start of the same pass after a change of provider, counting no restart."""
         return replace(self.restart(), restarts=self.restarts, rejected_after=0)
 
-    def finish(self, *, has_fault: bool = False) -> "Checkpoint":
+    def finish(self, *, has_fault: bool = False) -> Checkpoint:
         """Return the checkpoint that ends the check here. A fault in pass 0 leaves a gap."""
         has_gap = has_fault and not self.lap
         reading = replace_struct(self.reading, end=ListingEnd.FAULT) if has_gap else self.reading

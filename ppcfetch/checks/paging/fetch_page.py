@@ -9,7 +9,7 @@ from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
-from typing import Protocol, TypeVar
+from typing import Protocol
 
 from ppcfetch.archive.ad import ArchivePage, Query
 from ppcfetch.archive.egress import Permit
@@ -35,8 +35,6 @@ from ppcfetch.queue.worker_ports import JobRun
 
 MIN_SLEEP_SECONDS = 0.001
 MAX_SLEEP_SECONDS = 0.25
-
-T = TypeVar("T")
 
 
 class GatePort(Protocol):
@@ -89,7 +87,7 @@ def fetch_page(
     return (yield from ask_archive(run, partial(access.archive.page, query, cursor), access=access))
 
 
-def ask_archive(
+def ask_archive[T](
     run: JobRun, request: Callable[..., T], *, access: ArchiveAccess
 ) -> Generator[None, None, T]:
     """Call `request(via=egress)` and return its response. If one egress fails, try another.
@@ -144,7 +142,7 @@ def _postpone_if_widespread(permit: Permit, failure: ArchiveChanged, access: Arc
         raise ArchiveThrottled(str(failure), retry_after=cooldown) from failure
 
 
-def _call_with_metrics(request: Callable[[], T], clock: Clock) -> T:
+def _call_with_metrics[T](request: Callable[[], T], clock: Clock) -> T:
     """Return the response to a request, and record its outcome and duration as metrics."""
     started_at = clock.monotonic()
     try:

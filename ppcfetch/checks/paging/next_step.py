@@ -36,8 +36,8 @@ from ppcfetch.errors import (
 )
 from ppcfetch.queue.job import Job
 
-Failure = Permanent | ArchiveUnavailable | ArchiveThrottled
-Response = ArchivePage | Failure
+type Failure = Permanent | ArchiveUnavailable | ArchiveThrottled
+type Response = ArchivePage | Failure
 
 
 @dataclass(frozen=True, slots=True)
@@ -114,7 +114,7 @@ class Fail:
     error: Permanent
 
 
-_Step = Store | AskAgain | StartFromTop | Fail
+type _Step = Store | AskAgain | StartFromTop | Fail
 
 
 def decide_next_step(state: PagingState, response: Response) -> _Step:

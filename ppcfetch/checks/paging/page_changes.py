@@ -8,18 +8,15 @@ from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime
-from typing import TypeVar
 
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.days import archive_day
 
-AdKey = tuple[str, str]
+type AdKey = tuple[str, str]
 """Advertiser ID and creative ID; with the domain they identify a stored ad."""
 
 ALL_ADVERTISERS = ""
 """The placeholder advertiser ID under which the totals of all advertisers are counted."""
-
-_Value = TypeVar("_Value", int, datetime)
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,9 +195,9 @@ def _compared_fields(ad: Ad) -> tuple[AdFormat, datetime | None, PreviewKind, Pr
     return ad.format, ad.first_shown, ad.preview.kind, picture
 
 
-def _pick(
-    choose: Callable[[_Value, _Value], _Value], first: _Value | None, second: _Value | None
-) -> _Value | None:
+def _pick[Value: (int, datetime)](
+    choose: Callable[[Value, Value], Value], first: Value | None, second: Value | None
+) -> Value | None:
     """Return `choose(first, second)`, or the other value if one of them is None."""
     if first is None or second is None:
         return second if first is None else first

@@ -213,7 +213,7 @@ def _send_request(
     except NoPermit:
         # Pass the checkpoint along, because a restart from the first page has not been stored yet.
         raise NoPermit(state.checkpoint.to_json()) from None
-    except (AgreementNeeded, AllowanceUsed):
+    except AgreementNeeded, AllowanceUsed:
         if state.checkpoint.is_held_up and state.checkpoint.lap:
             return None
         raise

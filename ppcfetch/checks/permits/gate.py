@@ -43,7 +43,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job
 from ppcfetch.queue.ports import Publisher
 
-Acquire = Callable[[Pool], Permit | timedelta]
+type Acquire = Callable[[Pool], Permit | timedelta]
 """The rate limiter's `acquire` method, which also applies blocks and the daily budget."""
 
 POLL_DELAY_AFTER_WAKE = timedelta(seconds=0.1)

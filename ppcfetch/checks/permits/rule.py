@@ -72,7 +72,7 @@ class PermitRequest:
     first_check_pages: int | None = None
     """The pages read (0 or 1) by a domain's first check in the background; otherwise None."""
 
-    def may_pass(self, ahead: "PermitRequest") -> bool:
+    def may_pass(self, ahead: PermitRequest) -> bool:
         """Return whether this is a first page that may overtake the second page of `ahead`."""
         return (
             self.first_check_pages == 0

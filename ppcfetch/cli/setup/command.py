@@ -88,7 +88,7 @@ def setup(file: Path, *, no_mail: bool, no_input: bool, **options: str | Path | 
     try:
         with ExitStack() as stack:
             _ask_and_save(questions, env_file, stack)
-    except (click.Abort, KeyboardInterrupt):
+    except click.Abort, KeyboardInterrupt:
         raise SystemExit("\nStopped. Nothing was saved.") from None
     _warn_of_overrides(questions, environment)
     click.echo(f"The settings are in {file}, which only you can read.")

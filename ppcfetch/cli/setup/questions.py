@@ -8,7 +8,6 @@ known to have ads, used for test requests. An *operator* is an administrator of 
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass, field
-from typing import TypeVar
 from urllib.parse import quote
 
 import click
@@ -46,7 +45,6 @@ _UNASKED_SOURCE_SETTINGS = ("proxies", "archive_control_domain")
 """No question asks for these, but the source is tested with them, so they are saved with it."""
 _MAIL_SETTINGS = ("mail_url", "mail_from", "alarm_mail")
 _NO_MAIL = "none"
-_T = TypeVar("_T")
 
 
 @dataclass
@@ -270,7 +268,7 @@ class Questions:
             raise ConfigurationError(f"Give a password, or {_NO_MAIL} as the user name.")
         return user, password
 
-    def _retry(self, attempt: Callable[[Mapping[str, str]], _T]) -> _T:
+    def _retry[T](self, attempt: Callable[[Mapping[str, str]], T]) -> T:
         """Call `attempt` with the preset answers, then with none (so it prompts) until it works.
 
         In non-interactive mode, the first error is raised.

@@ -289,7 +289,7 @@ def _open_backup(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
         with lines:
             try:
                 yield lines
-            except (PpcFetchError, exc.DBAPIError):
+            except PpcFetchError, exc.DBAPIError:
                 # Read to the end: if gzip's checksum fails, corruption is the real cause.
                 while lines.read(BLOCK_BYTES):
                     pass
@@ -297,7 +297,7 @@ def _open_backup(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
     except gzip.BadGzipFile:
         # `mtime` is set once a valid gzip header has been read.
         raise PpcFetchError(_NOT_GZIP if lines.mtime is None else _DAMAGED) from None
-    except (EOFError, zlib.error, exc.DataError, exc.IntegrityError):
+    except EOFError, zlib.error, exc.DataError, exc.IntegrityError:
         raise PpcFetchError(_DAMAGED) from None
 
 
@@ -324,7 +324,7 @@ def _parse_made_at(backup: Backup) -> datetime:
     """Return when a backup was made. Raises: PpcFetchError if the timestamp is invalid."""
     try:
         return datetime.fromisoformat(backup.made_at).astimezone(UTC)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         raise PpcFetchError(_DAMAGED) from None
 
 

@@ -11,14 +11,12 @@ at the cost of a round trip.
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from time import monotonic
-from typing import Any, TypeVar
+from typing import Any
 
 import psycopg
 from psycopg import _queries, sql
 from psycopg.abc import PQGen
 from psycopg.pq import TransactionStatus
-
-Result = TypeVar("Result")
 
 # psycopg caches the placeholders of its 128 latest statements, but parses a statement of over 4,096
 # bytes on every execution. Several of ours are longer, even without their comments. The limit has
@@ -87,9 +85,7 @@ class GuardedConnection(psycopg.Connection[Any]):
     _parameters: Mapping[str, Any]
 
     @classmethod
-    def open(
-        cls, parameters: Mapping[str, Any], settings: Mapping[str, str]
-    ) -> "GuardedConnection":
+    def open(cls, parameters: Mapping[str, Any], settings: Mapping[str, str]) -> GuardedConnection:
         """Connect, and apply the settings."""
         connection = cls._connect_to_any_host(parameters)
         try:
@@ -122,7 +118,7 @@ class GuardedConnection(psycopg.Connection[Any]):
         with super().pipeline() as pipeline:
             yield pipeline
 
-    def wait(self, gen: PQGen[Result], *args: Any, **options: Any) -> Result:
+    def wait[Result](self, gen: PQGen[Result], *args: Any, **options: Any) -> Result:
         """Add the timeout to psycopg's wait, which all its calls use. Raises: NoAnswer."""
         try:
             wait_state = next(gen)
@@ -148,7 +144,7 @@ class GuardedConnection(psycopg.Connection[Any]):
             return int(self.execute(_COUNT_FREE_SLOTS).fetchall()[0][0])
 
     @classmethod
-    def _connect_to_any_host(cls, parameters: Mapping[str, Any]) -> "GuardedConnection":
+    def _connect_to_any_host(cls, parameters: Mapping[str, Any]) -> GuardedConnection:
         """Connect to the first suitable host, and remember the hosts that failed."""
         hosts = _hosts_to_try(parameters)
         ordered = dict(parameters)
@@ -197,7 +193,7 @@ class GuardedConnection(psycopg.Connection[Any]):
         self.autocommit = False
         self.max_silence = previous
 
-    def _with_deadline(self, steps: PQGen[Result], wait_state: Any) -> PQGen[Result]:
+    def _with_deadline[Result](self, steps: PQGen[Result], wait_state: Any) -> PQGen[Result]:
         """Wrap psycopg's I/O generator to raise NoAnswer after `max_silence`.
 
         psycopg resumes this generator several times a second, and passes whether the socket is

@@ -5,7 +5,7 @@ Running a statement through psycopg costs a fifth of running it through SQLAlche
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
-from typing import Any, TypeAlias
+from typing import Any
 
 import psycopg
 from psycopg.rows import namedtuple_row
@@ -13,8 +13,8 @@ from sqlalchemy import Connection, Engine, PoolProxiedConnection, exc
 
 from ppcfetch.infrastructure.database.connection import SHORT_TIMEOUT_SECONDS, GuardedConnection
 
-RawConnection: TypeAlias = psycopg.Connection[Any]
-Cursor: TypeAlias = psycopg.Cursor[Any]
+type RawConnection = psycopg.Connection[Any]
+type Cursor = psycopg.Cursor[Any]
 """A cursor whose rows are named tuples, as `run_prepared` returns it."""
 
 

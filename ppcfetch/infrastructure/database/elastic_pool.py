@@ -76,7 +76,7 @@ class ElasticPool(Pool):
         """Describe the pool in the same format as SQLAlchemy's own pool."""
         return f"Pool size: {self._max_size} Current Checked out connections: {self.checkedout()}"
 
-    def recreate(self) -> "ElasticPool":
+    def recreate(self) -> ElasticPool:
         """Return an empty pool with the same arguments and listeners."""
         options = self._options.copy()
         options.update(_dispatch=self.dispatch, growth_delay=self._growth_delay)

@@ -210,7 +210,7 @@ def parse_database_url(url: str) -> URL:
     """
     try:
         parsed_url = _parse_url(url)
-    except (exc.ArgumentError, ValueError):
+    except exc.ArgumentError, ValueError:
         raise ConfigurationError("the database address cannot be read") from None
     if parsed_url.drivername not in {"postgres", "postgresql", DRIVER}:
         raise ConfigurationError(

@@ -20,7 +20,7 @@ from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact
 
-AuditWriter = Callable[[Connection, str], None]
+type AuditWriter = Callable[[Connection, str], None]
 """A callback that writes an audit entry for the given target, in the connection's transaction."""
 
 _NOTICE, _DRILL = "restore notice", "drill"
@@ -76,7 +76,7 @@ class RestoreNotice:
     """False after `db go-live --restored`. Then `made_at` only repeats `restored_at`."""
 
     @classmethod
-    def parse(cls, fact: str | None) -> "RestoreNotice | None":
+    def parse(cls, fact: str | None) -> RestoreNotice | None:
         """Decode the JSON value of a row of `facts`; return None if the row is missing."""
         return None if fact is None else msgspec.json.decode(fact, type=cls)
 

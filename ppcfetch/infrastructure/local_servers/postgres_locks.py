@@ -90,6 +90,6 @@ def _process_exists(pid: int) -> bool:
     try:
         with suppress(PermissionError):
             os.kill(pid, 0)
-    except (ProcessLookupError, OverflowError):
+    except ProcessLookupError, OverflowError:
         return False
     return True

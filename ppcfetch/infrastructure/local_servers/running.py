@@ -71,7 +71,7 @@ def _is_running(data_dir: Path) -> bool:
     try:
         with (data_dir / "lock").open("rb") as file:
             fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except (FileNotFoundError, IsADirectoryError):  # Seen from /, `var/lock` is the system's.
+    except FileNotFoundError, IsADirectoryError:  # Seen from /, `var/lock` is the system's.
         return False
     except BlockingIOError:
         return True

@@ -142,7 +142,7 @@ def make_pool(url: str, *, timeout: timedelta, connect_timeout: timedelta) -> Co
             **_tls_options(url),
         )
         pool.make_connection()  # validates the options without connecting
-    except (TypeError, RedisError):
+    except TypeError, RedisError:
         raise ConfigurationError(
             "the Redis address has an option of TLS that is wrong, or that only rediss:// takes"
         ) from None

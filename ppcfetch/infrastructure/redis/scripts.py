@@ -14,7 +14,7 @@ QUEUE_SCRIPTS = "ppcfetch.queue.redis"
 RATE_LIMIT_SCRIPTS = "ppcfetch.archive.rate_limit"
 """Packages that have a folder of scripts."""
 
-Argument = str | bytes | int | float
+type Argument = str | bytes | int | float
 
 
 class Scripts:

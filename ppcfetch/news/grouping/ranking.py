@@ -13,7 +13,6 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from dataclasses import replace
 from functools import partial
 from itertools import filterfalse
-from typing import TypeVar
 
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
@@ -34,9 +33,6 @@ from ppcfetch.news.grouping.volume_rows import (
 )
 from ppcfetch.news_kinds import CopyChangeKind, Kind, Weight
 from ppcfetch.verdicts import Verdict
-
-_Key = TypeVar("_Key", bound=Hashable)
-
 
 WARNING_VERDICT = Verdict.OTHER
 """The verdict that turns an advertiser into a warning, both in news and in tables."""
@@ -224,9 +220,11 @@ def biggest_change(events: Iterable[Event]) -> Event | None:
     return next(iter(rank(filter(_is_major, events))), None)
 
 
-def group_events(ranked: Iterable[Event], key: Callable[[Event], _Key]) -> dict[_Key, list[Event]]:
+def group_events[Key: Hashable](
+    ranked: Iterable[Event], key: Callable[[Event], Key]
+) -> dict[Key, list[Event]]:
     """Group ranked events by `key`, keeping their order, so that the most urgent group is first."""
-    groups: dict[_Key, list[Event]] = {}
+    groups: dict[Key, list[Event]] = {}
     for event in ranked:
         groups.setdefault(key(event), []).append(event)
     return groups

@@ -46,9 +46,9 @@ class _DateRange(NamedTuple):
     last: date
 
 
-_Fractions = Mapping[AdvertiserKey, Mapping[date, Sequence[AdFraction]]]
+type _Fractions = Mapping[AdvertiserKey, Mapping[date, Sequence[AdFraction]]]
 """By account and day: the account's fraction of the ads in each date range ending on that day."""
-_Totals = Mapping[str, Mapping[date, Mapping[_DateRange, int]]]
+type _Totals = Mapping[str, Mapping[date, Mapping[_DateRange, int]]]
 """By domain, day and date range ending on that day: the number of ads shown."""
 
 # One row of *counters* per account, as parallel arrays: the days, and how many ads started and

@@ -16,7 +16,7 @@ from ppcfetch.days import ARCHIVE_LAG, archive_day_sql, start_of_sql
 from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.news.event import Event
 
-AdKey = tuple[str, str, str]
+type AdKey = tuple[str, str, str]
 """A domain, an advertiser ID and a creative ID."""
 
 # One row per rough day of a requested ad.

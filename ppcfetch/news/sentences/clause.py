@@ -19,7 +19,7 @@ from ppcfetch.news.event import Event
 class Clause:
     """A sentence or a part of one, which is false once any of its `dependencies` is withdrawn."""
 
-    parts: Sequence["str | Clause"] = ()
+    parts: Sequence[str | Clause] = ()
     dependencies: Sequence[str] = ()
     """Dependency keys, such as `event:12`. `reports.dependencies` has all kinds."""
     is_shared: bool = False

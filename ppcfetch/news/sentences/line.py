@@ -51,9 +51,7 @@ class EventText:
     folded_clauses: Sequence[Clause] = ()
     """The same for `folded`."""
 
-    def with_clauses(
-        self, frame: Clause, subject: Sequence[str], *rest: str | Clause
-    ) -> "EventText":
+    def with_clauses(self, frame: Clause, subject: Sequence[str], *rest: str | Clause) -> EventText:
         """Append `rest` to the text, and build `clause`.
 
         `frame` has the dependencies (event keys) of the sentence, `subject` those of the subject.

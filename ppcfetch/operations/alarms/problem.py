@@ -15,7 +15,7 @@ class AlarmProblem:
     """The problem's minimum age when first detected. Counts towards the grace period."""
 
 
-Cause = Callable[[], AlarmProblem | None]
+type Cause = Callable[[], AlarmProblem | None]
 """A detector that returns the current problem, or None. It raises if it cannot find out."""
 
 

@@ -19,7 +19,7 @@ SELECT 'pages', split_part(holder, '.', 1), date_trunc('minute', written_at), co
 FROM page_log WHERE written_at BETWEEN :since AND :now GROUP BY 2, 3
 """)
 
-Counts = Mapping[tuple[str, str, datetime], int]
+type Counts = Mapping[tuple[str, str, datetime], int]
 """Counts keyed by metric ("jobs" or "pages"), pool and minute."""
 
 

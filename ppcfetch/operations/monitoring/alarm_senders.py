@@ -15,7 +15,7 @@ from ppcfetch.notifications.chat import ChatMessage, service_of, write_body
 from ppcfetch.notifications.webhook import send_json
 from ppcfetch.pool import Pool
 
-AlarmSender = Callable[[Mapping[str, object]], bool]
+type AlarmSender = Callable[[Mapping[str, object]], bool]
 """A channel that sends an alarm's payload, and returns whether it was accepted."""
 
 POST_DEADLINE = timedelta(seconds=5)

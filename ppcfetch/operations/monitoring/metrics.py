@@ -12,7 +12,6 @@ from dataclasses import dataclass
 from datetime import timedelta
 from functools import partial
 from math import inf
-from typing import TypeVar
 
 from prometheus_client import CollectorRegistry, generate_latest
 from prometheus_client.core import (
@@ -44,8 +43,7 @@ from ppcfetch.watches.lateness.lateness import count_stopped
 CONTENT_TYPE = CONTENT_TYPE_PLAIN_0_0_4
 EGRESS_STATES = ("well", "slowed", "on trial", "resting")
 
-T = TypeVar("T")
-GaugeGetter = Callable[[PoolState], float | None]
+type GaugeGetter = Callable[[PoolState], float | None]
 
 POOL_GAUGES: Mapping[str, tuple[str, GaugeGetter]] = {
     "jobs_waiting": (
@@ -213,7 +211,7 @@ class Metrics(Collector):
             yield _histogram(name, help_text, counts)
 
 
-def _try_read(read: Callable[[], T]) -> T | None:
+def _try_read[T](read: Callable[[], T]) -> T | None:
     """Return the result of `read`, or None if the server fails."""
     try:
         return read()

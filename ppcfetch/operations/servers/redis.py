@@ -233,7 +233,7 @@ def refused_write(client: Redis, keys: Keys) -> str:
             return MEMORY_FULL
         except BusyLoadingError:
             return LOADING
-        except (AskError, ClusterDownError):
+        except AskError, ClusterDownError:
             raise
         except ResponseError as exc:
             return f"refuses writes: {str(exc).partition('. ')[0]}"

@@ -103,7 +103,7 @@ class JobKindHooks(Protocol):
         ...
 
 
-HooksByKind = Mapping[str, JobKindHooks]
+type HooksByKind = Mapping[str, JobKindHooks]
 """Hooks by kind name. A kind that needs no hooks has no entry."""
 
 

@@ -63,7 +63,7 @@ def _parse_payload(raw: bytes) -> tuple[int | None, int | None]:
         return None, None
     try:
         content = json.loads(raw)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None, None
     if not isinstance(content, dict):
         return None, None

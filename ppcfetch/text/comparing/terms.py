@@ -34,7 +34,7 @@ _SEPARATOR = f"[^{WORD_CHARS}]*+"
 """Matches the non-word characters between two words. Possessive, to avoid slow backtracking."""
 _UP_TO_AND_SIGN = f"[^{WORD_CHARS}&+]*+[&+]"
 
-LetterRegex = Callable[[str], str]
+type LetterRegex = Callable[[str], str]
 """Maps a lower-case letter to a regex for it, which may also accept look-alike characters."""
 
 

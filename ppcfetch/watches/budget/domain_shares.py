@@ -67,7 +67,7 @@ class DomainShares:
     """Whether a large first check ran in this period. `weekly_needs` then have priority."""
 
     @cached_property
-    def renewed(self) -> "DomainShares":
+    def renewed(self) -> DomainShares:
         """The same demands at the start of a period."""
         searches = max(self.period_searches, self.searches)
         return replace(self, searches=searches, days=PERIOD_DAYS, has_agreed=False)
@@ -81,7 +81,7 @@ class DomainShares:
             if demand.is_own
         }
 
-    def with_costs(self, costs: Mapping[str, int]) -> "DomainShares":
+    def with_costs(self, costs: Mapping[str, int]) -> DomainShares:
         """Return a copy in which the given domains have new costs per check."""
         names = costs.keys() & self.demands.keys()
         changed = {name: replace(self.demands[name], cost=costs[name]) for name in names}

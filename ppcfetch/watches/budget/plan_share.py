@@ -39,7 +39,7 @@ from ppcfetch.watches.budget.sweep_budget import ChecksInProgress
 
 _EPSILON = 1e-6
 
-_Demands = Mapping[int, Mapping[str, Demand]]
+type _Demands = Mapping[int, Mapping[str, Demand]]
 
 
 _SUM_USED_SEARCHES = text("""
@@ -79,7 +79,7 @@ class Shares:
     demands: _Demands = field(default_factory=dict)
     ordinary: int = DEFAULT_SEARCH_CEILING
     """The most searches that a check may use without agreement."""
-    renewed: "Shares | None" = None
+    renewed: Shares | None = None
     """The shares of a whole billing period, as they will be once the plan has renewed."""
     too_large: Collection[str] = ()
     """The domains that get only their newest page, because they fit into no watcher's share."""
@@ -99,7 +99,7 @@ class Shares:
         needs: Mapping[int, float],
         used: Mapping[int, int],
         reserved: Mapping[int, float] | None = None,
-    ) -> "Shares":
+    ) -> Shares:
         """Divide the searches that are left, counting what each user has used or reserved."""
         users = {*needs, *used}
         all_needs = {user: needs.get(user, 0) for user in users}

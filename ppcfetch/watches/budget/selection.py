@@ -23,7 +23,7 @@ from ppcfetch.watches.budget.plan_share import Shares
 from ppcfetch.watches.budget.share import DAY, record_deferred_users, watch_key
 from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
 
-_ReadDue = Callable[..., list[DueDomain]]
+type _ReadDue = Callable[..., list[DueDomain]]
 _EXTRA_FRACTION = 0.1
 """Work that could wait may use the spare searches, or this part of the user's remaining share."""
 

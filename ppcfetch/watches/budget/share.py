@@ -10,7 +10,6 @@ import json
 from collections.abc import Collection, Mapping
 from datetime import timedelta
 from math import ceil, inf
-from typing import TypeVar
 
 from sqlalchemy import Connection, text
 
@@ -25,7 +24,6 @@ WATCH_PACE_FRACTION = 0.25
 """The watches' fraction of the rate limit. More could slow look-ups or get the site blocked."""
 _MAX_STRETCH = 365.0
 
-_Key = TypeVar("_Key")
 
 # `facts` is a key-value table. The factors are JSON such as {"7": 2, "7 oak.example": 4}.
 _FACTORS_SQL = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
@@ -46,7 +44,7 @@ def total_daily_share(pace: Pace) -> float:
     return WATCH_PACE_FRACTION * daily_limit
 
 
-def stretch_factors(demands: Mapping[_Key, float], share: float) -> Mapping[_Key, float]:
+def stretch_factors[Key](demands: Mapping[Key, float], share: float) -> Mapping[Key, float]:
     """Return the stretch factor of each demand that exceeds its fair part of the total `share`."""
     return {
         key: round_stretch(demands[key] / part if part else inf)
@@ -60,9 +58,9 @@ def round_stretch(factor: float) -> float:
     return max(ceil(min(factor, _MAX_STRETCH) * 4) / 4, 1)
 
 
-def divide_fairly(
-    demands: Mapping[_Key, float], total: float, weights: Mapping[_Key, float] | None = None
-) -> dict[_Key, float]:
+def divide_fairly[Key](
+    demands: Mapping[Key, float], total: float, weights: Mapping[Key, float] | None = None
+) -> dict[Key, float]:
     """Divide a total equally or by `weights`, giving no key more than its demand.
 
     For example, demands of 10, 80 and 200 get 10, 45 and 45 of a total of 100.

@@ -23,7 +23,7 @@ SHOES = DomainName("shoes.example")
 LIMIT = 4
 LONG_AGO, BEFORE_ALL = NOON - 9999 * DAY, NOON - 10_000 * DAY
 
-Read = Callable[[AdQuery], AdList]
+type Read = Callable[[AdQuery], AdList]
 
 
 def any_ads(seed: int, count: int = 30) -> list[Ad]:

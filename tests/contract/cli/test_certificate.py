@@ -42,7 +42,6 @@ def test_an_alarm_begins_when_the_renewal_is_overdue(commands, tmp_path, *, age,
 
 def test_a_site_that_cannot_be_reached_is_a_warning_and_no_alarm(commands):
     def reset_the_handshake(connection):
-        connection.socket.recv(1)  # After an earlier reset, Python 3.11's ssl leaks its socket.
         connection.reset()
 
     found = findings_with(commands, reset_the_handshake)

@@ -125,7 +125,7 @@ class Dying(JobStepStore):
     """The steps of a worker that dies before it can note that a message was sent."""
 
     @classmethod
-    def of(cls, reader: Reader) -> "Dying":
+    def of(cls, reader: Reader) -> Dying:
         return cls(reader.postgres.engine, SystemClock(), KINDS)
 
     def save(self, *arguments: Any, ended: bool = False, **others: Any) -> None:

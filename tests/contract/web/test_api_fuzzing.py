@@ -43,7 +43,7 @@ def test_every_answer_is_as_documented(site: Site, name: str, mode: str) -> None
         suppress_health_check=list(HealthCheck),
     )
     @given(case=operation.as_strategy(generation_mode=GenerationMode(mode)))
-    def check(case: "Case[Any]") -> None:
+    def check(case: Case[Any]) -> None:
         # Not every text is a domain.
         case.call_and_validate(headers=HEADERS, excluded_checks=[positive_data_acceptance])
 

@@ -59,7 +59,7 @@ class Figures:
     standstills: list[float] = field(default_factory=list)
     """The longest time, in leases, in which a pool with due jobs stored no page."""
 
-    def add(self, other: "Figures") -> None:
+    def add(self, other: Figures) -> None:
         """Add the figures of another schedule."""
         for name, value in asdict(other).items():
             mine = getattr(self, name)

@@ -20,10 +20,10 @@ LARGER_THAN_A_BEAT = 4000
 """In bytes: of everything that a worker sends to the database, only pages are larger."""
 MAX_STALL_SECONDS = 5.0
 
-Act = Callable[[Stage], bool | None]
+type Act = Callable[[Stage], bool | None]
 """Returns False when it could not be done."""
-Drawn = list["Event"]
-Draw = Callable[[str, Random, float], Drawn]
+type Drawn = list[Event]
+type Draw = Callable[[str, Random, float], Drawn]
 
 
 @dataclass(frozen=True)

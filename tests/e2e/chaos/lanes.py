@@ -40,7 +40,7 @@ def at_once(*, timed: bool) -> int:
 
 
 @contextmanager
-def lanes(number: int, *, timed: bool) -> Iterator["SimpleQueue[Lane]"]:
+def lanes(number: int, *, timed: bool) -> Iterator[SimpleQueue[Lane]]:
     """Return this many free lanes; put each one back after use."""
     free: SimpleQueue[Lane] = SimpleQueue()
     with ExitStack() as stack:

@@ -24,7 +24,7 @@ MAX_STANDSTILL = 3.0
 MAX_RECOVERY = 6.0
 """After how many leases each due job must have continued; others may have their turn first."""
 
-PrintLine = Callable[[str], None]
+type PrintLine = Callable[[str], None]
 
 
 @dataclass
@@ -89,7 +89,7 @@ def is_late(figures: Figures) -> bool:
     return still > MAX_STANDSTILL or slowest > MAX_RECOVERY
 
 
-def _play(seed: int, free: "SimpleQueue[Lane]") -> tuple[int, Figures | None, str]:
+def _play(seed: int, free: SimpleQueue[Lane]) -> tuple[int, Figures | None, str]:
     folder = Path(mkdtemp(prefix=f"chaos-{seed}-"))
     lane = free.get()
     try:

@@ -11,7 +11,7 @@ SCRIPT = "https://displayads-formats.googleusercontent.com/ads/preview/content.j
 PICTURE = "https://tpc.googlesyndication.com/archive/simgad/7623090292697106908"
 IMG = f'<img src="{PICTURE}" height="209" width="348">'
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 
 def creative(number: int) -> str:

@@ -86,7 +86,7 @@ def shopping_page(picture: str, title: str, shop: str) -> str:
     )
 
 
-def message(*fields: tuple[int, "str | bytes | int"]) -> bytes:
+def message(*fields: tuple[int, str | bytes | int]) -> bytes:
     """Return a protobuf message with these fields."""
     return b"".join(
         _varint(number << 3) + _varint(value)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 class FakeName:
     """A consumer name, which may be taken."""
 
-    def __init__(self, server: "FakeRedis", holder: LeaseHolder, lease: timedelta) -> None:
+    def __init__(self, server: FakeRedis, holder: LeaseHolder, lease: timedelta) -> None:
         self.holder = holder
         self._server = server
         self._lease = lease.total_seconds()
@@ -45,7 +45,7 @@ class FakeName:
 class FakeDeliveries:
     """The port `Deliveries`."""
 
-    def __init__(self, server: "FakeRedis", pool: Pool, consumer: str, lease: timedelta) -> None:
+    def __init__(self, server: FakeRedis, pool: Pool, consumer: str, lease: timedelta) -> None:
         self._server = server
         self._pool = pool
         self._consumer = consumer
@@ -83,7 +83,7 @@ class FakeDeliveries:
 class FakeAcknowledger:
     """The port `Acknowledger` for the consumers of one pool."""
 
-    def __init__(self, server: "FakeRedis", pool: Pool) -> None:
+    def __init__(self, server: FakeRedis, pool: Pool) -> None:
         self._server = server
         self._pool = pool
 
@@ -114,7 +114,7 @@ class FakeAcknowledger:
             _end(state, delivery)
             return True
 
-    def _move(self, state: "State", delivery: Delivery, pool: Pool) -> None:
+    def _move(self, state: State, delivery: Delivery, pool: Pool) -> None:
         message = (delivery.pool, parse(delivery.token.message_id))
         job_id = delivery.job_id
         if job_id is None:
@@ -127,11 +127,11 @@ class FakeAcknowledger:
         state.streams[delivery.pool].remove(message[1])
 
 
-def _is_ours(state: "State", delivery: Delivery) -> bool:
+def _is_ours(state: State, delivery: Delivery) -> bool:
     return state.streams[delivery.pool].owns(delivery.token)
 
 
-def _end(state: "State", delivery: Delivery) -> None:
+def _end(state: State, delivery: Delivery) -> None:
     message_id = parse(delivery.token.message_id)
     state.streams[delivery.pool].remove(message_id)
     if delivery.job_id is not None and state.live.get(delivery.job_id) == (

@@ -7,7 +7,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery, DeliveryToken
 from ppcfetch.queue.redis.stream import decode
 
-Id = tuple[int, int]
+type Id = tuple[int, int]
 
 
 def show(message_id: Id) -> str:

@@ -19,7 +19,7 @@ CERTIFICATE = Path(__file__).with_name("localhost.pem")
 USER, PASSWORD = "ads@agency.example", "p@ss/w#rd?"
 
 
-@dataclass  # aiosmtpd lists its members, which fails with slots on Python 3.11.2
+@dataclass(slots=True)
 class Mailbox:
     """What a server has received."""
 

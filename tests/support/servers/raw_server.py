@@ -52,7 +52,7 @@ class Connection:
         self.socket.close()
 
 
-Script = Callable[[Connection], None]
+type Script = Callable[[Connection], None]
 
 
 @dataclass(slots=True)

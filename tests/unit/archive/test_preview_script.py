@@ -316,7 +316,7 @@ def test_any_bytes_end_in_content_or_in_an_error_of_ours(noise: bytes | str) -> 
     for body in (raw, CALL.encode() + raw + b"', 1, 2);", CALL.encode() + page + b"', 1, 2);"):
         try:
             ad = read_script(body)
-        except (PreviewGone, PreviewUnreadable):
+        except PreviewGone, PreviewUnreadable:
             continue
         assert ad.words or ad.picture_url
         repr(ad).encode()  # halves of characters cannot be stored

@@ -35,7 +35,7 @@ SCRIPT = (
     r"&htmlParentId=fletch-render-(\d+)&responseCallback=fletchCallback\2"
 )
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 
 def emulator(seed: int = 7, **behaviour: Any) -> Calls:

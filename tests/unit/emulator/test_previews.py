@@ -21,7 +21,7 @@ from fixtures.emulator.previews.sketch import Style
 DOMAIN = "bluebird-outdoor.example"
 PICTURED = {"screenshot", "banner", "display", "shopping", "video", "banner_script", "poster"}
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 
 @pytest.fixture(scope="module")

@@ -20,7 +20,7 @@ from ppcfetch.days import PACIFIC
 
 BLUEBIRD, MANY = "bluebird-outdoor.example", "ads-950.example"
 
-Json = dict[str, Any]
+type Json = dict[str, Any]
 
 
 @pytest.fixture(scope="module")

@@ -13,7 +13,7 @@ an index chosen while the table was tiny could later scan the whole domain.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from typing import Any, TypeAlias
+from typing import Any
 
 import msgspec
 from sqlalchemy import Connection, Engine
@@ -215,7 +215,7 @@ WHERE id = %(fetch)s
 RETURNING found, barren
 """
 
-_Counts: TypeAlias = tuple[int, int, int, int]
+type _Counts = tuple[int, int, int, int]
 """`new`, `changed`, `found` and `barren` of `Progress`."""
 
 

@@ -25,7 +25,7 @@ from tests.contract.database_rig import RealRig
 from tests.support.servers.link import engine_over_link
 from tests.support.waiting import wait_until
 
-Make = Callable[..., Engine]
+type Make = Callable[..., Engine]
 
 
 @pytest.fixture

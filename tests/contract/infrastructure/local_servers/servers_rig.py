@@ -92,7 +92,7 @@ class Valkey:
         return False
 
 
-Kind = Postgres | Valkey
+type Kind = Postgres | Valkey
 
 
 def password_in(url: str) -> str:

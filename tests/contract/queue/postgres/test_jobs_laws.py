@@ -38,7 +38,7 @@ OUTCOMES: list[Outcome] = [
     Done(),
 ]
 
-Call = Callable[[Rig], object]
+type Call = Callable[[Rig], object]
 
 
 @dataclass(slots=True)

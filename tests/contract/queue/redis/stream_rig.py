@@ -247,4 +247,4 @@ class RealRig(_Ports):
         self.client.xdel(self._stream, message_id)
 
 
-Rig = FakeRig | RealRig
+type Rig = FakeRig | RealRig

@@ -14,7 +14,7 @@ from ppcfetch.checks.paging.passes import MAX_EXTRA_PASSES, checkpoint_after, ke
 from tests.support.builders import NOON, a_page, an_ad
 
 HOUR = timedelta(hours=1)
-Hours = list[int | None]
+type Hours = list[int | None]
 
 hours = st.lists(st.none() | st.integers(0, 60), max_size=MIN_ROWS - 1)
 """Pages too short for stray rows; test_order.py has longer ones."""

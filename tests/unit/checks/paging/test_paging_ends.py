@@ -2,7 +2,6 @@
 
 from datetime import timedelta
 from itertools import count
-from typing import TypeAlias
 
 from hypothesis import given
 from hypothesis import strategies as st
@@ -42,7 +41,7 @@ ERRORS = st.sampled_from(
         ArchiveThrottled("429"),
     ]
 )
-Step: TypeAlias = tuple[list[int], str, TotalRange | None, Exception | None]
+type Step = tuple[list[int], str, TotalRange | None, Exception | None]
 STEPS = st.lists(st.tuples(ADS, CURSORS, TOTALS, ERRORS), max_size=12)
 
 
