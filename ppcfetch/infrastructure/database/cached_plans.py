@@ -1,10 +1,14 @@
-"""Read-only connections that cache the query plans of statements marked with `planned_once`.
+"""Read-only connections that cache the query plans of statements run with `plan_once=True`.
 
 Most statements of a web page take longer to plan than to run. PostgreSQL caches plans only for
 prepared statements, and `plan_cache_mode` forces one generic plan for all parameter values. That is
 a session setting, so it is switched before each statement that needs the other mode.
 
 Caching is opt-in, because one plan cannot suit both a domain of 300 ads and one of two million.
+Use it where one plan suits all values: for lookups by key and for one user's rows, but not for a
+domain's rows of `ad_days`, of which there may be three or thousands. List the columns instead of
+writing `*`: PostgreSQL refuses to run a prepared statement whose result a migration has changed.
+An execution with a long array still gets its own plan.
 """
 
 from collections.abc import Mapping
@@ -18,7 +22,7 @@ from sqlalchemy import TextClause, text
 from ppcfetch.infrastructure.database.connection import GuardedConnection
 from ppcfetch.infrastructure.database.driver import array
 
-_MARKER = "/* planned once */"
+PLAN_ONCE_MARKER = "/* planned once */"
 _SET_PLAN_MODE = {
     True: b"SET plan_cache_mode = force_generic_plan",
     False: b"RESET plan_cache_mode",
@@ -29,23 +33,17 @@ _MAX_ARRAY_LENGTH = 200
 
 @cache
 def planned_once(statement: str) -> TextClause:
-    """Mark a statement so that a `ReadingConnection` reuses one generic query plan for it.
-
-    Use it where one plan suits all values: for lookups by key and for one user's rows, but not for
-    a domain's rows of `ad_days`, of which there may be three or thousands. List the columns instead
-    of writing `*`: PostgreSQL refuses to run a prepared statement whose result a migration has
-    changed. An execution with a long array still gets its own plan.
-    """
-    return text(f"{_MARKER} {statement}")
+    """Mark a statement in plain text as `run_sql(..., plan_once=True)` marks a template."""
+    return text(f"{PLAN_ONCE_MARKER} {statement}")
 
 
 class _Cursor(psycopg.Cursor[Any]):
-    """Prepares only the statements from `planned_once`; any other is planned for its values."""
+    """Prepares only the statements with the marker; any other is planned for its values."""
 
     def execute(self, query: Any, params: Any = None, **options: Any) -> Self:
         connection = self.connection
         if isinstance(connection, ReadingConnection) and not connection.is_pooled:
-            is_marked = isinstance(query, str) and query.startswith(_MARKER)
+            is_marked = isinstance(query, str) and query.startswith(PLAN_ONCE_MARKER)
             use_generic_plan = is_marked and not _has_long_array(params or {})
             if params:  # Without parameters, the mode changes nothing.
                 connection.force_generic_plans(use_generic_plan)
