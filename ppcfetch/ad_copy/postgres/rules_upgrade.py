@@ -39,7 +39,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
 from ppcfetch.text.languages import vocab_checksum
 
-REVISION = 7
+REVISION = 8
 """Raise this with every change to `text.prices` or `ad_copy` that should reach stored phrases."""
 
 _MAX_VERSIONS_PER_AD = 400

@@ -4,6 +4,7 @@ import re
 import unicodedata
 
 from ppcfetch.text.comparing.terms import SearchTerm
+from ppcfetch.text.currency_signs import CURRENCY_SIGNS
 
 _MAX_SIGN_DISTANCE = 2
 """A sign belongs to words if it is among this many characters before or after them."""
@@ -15,9 +16,7 @@ _SIGN_BEFORE_WORD_PATTERN = re.compile(r"(?<!\S)([^\w\s])\s+(?=\w)(?!\w+:)")
 def signs_in(text: str) -> frozenset[str]:
     """Return the percent and currency signs of a text, in normalised form."""
     normalised = unicodedata.normalize("NFKC", text).translate(_EQUIVALENT_SIGNS)
-    return frozenset(
-        char for char in normalised if char == "%" or unicodedata.category(char) == "Sc"
-    )
+    return frozenset(char for char in normalised if char == "%" or char in CURRENCY_SIGNS)
 
 
 def join_signs(typed: str) -> str:

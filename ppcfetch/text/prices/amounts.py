@@ -15,6 +15,7 @@ from pathlib import Path
 
 from babel.numbers import NumberFormatError, parse_decimal
 
+from ppcfetch.text.currency_signs import CURRENCY_SIGNS, OMANI_RIAL_SIGN
 from ppcfetch.text.languages.loader import (
     ENGLISH,
     OTHER_LANGUAGES,
@@ -35,7 +36,7 @@ _AMBIGUOUS_CODES = frozenset(
 )
 """Currency codes that ads more often use as words, as in "TOP 10"."""
 _THREE_DECIMAL_UNITS = frozenset(
-    {"BHD", "JOD", "KWD", "OMR", "TND", "DT", "د.ب.", "د.ك.", "د.ت.", "ر.ع."}
+    {"BHD", "JOD", "KWD", "OMR", OMANI_RIAL_SIGN, "TND", "DT", "د.ب.", "د.ك.", "د.ت.", "ر.ع."}
 )
 _COMMON_LENGTHS = frozenset({"100", "150", "200", "250", "300", "500", "1000"})
 """With these numbers, Ft more often means feet than forints."""
@@ -229,7 +230,7 @@ def _currency_symbols() -> list[str]:
     symbols.update(split_entries(vocabularies()[OTHER_LANGUAGES]["symbols"]))
     symbols |= {symbol.removesuffix(".") for symbol in symbols}
     symbols |= {f"{country}$" for country in ("A", "AU", "CA", "MX", "NT", "NZ", "S")}
-    symbols |= {char for char in map(chr, range(0x10000)) if unicodedata.category(char) == "Sc"}
+    symbols |= CURRENCY_SIGNS
     return sorted(symbols, key=lambda symbol: (-len(symbol), symbol))
 
 

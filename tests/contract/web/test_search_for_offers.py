@@ -15,8 +15,9 @@ HEADLINES = (
     "Boots From £210",
     "Socken ab 21 €",
     "Tents 15 % off",
+    "Rugs From \u20c3499",  # UAE dirham
 )
-"""The last two are the rival's."""
+"""The last three are the rival's."""
 
 
 @pytest.fixture(scope="module")
@@ -25,8 +26,8 @@ def shop(shared_site):
     site.clear()
     ads = [an_ad(number) for number in range(len(HEADLINES))]
     site.store(a_fetch(), ads=ads[:5], count=5)
-    site.store(a_fetch(id=42, domain=RIVAL), ads=ads[5:], count=2)
-    for ad, headline, domain in zip(ads, HEADLINES, [DOMAIN] * 5 + [RIVAL] * 2, strict=True):
+    site.store(a_fetch(id=42, domain=RIVAL), ads=ads[5:], count=3)
+    for ad, headline, domain in zip(ads, HEADLINES, [DOMAIN] * 5 + [RIVAL] * 3, strict=True):
         site.say(ad, domain=domain.name, headline=headline)
         site.run(
             "UPDATE ad_content SET search = CAST(:words AS tsvector) WHERE creative_id = :id",
@@ -47,6 +48,8 @@ def shop(shared_site):
         ("£ 21", [2]),
         ("€21", [5]),
         ("21 €", [5]),
+        ("\u20c3 499", [7]),
+        ("\u20c1499", []),
         ("socks £", [2]),
         ("21 -£21", [3, 5]),
         (f"£ domain:{DOMAIN}", [2, 4]),

@@ -1,5 +1,6 @@
 """Which headlines are offers, and what their amounts are."""
 
+import unicodedata
 from decimal import Decimal
 
 import msgspec
@@ -7,6 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from ppcfetch.text.currency_signs import CURRENCY_SIGNS
 from ppcfetch.text.prices.amounts import SYMBOLS_FILE, find_amounts
 from ppcfetch.text.prices.terms import Terms, changed_terms, read_terms
 from tests.support.currencies import symbols
@@ -38,6 +40,9 @@ from tests.support.currencies import symbols
         ("텐트 19,900원부터", "19,900원", "19900"),
         ("Палатки от 2 990 ₽", "2 990 ₽", "2990"),
         ("خيام من ٢٩٩ ر.س", "٢٩٩ ر.س", "299"),
+        ("Tents From \u20c1299", "\u20c1299", "299"),  # Saudi riyal
+        ("Tents From 299 \u20c3", "299 \u20c3", "299"),  # UAE dirham
+        ("Tents From \u20c4 12.500", "\u20c4 12.500", "12.5"),  # Omani rial
         ("January Sale: 40% Off", "40%", "40"),
         ("Save Up to 47%", "47%", "47"),
         ("Winter Jackets −30%", "30%", "30"),
@@ -200,3 +205,9 @@ def test_the_symbols_are_those_of_the_installed_babel():
     assert SYMBOLS_FILE.read_text(encoding="utf-8") == symbols(), (
         "python -m tests.support.currencies"
     )
+
+
+def test_every_currency_sign_that_this_python_knows_is_ours_too():
+    known = {char for char in map(chr, range(0x10000)) if unicodedata.category(char) == "Sc"}
+
+    assert known <= CURRENCY_SIGNS
