@@ -24,6 +24,7 @@ from ppcfetch.settings.server_settings import (
     LINE_BREAK,
     EnvFileEntry,
     UnreadableSettings,
+    is_present,
     read_entries,
     read_text,
 )
@@ -68,11 +69,17 @@ class SettingLine:
 
 
 def read_env_variables() -> dict[str, str | None]:
-    """Return the variables in `.env`, which need not exist. Raises: ConfigurationError, OSError."""
-    # A password manager may serve the file as a named pipe.
-    if not (ENV_FILE.is_file() or ENV_FILE.is_fifo()):
-        return {}
-    return dotenv_values(stream=_open_env_file(ENV_FILE))
+    """Return the variables in `.env`, which need not exist. Raises: ConfigurationError.
+
+    A `.env` that cannot be read is an error, because the demo's defaults would open the site.
+    """
+    try:
+        # Some people give a Python environment this name.
+        if not is_present(ENV_FILE) or ENV_FILE.is_dir():
+            return {}
+        return dotenv_values(stream=_open_env_file(ENV_FILE))
+    except OSError as error:
+        raise ConfigurationError(f"{ENV_FILE} cannot be read: {error.strerror}") from None
 
 
 def _open_env_file(file: Path) -> StringIO:

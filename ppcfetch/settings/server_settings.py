@@ -57,6 +57,18 @@ class EnvFileEntry(NamedTuple):
     is_dropped_by_systemd: bool = False
 
 
+def is_present(path: Path) -> bool:
+    """Return whether anything has this name, even a link that leads nowhere. Raises: OSError.
+
+    `Path.exists` also says no if it may not look, so settings would be ignored without an error.
+    """
+    try:
+        path.lstat()
+    except (FileNotFoundError, NotADirectoryError):
+        return False
+    return True
+
+
 def read_text(file: Path) -> str:
     """Return the text of a file in UTF-8 or UTF-16. Raises: UnreadableSettings, OSError.
 
@@ -154,7 +166,7 @@ def _unescape_value(quoted: str, unquoted: str) -> str:
 
 def _files_to_read(files: Sequence[str]) -> list[Path]:
     """Return the first file, which is required, and the overrides that exist."""
-    overrides = [Path(file) for file in files[1:] if Path(file).exists()]
+    overrides = [Path(file) for file in files[1:] if is_present(Path(file))]
     return [Path(files[0]), *overrides]
 
 

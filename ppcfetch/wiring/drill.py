@@ -20,6 +20,7 @@ from ppcfetch.infrastructure.database.engine import Engine, maintenance_engine, 
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.settings import Settings
+from ppcfetch.settings.server_settings import is_present
 from ppcfetch.wiring.connections import make_database_alarm
 
 _DATABASE_TIMEOUT = timedelta(seconds=5)
@@ -48,7 +49,7 @@ def _read_country_unless_drill(settings: Settings) -> str | None:
     from ppcfetch.wiring.local_stack import running_database  # noqa: PLC0415 - only for commands
 
     origin, country = DataOrigin(), settings.only_country
-    if settings.database_url is None and not (settings.data_dir / "postgres").is_dir():
+    if settings.database_url is None and not is_present(settings.data_dir / "postgres"):
         return country
     with (
         suppress(PpcFetchError),

@@ -12,7 +12,7 @@ from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.local_servers import folder as files
 from ppcfetch.settings import PREFIX, server_file
 from ppcfetch.settings.parsing import entries_of, read_lines
-from ppcfetch.settings.server_settings import with_lines
+from ppcfetch.settings.server_settings import is_present, with_lines
 
 
 class SettingsFile:
@@ -23,7 +23,9 @@ class SettingsFile:
         self._path = path.resolve()
         is_server_file = path == server_file()
         try:
-            entries = entries_of(path, is_server_file=is_server_file) if path.exists() else []
+            entries = []
+            if is_present(self._path):
+                entries = entries_of(path, is_server_file=is_server_file)
         except OSError as error:
             raise ConfigurationError(f"{path} cannot be read: {error.strerror}") from None
         if not os.access(self._path.parent, os.W_OK):
