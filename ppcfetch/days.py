@@ -4,6 +4,7 @@ Use them for every day on which an ad was shown, and for every day that is compa
 """
 
 from datetime import UTC, date, datetime, time, timedelta
+from string.templatelib import Template
 from zoneinfo import ZoneInfo
 
 ACTIVE_PERIOD = timedelta(days=30)
@@ -24,9 +25,9 @@ def archive_day(instant: datetime) -> date:
     return instant.astimezone(PACIFIC).date()
 
 
-def archive_day_sql(instant: str) -> str:
+def archive_day_sql(instant: datetime | Template) -> Template:
     """Return SQL for the archive's day of a `timestamptz` expression."""
-    return f"CAST(({instant}) AT TIME ZONE '{PACIFIC.key}' AS date)"
+    return t"CAST(({instant}) AT TIME ZONE {PACIFIC.key:literal} AS date)"
 
 
 def archive_today() -> date:
@@ -55,9 +56,9 @@ def start_of(day: date) -> datetime:
     return datetime.combine(day, time.min, PACIFIC).astimezone(UTC)
 
 
-def start_of_sql(day: str) -> str:
+def start_of_sql(day: date | Template) -> Template:
     """Return SQL for the first instant of a `date` expression."""
-    return f"(CAST({day} AS timestamp) AT TIME ZONE '{PACIFIC.key}')"
+    return t"(CAST({day} AS timestamp) AT TIME ZONE {PACIFIC.key:literal})"
 
 
 def end_of(day: date) -> datetime | None:

@@ -4,30 +4,32 @@ The scheduler, the inbox and notifications embed these fragments, so that all ap
 A watched domain has its ads checked regularly. It is either a *client*, for whom the user works, or
 a *rival*. A brand alert reports other advertisers who use a domain's brand.
 
-Every argument is SQL too, never a value: `user` is a user ID such as `":user"` or `"users.id"`.
+The argument `user` is a user ID, or SQL for one, such as `t"users.id"`.
 """
+
+from string.templatelib import Template
 
 from ppcfetch.verdicts.team import is_in_team
 
 
-def visible_lists_sql(user: str) -> str:
+def visible_lists_sql(user: int | Template) -> Template:
     """Return a query of the lists that a user may see. Treat other lists as nonexistent."""
-    return f"{editable_lists_sql(user)} OR lists.shared"
+    return t"{editable_lists_sql(user)} OR lists.shared"
 
 
-def editable_lists_sql(user: str) -> str:
+def editable_lists_sql(user: int | Template) -> Template:
     """Return a query of the lists that a user may edit. Only editors see notes and alerts."""
-    return f"""
+    return t"""
     SELECT * FROM lists WHERE lists.user_id = {user} OR lists.for_team AND {is_in_team(user)}
     """
 
 
-def user_alerts_sql(user: str) -> str:
+def user_alerts_sql(user: int | Template) -> Template:
     """Return a query of the IDs of a user's brand alerts and the alerts of lists they may edit.
 
     Each brand gets one alert: the user's own if there is one, otherwise the oldest.
     """
-    return f"""
+    return t"""
     SELECT DISTINCT ON (domain) id FROM (
         SELECT own.id, own.domain, true AS is_own FROM brand_alerts own WHERE own.user_id = {user}
         UNION ALL
@@ -39,20 +41,20 @@ def user_alerts_sql(user: str) -> str:
     """
 
 
-WATCHED_SQL = f"""
+WATCHED_SQL = t"""
 SELECT user_id, domain, created_at AS since, CAST(NULL AS bigint) AS list_id, is_rival FROM watches
 UNION ALL
 SELECT list_watches.user_id, domain, greatest(list_watches.created_at, added_at), list_id, is_rival
 FROM list_watches
-JOIN LATERAL ({visible_lists_sql("list_watches.user_id")}) seen ON seen.id = list_watches.list_id
+JOIN LATERAL ({visible_lists_sql(t"list_watches.user_id")}) seen ON seen.id = list_watches.list_id
 JOIN list_domains USING (list_id)
 """
 """Who watches which domain since when: one row per direct watch, and per watched list's domain."""
 
-IS_ANY_FOLLOWED = "(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains))"
+IS_ANY_FOLLOWED = t"(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains))"
 """Whether anybody watches a domain or has one in a list."""
 
-WANTED_DOMAINS_SQL = f"""
+WANTED_DOMAINS_SQL = t"""
 SELECT reasons.* FROM (
     SELECT user_id, domain, CASE WHEN list_id IS NULL THEN since END AS since,
         CAST(NULL AS interval) AS every
@@ -75,7 +77,7 @@ SELECT reasons.* FROM (
 
 `every` is the check interval. It is null for a watch, which uses the site's interval."""
 
-OWN_DOMAINS_SQL = f"""
+OWN_DOMAINS_SQL = t"""
 SELECT user_id, domain FROM ({WATCHED_SQL}) watched WHERE NOT is_rival
 UNION
 SELECT user_id, domain FROM lists JOIN list_domains ON list_id = lists.id WHERE NOT is_rival
@@ -87,7 +89,7 @@ WHERE check_every IS NOT NULL
 """
 """Each user's own and clients' domains, and the domains that the user's brand alerts check."""
 
-EXPECTED_CHECKS_SQL = f"""
+EXPECTED_CHECKS_SQL = t"""
 -- Watches, except of lists that the watcher owns.
 SELECT user_id, user_id AS payer, domain, since, CAST(NULL AS interval) AS every
 FROM ({WATCHED_SQL}) watched
@@ -97,7 +99,7 @@ SELECT reader.id, lists.user_id, domain,
     greatest(added_at, lists.created_at, scheduled_at, own.created_at), refresh_every
 FROM lists
 LEFT JOIN list_watches own ON own.list_id = lists.id AND own.user_id = lists.user_id
-JOIN users reader ON reader.id = lists.user_id OR for_team AND {is_in_team("reader.id")}
+JOIN users reader ON reader.id = lists.user_id OR for_team AND {is_in_team(t"reader.id")}
     OR shared AND (reader.id, lists.id) IN (SELECT user_id, list_id FROM subscriptions)
 JOIN list_domains ON list_domains.list_id = lists.id
 WHERE refresh_every IS NOT NULL OR own.list_id IS NOT NULL
@@ -109,12 +111,12 @@ SELECT user_id, user_id, domain, created_at, interval '1 day' FROM brand_alerts
 Unlike `WANTED_DOMAINS_SQL`, this includes the lists of disabled owners."""
 
 
-def _follows_sql(user: str) -> str:
+def _follows_sql(user: int | Template) -> Template:
     """Return a query with one row for each way in which a user follows a domain, and since when.
 
     `OFFSET 0` stops PostgreSQL from inlining a subquery.
     """
-    return f"""
+    return t"""
     SELECT domain, since, is_rival, true AS is_followed
     FROM ({WATCHED_SQL}) watched WHERE watched.user_id = {user}
     UNION ALL
@@ -135,13 +137,13 @@ def _follows_sql(user: str) -> str:
     """
 
 
-def followed_domains_sql(user: str, list_id: str = "NULL") -> str:
+def followed_domains_sql(user: int | Template, list_id: Template = t"NULL") -> Template:
     """Return a query of a list's domains or, without a list, of all domains that a user follows.
 
     The inbox, notifications, feeds, downloads and the API all report news about these domains. Each
     domain appears once; `since` is when it was added or first followed.
     """
-    return f"""
+    return t"""
     SELECT domain, min(coalesce(since, '-infinity')) AS since FROM ({_follows_sql(user)}) follows
     WHERE {list_id} IS NULL AND is_followed GROUP BY domain
     UNION ALL  -- Only one branch has rows, depending on whether a list is given.
@@ -151,64 +153,64 @@ def followed_domains_sql(user: str, list_id: str = "NULL") -> str:
     """
 
 
-def inbox_domains_sql(user: str) -> str:
+def inbox_domains_sql(user: int | Template) -> Template:
     """Return a query of the domains that a user follows or has in an editable list.
 
     `is_client` is false if the domain is a rival wherever it appears. The user is then not asked to
     review its advertisers.
     """
-    return f"""
+    return t"""
     SELECT domain, bool_or(is_followed) AS is_followed, NOT bool_and(is_rival) AS is_client
     FROM ({_follows_sql(user)}) follows GROUP BY domain
     """
 
 
-def client_domains_sql(user: str) -> str:
+def client_domains_sql(user: int | Template) -> Template:
     """Return a query of the clients among `inbox_domains_sql`. A domain may be repeated."""
-    return f"SELECT domain FROM ({_follows_sql(user)}) follows WHERE NOT is_rival"
+    return t"SELECT domain FROM ({_follows_sql(user)}) follows WHERE NOT is_rival"
 
 
-def rival_domains_sql(user: str) -> str:
+def rival_domains_sql(user: int | Template) -> Template:
     """Return a query of the domains that are a rival in any of a user's lists or watches."""
-    return f"SELECT domain FROM ({_follows_sql(user)}) follows WHERE is_rival"
+    return t"SELECT domain FROM ({_follows_sql(user)}) follows WHERE is_rival"
 
 
-def listed_domains_sql(user: str) -> str:
+def listed_domains_sql(user: int | Template) -> Template:
     """Return a query of the domains in each list that a user sees. Its rows can be locked."""
-    return f"""
+    return t"""
     SELECT list_id, domain, is_rival
     FROM ({visible_lists_sql(user)}) seen JOIN list_domains ON list_id = seen.id
     """
 
 
-def list_entry_sql(list_id: str, domain: str) -> str:
+def list_entry_sql(list_id: int | Template, domain: Template) -> Template:
     """Return a query of a domain's entry in a list, without any permission check."""
-    return f"""
-SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain = {domain}
-"""
+    return t"""
+    SELECT list_id, added_at FROM list_domains WHERE list_id = {list_id} AND domain = {domain}
+    """
 
 
-def is_wanted_sql(domain: str) -> str:
+def is_wanted_sql(domain: Template) -> Template:
     """Return the condition that at least one user wants a domain kept up to date."""
     return (
-        f"EXISTS (SELECT FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE wanted_by.domain = {domain})"
+        t"EXISTS (SELECT FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE wanted_by.domain = {domain})"
     )
 
 
-def is_in_a_list_sql(domain: str) -> str:
+def is_in_a_list_sql(domain: Template) -> Template:
     """Return the condition that a domain is in a list whose owner is not disabled."""
-    return f"""EXISTS (
+    return t"""EXISTS (
         SELECT FROM list_domains JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
         WHERE list_domains.domain = {domain} AND disabled_at IS NULL
     )"""
 
 
-def is_tracked_sql(domain: str) -> str:
+def is_tracked_sql(domain: Template) -> Template:
     """Return the condition that a domain is in any list, watch or alert.
 
     This includes domains that `WANTED_DOMAINS_SQL` leaves out.
     """
-    return f"""(
+    return t"""(
         EXISTS (SELECT FROM watches WHERE watches.domain = {domain})
         OR EXISTS (SELECT FROM list_domains WHERE list_domains.domain = {domain})
         OR EXISTS (SELECT FROM brand_alerts WHERE brand_alerts.domain = {domain})

@@ -9,11 +9,12 @@ e-mail's link is still valid for its full lifetime.
 import re
 from collections.abc import Callable
 from datetime import datetime, timedelta
+from string.templatelib import Template
 from typing import Any
 from urllib.parse import urlencode
 
 import structlog
-from sqlalchemy import Connection, Engine, Row, TextClause, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.accounts.address_changes import AddressChanges
 from ppcfetch.accounts.links import LINK_TTL, PasswordLinks, invitation_ttl
@@ -27,6 +28,7 @@ from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import refuse_if_outdated
 from ppcfetch.infrastructure.database.restored import IS_CLOSED_SQL, is_drill
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.mail import Mail, render
 
 FIRST_DELAY = timedelta(minutes=1)
@@ -70,56 +72,6 @@ say. To join, choose a password:
 The link works once, within {time}. If it has expired, ask for a new invitation.
 """)
 
-# A repeated request gets a new ID, so that an attempt in progress does not delete it on success.
-_ENQUEUE_MAIL = text("""
-INSERT INTO account_mail (email, is_new, is_invitation, return_path)
-VALUES (:email, :is_new, :is_invitation, :return_path)
-ON CONFLICT (email) DO UPDATE SET id = excluded.id, is_new = account_mail.is_new OR excluded.is_new,
-    is_invitation = account_mail.is_invitation OR excluded.is_invitation,
-    return_path = excluded.return_path, created_at = now(), due_at = now(), attempts = 0
-""")
-# Returns a due e-mail, and schedules its retry in advance: after 1, 2, 4, 8, then 15 minutes.
-_LEASE_NEXT_MAIL = text(f"""
-UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
-    + least(CAST(:first_delay AS interval) * 2 ^ least(attempts, 10), CAST(:max_delay AS interval))
-WHERE id = (
-    SELECT id FROM account_mail
-    WHERE due_at <= clock_timestamp() AND created_at >= now() - CAST(:age AS interval)
-        AND NOT EXISTS (SELECT FROM facts WHERE name = 'drill')  -- A test restore sends nothing.
-        AND NOT {IS_CLOSED_SQL}  -- The e-mail's link would not work yet.
-    ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
-)
-RETURNING id, email, is_new, is_invitation, attempts, change_id, created_at, return_path
-""").bindparams(first_delay=FIRST_DELAY, max_delay=MAX_DELAY, age=GIVE_UP_AFTER)  # noqa: S608
-_DELETE_MAIL = text("DELETE FROM account_mail WHERE id = :id")
-_SET_ERROR = text("UPDATE account_mail SET error = :error WHERE id = :id")
-_DELETE_OLD_MAIL = text(f"""
-DELETE FROM account_mail WHERE created_at < now() - CAST(:age AS interval) AND NOT {IS_CLOSED_SQL}
-""")  # noqa: S608 -- our own text
-_RESTART_HELD_MAIL = text("UPDATE account_mail SET created_at = now() WHERE created_at >= :since")
-_SELECT_OLDEST_ERROR = text("""
-SELECT error FROM account_mail
-WHERE error IS NOT NULL AND created_at < now() - CAST(:age AS interval) ORDER BY created_at LIMIT 1
-""")
-
-# Deletes old accounts that never got a password. Their `password_hash` holds a marker instead.
-_DELETE_UNUSED_ACCOUNTS = text(f"""
-DELETE FROM users
-WHERE created_at < now() - CAST(:age AS interval) AND disabled_at IS NULL
-    AND CASE password_hash
-        WHEN '{UNCONFIRMED}' THEN NOT operator AND NOT colleague
-        -- An invited operator stays unless another operator could repeat the invitation.
-        WHEN '{INVITED}' THEN NOT operator OR EXISTS (
-            SELECT FROM users other WHERE other.operator AND other.disabled_at IS NULL
-                AND other.password_hash NOT IN ('{UNCONFIRMED}', '{INVITED}')
-        )
-    END
-    AND NOT EXISTS (SELECT FROM password_links WHERE user_id = users.id AND expires_at > now())
-    AND NOT EXISTS (SELECT FROM account_mail WHERE email = users.email)
-    AND NOT EXISTS (SELECT FROM api_keys WHERE user_id = users.id)
-    AND NOT EXISTS (SELECT FROM ({visible_lists_sql("users.id")}) seen
-        WHERE seen.user_id = users.id)
-""")  # noqa: S608 -- our own text
 
 _TOKEN_PATTERN = re.compile(r"(?<=/password/)\S+|(?<=/address/)\S+|[\w-]{40,}")
 """Matches tokens to redact from errors: a spam filter may quote the link that it refuses."""
@@ -150,18 +102,22 @@ class AccountMail:
         `is_new` means a registration: a missing account is created when the e-mail is sent.
         `return_path` is the page of this site that opens once the password is set.
         """
-        self._execute(
-            _ENQUEUE_MAIL,
-            email=email.text,
-            is_new=is_new,
-            is_invitation=is_invitation,
-            return_path=return_path,
-        )
+        # A repeated request gets a new ID, so that an attempt in progress does not delete it on
+        # success.
+        query = t"""
+            INSERT INTO account_mail (email, is_new, is_invitation, return_path)
+            VALUES ({email.text}, {is_new}, {is_invitation}, {return_path})
+            ON CONFLICT (email) DO UPDATE SET id = excluded.id,
+                is_new = account_mail.is_new OR excluded.is_new,
+                is_invitation = account_mail.is_invitation OR excluded.is_invitation,
+                return_path = excluded.return_path, created_at = now(), due_at = now(), attempts = 0
+        """
+        self._execute(query)
 
     def send_next(self, send: Callable[[Mail], None], site: str) -> bool:
         """Try to send the next due e-mail. Return False if none was due."""
         with translate_db_errors(), self._engine.begin() as connection:
-            queued = connection.execute(_LEASE_NEXT_MAIL).one_or_none()
+            queued = _lease_next_mail(connection)
             if queued is None:
                 return False
             refuse_if_outdated(connection)
@@ -192,8 +148,12 @@ class AccountMail:
         """Delete old requests, unconfirmed accounts and expired invitations; send what is due."""
         with translate_db_errors(), self._engine.begin() as connection:
             refuse_if_outdated(connection)
-            connection.execute(_DELETE_OLD_MAIL, {"age": GIVE_UP_AFTER})
-        self._execute(_DELETE_UNUSED_ACCOUNTS, age=UNUSED_ACCOUNT_TTL)
+            query = t"""
+                DELETE FROM account_mail
+                WHERE created_at < now() - CAST({GIVE_UP_AFTER} AS interval) AND NOT {IS_CLOSED_SQL}
+            """
+            run_sql(connection, query)
+        self._delete_unused_accounts()
         self._changes.delete_expired()
         self.send_due(send, site)
 
@@ -208,7 +168,7 @@ class AccountMail:
         log = structlog.get_logger()
         account = self._find_or_register_account(queued)
         if account is None or account.is_disabled:
-            self._execute(_DELETE_MAIL, id=queued.id)
+            self._dequeue(queued)
             log.info("password_link.not_sent")
             return
         is_invitation = queued.is_invitation
@@ -228,7 +188,7 @@ class AccountMail:
         if error is None or is_invitation:
             set_invitation_error(self._engine, account.user.id, error)
         if error is None:
-            self._execute(_DELETE_MAIL, id=queued.id)
+            self._dequeue(queued)
             log.info("password_link.sent", user=account.user.id)
         else:
             log.warning("password_link.failed", user=account.user.id, error=error)
@@ -239,7 +199,7 @@ class AccountMail:
         if composed is not None:
             error = self._try_sending(queued, send, _build_mail(*composed))
         if error is None:
-            self._execute(_DELETE_MAIL, id=queued.id)
+            self._dequeue(queued)
         else:
             structlog.get_logger().warning("address_mail.failed", error=error)
 
@@ -254,10 +214,12 @@ class AccountMail:
             with translate_db_errors(), self._engine.connect() as connection:
                 is_bad_mailbox = is_recipients_fault(connection, failure, queued.created_at)
             if isinstance(failure, MessageRefused):
-                self._execute(_DELETE_MAIL, id=queued.id)
+                self._dequeue(queued)
             else:
                 # A stored error raises an alarm, which one recipient's bad mailbox must not do.
-                self._execute(_SET_ERROR, id=queued.id, error=None if is_bad_mailbox else error)
+                stored_error = None if is_bad_mailbox else error
+                query = t"UPDATE account_mail SET error = {stored_error} WHERE id = {queued.id}"
+                self._execute(query)
             return error
         with translate_db_errors(), self._engine.begin() as connection:
             record_account_mail_sent(connection)
@@ -271,20 +233,75 @@ class AccountMail:
             structlog.get_logger().info("user.registered", user=account.user.id)
         return account
 
-    def _execute(self, statement: TextClause, **parameters: object) -> None:
+    def _delete_unused_accounts(self) -> None:
+        # Deletes old accounts that never got a password. Their `password_hash` holds a marker
+        # instead.
+        query = t"""
+            DELETE FROM users
+            WHERE created_at < now() - CAST({UNUSED_ACCOUNT_TTL} AS interval)
+                AND disabled_at IS NULL AND CASE password_hash
+                    WHEN {UNCONFIRMED:literal} THEN NOT operator AND NOT colleague
+                    -- An invited operator stays unless another operator could repeat the
+                    -- invitation.
+                    WHEN {INVITED:literal} THEN NOT operator OR EXISTS (
+                        SELECT FROM users other WHERE other.operator AND other.disabled_at IS NULL
+                            AND other.password_hash
+                                NOT IN ({UNCONFIRMED:literal}, {INVITED:literal})
+                    )
+                END
+                AND NOT EXISTS (
+                    SELECT FROM password_links WHERE user_id = users.id AND expires_at > now()
+                )
+                AND NOT EXISTS (SELECT FROM account_mail WHERE email = users.email)
+                AND NOT EXISTS (SELECT FROM api_keys WHERE user_id = users.id)
+                AND NOT EXISTS (SELECT FROM ({visible_lists_sql(t"users.id")}) seen
+                    WHERE seen.user_id = users.id)
+        """
+        self._execute(query)
+
+    def _dequeue(self, queued: Row[Any]) -> None:
+        self._execute(t"DELETE FROM account_mail WHERE id = {queued.id}")
+
+    def _execute(self, statement: Template) -> None:
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(statement, parameters)
+            run_sql(connection, statement)
+
+
+def _lease_next_mail(connection: Connection) -> Row[Any] | None:
+    # Returns a due e-mail, and schedules its retry in advance: after 1, 2, 4, 8, then 15 minutes.
+    query = t"""
+        UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
+            + least(CAST({FIRST_DELAY} AS interval) * 2 ^ least(attempts, 10),
+                CAST({MAX_DELAY} AS interval))
+        WHERE id = (
+            SELECT id FROM account_mail
+            WHERE due_at <= clock_timestamp()
+                AND created_at >= now() - CAST({GIVE_UP_AFTER} AS interval)
+                -- A test restore sends nothing.
+                AND NOT EXISTS (SELECT FROM facts WHERE name = 'drill')
+                AND NOT {IS_CLOSED_SQL}  -- The e-mail's link would not work yet.
+            ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
+        )
+        RETURNING id, email, is_new, is_invitation, attempts, change_id, created_at, return_path
+    """
+    return run_sql(connection, query).one_or_none()
 
 
 def release_held_mail(connection: Connection, closed_since: datetime) -> None:
     """Give the e-mails that were queued while the site was closed their full time to be sent."""
-    connection.execute(_RESTART_HELD_MAIL, {"since": closed_since})
+    query = t"UPDATE account_mail SET created_at = now() WHERE created_at >= {closed_since}"
+    run_sql(connection, query)
 
 
 def read_mail_failure(engine: Engine) -> str | None:
     """Return our mail server's error if a failing e-mail is older than `MAIL_ALARM_DELAY`."""
+    query = t"""
+        SELECT error FROM account_mail
+        WHERE error IS NOT NULL AND created_at < now() - CAST({MAIL_ALARM_DELAY} AS interval)
+        ORDER BY created_at LIMIT 1
+    """
     with translate_db_errors(), engine.connect() as connection:
-        error: str | None = connection.scalar(_SELECT_OLDEST_ERROR, {"age": MAIL_ALARM_DELAY})
+        error: str | None = run_sql(connection, query).scalar()
     return error
 
 

@@ -8,16 +8,17 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.accounts.passwords import NO_PASSWORD, Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets
-from ppcfetch.accounts.users import SIGN_OUT, EmailAddress, User, Users, add_user, store_password
+from ppcfetch.accounts.users import EmailAddress, User, Users, add_user, sign_out, store_password
 from ppcfetch.checks.lifecycle.postgres.requesters import withdraw_look_ups
 from ppcfetch.errors import NotAllowedNow, NotFound, UnacceptedLosses
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, PostgresAudit, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.attached_alerts import detach_alerts_of
 from ppcfetch.lists.cancelling import cancel_orphans
 from ppcfetch.lists.losses import refusing_account_losses
@@ -30,42 +31,14 @@ from ppcfetch.lists.team import (
 from ppcfetch.lists.user_data import LAST_VISITS, lock_alerts, transfer_shared_lists
 from ppcfetch.verdicts.store import share_verdicts_with_team
 
-_SELECT_USERS = text(f"""
-SELECT id, email, operator, disabled_at, created_at,
-    (SELECT count(*) FROM api_keys WHERE user_id = users.id) AS keys,
-    greatest(
-        (SELECT max(created_at) FROM sessions WHERE user_id = users.id),
-        (SELECT last_at FROM ({LAST_VISITS}) visited WHERE user_id = users.id),
-        (SELECT max(used_at) FROM api_keys WHERE user_id = users.id)
-    ) AS last_seen, colleague,
-    EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_second_factor
-FROM users
-WHERE id = coalesce(CAST(:id AS bigint), id) AND email > :after AND strpos(email, :containing) > 0
-ORDER BY email LIMIT :count
-""")  # noqa: S608 -- our own text
-
-_UPDATE_BY_ACTION = {
-    AuditAction.MAKE_OPERATOR: text("UPDATE users SET operator = true WHERE id = :id"),
-    AuditAction.REMOVE_OPERATOR: text("UPDATE users SET operator = false WHERE id = :id"),
-    AuditAction.MAKE_COLLEAGUE: text("UPDATE users SET colleague = true WHERE id = :id"),
-    AuditAction.REMOVE_COLLEAGUE: text("UPDATE users SET colleague = false WHERE id = :id"),
-    AuditAction.DISABLE_USER: text("""
-        UPDATE users SET disabled_at = coalesce(disabled_at, clock_timestamp()) WHERE id = :id
-    """),
-    AuditAction.ENABLE_USER: text("UPDATE users SET disabled_at = NULL WHERE id = :id"),
+_ASSIGNMENT_BY_ACTION = {
+    AuditAction.MAKE_OPERATOR: t"operator = true",
+    AuditAction.REMOVE_OPERATOR: t"operator = false",
+    AuditAction.MAKE_COLLEAGUE: t"colleague = true",
+    AuditAction.REMOVE_COLLEAGUE: t"colleague = false",
+    AuditAction.DISABLE_USER: t"disabled_at = coalesce(disabled_at, clock_timestamp())",
+    AuditAction.ENABLE_USER: t"disabled_at = NULL",
 }
-
-_RESET_SECOND_FACTOR = text("DELETE FROM second_factors WHERE user_id = :id")
-
-_LOCK_USER = text("SELECT id FROM users WHERE email = :email FOR UPDATE")
-
-# Without the lock, the last two operators could delete their accounts at the same moment.
-_LOCK_OPERATORS = text("""
-SELECT email, password_hash <> ALL(:no_password) AS can_sign_in FROM users
-WHERE operator AND disabled_at IS NULL ORDER BY id FOR NO KEY UPDATE
-""").bindparams(no_password=[*NO_PASSWORD])
-
-_DELETE_USER = text("DELETE FROM users WHERE id = :id")
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,17 +65,40 @@ def list_people(
 
     `containing` filters by part of the address. `after` is the previous page's last address.
     """
-    parameters = {"id": None, "containing": containing.lower(), "after": after, "count": count}
-    return [Person(*row) for row in connection.execute(_SELECT_USERS, parameters)]
+    return _read_people(connection, containing=containing.lower(), after=after, count=count)
 
 
 def read_person(connection: Connection, user_id: int) -> Person:
     """Return one account. Raises: NotFound."""
-    parameters = {"id": user_id, "containing": "", "after": "", "count": 1}
-    row = connection.execute(_SELECT_USERS, parameters).one_or_none()
-    if row is None:
+    people = _read_people(connection, user_id=user_id, count=1)
+    if not people:
         raise NotFound(f"there is no user {user_id}")
-    return Person(*row)
+    return people[0]
+
+
+def _read_people(
+    connection: Connection,
+    *,
+    user_id: int | None = None,
+    containing: str = "",
+    after: str = "",
+    count: int | None,
+) -> list[Person]:
+    query = t"""
+        SELECT id, email, operator, disabled_at, created_at,
+            (SELECT count(*) FROM api_keys WHERE user_id = users.id) AS keys,
+            greatest(
+                (SELECT max(created_at) FROM sessions WHERE user_id = users.id),
+                (SELECT last_at FROM ({LAST_VISITS}) visited WHERE user_id = users.id),
+                (SELECT max(used_at) FROM api_keys WHERE user_id = users.id)
+            ) AS last_seen, colleague,
+            EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_second_factor
+        FROM users
+        WHERE id = coalesce(CAST({user_id} AS bigint), id) AND email > {after}
+            AND strpos(email, {containing}) > 0
+        ORDER BY email LIMIT {count}
+    """
+    return [Person(*row) for row in run_sql(connection, query)]
 
 
 def create_account(
@@ -169,7 +165,7 @@ def change_user(
 
 def _apply_change(connection: Connection, user_id: int, action: AuditAction) -> None:
     was_member = is_member(connection, user_id)
-    connection.execute(_UPDATE_BY_ACTION[action], {"id": user_id})
+    run_sql(connection, t"UPDATE users SET {_ASSIGNMENT_BY_ACTION[action]} WHERE id = {user_id}")
     # Team members share their verdicts on who is behind each advertiser. A user who leaves the
     # team passes the team's lists on, and loses access to them.
     if is_member(connection, user_id):
@@ -178,7 +174,7 @@ def _apply_change(connection: Connection, user_id: int, action: AuditAction) -> 
         hand_over_team_lists(connection, user_id)
         revoke_member_access(connection, user_id)
     if action is AuditAction.DISABLE_USER:
-        connection.execute(SIGN_OUT, {"id": user_id})
+        sign_out(connection, user_id)
         hand_over_team_lists(connection, user_id)
         detach_alerts_of(connection, user_id)
 
@@ -192,9 +188,10 @@ def reset_second_factor(engine: Engine, email: EmailAddress, action: OperatorAct
         raise NotAllowedNow(_("Only another operator can reset your second factor."))
     with translate_db_errors(), engine.begin() as connection:
         user_id = _lock_user_id(connection, email)
-        if not connection.execute(_RESET_SECOND_FACTOR, {"id": user_id}).rowcount:
+        query = t"DELETE FROM second_factors WHERE user_id = {user_id}"
+        if not run_sql(connection, query).rowcount:
             raise NotAllowedNow(_("{} has no second factor.").format(email.text))
-        connection.execute(SIGN_OUT, {"id": user_id})
+        sign_out(connection, user_id)
         record_audit(connection, action, user_target(user_id))
 
 
@@ -261,7 +258,7 @@ def describe_deletion(engine: Engine, email: EmailAddress) -> Sequence[str]:
 def _delete_account(connection: Connection, user_id: int) -> None:
     hand_over_team_lists(connection, user_id)
     transfer_shared_lists(connection, user_id)
-    connection.execute(_DELETE_USER, {"id": user_id})
+    run_sql(connection, t"DELETE FROM users WHERE id = {user_id}")
 
 
 def user_target(user_id: int) -> str:
@@ -279,7 +276,12 @@ def audit_own_action(
 
 def _require_other_operator(connection: Connection, email: EmailAddress) -> None:
     """Raise NotAllowedNow if `email` is the only operator who can sign in."""
-    operators = [row.email for row in connection.execute(_LOCK_OPERATORS) if row.can_sign_in]
+    # Without the lock, the last two operators could delete their accounts at the same moment.
+    query = t"""
+        SELECT email, password_hash <> ALL({list(NO_PASSWORD)}) AS can_sign_in FROM users
+        WHERE operator AND disabled_at IS NULL ORDER BY id FOR NO KEY UPDATE
+    """
+    operators = [row.email for row in run_sql(connection, query) if row.can_sign_in]
     if operators == [email.text]:
         raise NotAllowedNow(
             _("You are the only operator. First make somebody else one, under Operations, People.")
@@ -287,7 +289,8 @@ def _require_other_operator(connection: Connection, email: EmailAddress) -> None
 
 
 def _lock_user_id(connection: Connection, email: EmailAddress) -> int:
-    user_id: int | None = connection.scalar(_LOCK_USER, {"email": email.text})
+    query = t"SELECT id FROM users WHERE email = {email.text} FOR UPDATE"
+    user_id: int | None = run_sql(connection, query).scalar()
     if user_id is None:
         raise NotFound(f"there is no account for {email.text}; see `ppcfetch user list`")
     return user_id

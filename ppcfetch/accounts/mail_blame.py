@@ -6,26 +6,17 @@ if the server has accepted another e-mail since the refused one was queued.
 
 from datetime import datetime
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.database.facts import upsert_fact_sql
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.mail import MailboxUnavailable, UnexplainedRefusal
-
-_RECORD_SENT = text(upsert_fact_sql("'account mail sent'", "CAST(now() AS text)"))
-
-# A successful e-mail counts for a day only, because the server may have refused everything since.
-_IS_OTHER_MAIL_GOING_OUT = text("""
-SELECT greatest(
-    (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'account mail sent'),
-    (SELECT max(sent_at) FROM subscriptions WHERE channel = 'mail')
-) > greatest(:queued_at, now() - interval '1 day')
-""")
 
 
 def record_account_mail_sent(connection: Connection) -> None:
     """Store that the mail server has just accepted a mail about an account."""
-    connection.execute(_RECORD_SENT)
+    run_sql(connection, upsert_fact_sql(t"'account mail sent'", t"CAST(now() AS text)"))
 
 
 def is_recipients_fault(
@@ -33,5 +24,13 @@ def is_recipients_fault(
 ) -> bool:
     """Return whether a failure to send affects only this recipient's address."""
     if isinstance(failure, UnexplainedRefusal):
-        return bool(connection.scalar(_IS_OTHER_MAIL_GOING_OUT, {"queued_at": queued_at}))
+        # A successful e-mail counts for a day only, because the server may have refused everything
+        # since.
+        query = t"""
+            SELECT greatest(
+                (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'account mail sent'),
+                (SELECT max(sent_at) FROM subscriptions WHERE channel = 'mail')
+            ) > greatest({queued_at}, now() - interval '1 day')
+        """
+        return bool(run_sql(connection, query).scalar())
     return isinstance(failure, (MessageRefused, MailboxUnavailable))

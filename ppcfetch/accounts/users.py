@@ -6,51 +6,18 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 import idna
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.accounts.passwords import INVITED, NO_PASSWORD, Passwords
 from ppcfetch.accounts.revocation import RevokedSecrets, revoke_secrets
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.mail import ascii_domain
 
 MAX_EMAIL_LENGTH = 254
 _EMAIL_PATTERN = re.compile(r"""[^\s@"<>(),:;\\]+@[^\s@."<>(),:;\\]+(?:\.[^\s@."<>(),:;\\]+)+""")
-
-_INSERT_USER = text("""
-INSERT INTO users (email, password_hash, operator)
-SELECT :email, :password_hash, :operator
-WHERE NOT EXISTS (SELECT FROM users WHERE email = ANY(CAST(:spellings AS text[])))
-ON CONFLICT (email) DO NOTHING
-RETURNING id, email, operator, colleague
-""")
-
-_SELECT_BY_EMAIL = text("""
-SELECT id, email, operator, colleague, password_hash, disabled_at,
-    (SELECT sender.email FROM users sender WHERE sender.id = users.invited_by) AS invited_by,
-    EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_second_factor
-FROM users
-WHERE email = ANY(CAST(:spellings AS text[])) ORDER BY email = :email DESC, id LIMIT 1
-""")
-
-_SET_INVITER = text("UPDATE users SET invited_by = :sender WHERE id = :id")
-
-_LOCK_PASSWORD = text("SELECT password_hash FROM users WHERE id = :id FOR NO KEY UPDATE")
-_SET_PASSWORD = text("UPDATE users SET password_hash = :password_hash WHERE id = :id")
-# Comparing the old hash keeps a password that was changed while its owner was signing in.
-_REPLACE_HASH = text("""
-UPDATE users SET password_hash = :new_hash WHERE id = :id AND password_hash = :old_hash
-""")
-
-_HAS_OTHER_USERS = text("SELECT EXISTS (SELECT FROM users WHERE id <> :id)")
-
-SIGN_OUT = text("""
-WITH links AS (DELETE FROM password_links WHERE user_id = :id),
-    changes AS (DELETE FROM address_changes WHERE user_id = :id AND NOT is_done)
-DELETE FROM sessions WHERE user_id = :id
-""")
-"""Ends all sessions of a user, and the links that set a password or change the address."""
 
 
 class AddressTaken(NotAllowedNow):
@@ -127,20 +94,34 @@ class Users:
 
     def add(self, email: EmailAddress, password_hash: str, *, operator: bool = False) -> User:
         """Create an account. Raises: AddressTaken."""
-        values = {"email": email.text, "password_hash": password_hash, "operator": operator}
+        query = t"""
+            INSERT INTO users (email, password_hash, operator)
+            SELECT {email.text}, {password_hash}, {operator}
+            WHERE NOT EXISTS (
+                SELECT FROM users WHERE email = ANY(CAST({email.spellings} AS text[]))
+            )
+            ON CONFLICT (email) DO NOTHING
+            RETURNING id, email, operator, colleague
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            row = connection.execute(
-                _INSERT_USER, {**values, "spellings": email.spellings}
-            ).one_or_none()
+            row = run_sql(connection, query).one_or_none()
         if row is None:
             raise AddressTaken(_("{} already has an account.").format(email.text))
         return User(row.id, row.email, row.operator, row.colleague)
 
     def by_email(self, email: EmailAddress) -> UserAccount | None:
         """Return the account of an address, or None."""
-        parameters = {"email": email.text, "spellings": email.spellings}
+        query = t"""
+            SELECT id, email, operator, colleague, password_hash, disabled_at,
+                (SELECT sender.email FROM users sender WHERE sender.id = users.invited_by)
+                    AS invited_by,
+                EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_second_factor
+            FROM users
+            WHERE email = ANY(CAST({email.spellings} AS text[]))
+            ORDER BY email = {email.text} DESC, id LIMIT 1
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            row = connection.execute(_SELECT_BY_EMAIL, parameters).one_or_none()
+            row = run_sql(connection, query).one_or_none()
         if row is None:
             return None
         return UserAccount(
@@ -153,13 +134,14 @@ class Users:
 
     def has_others(self, user_id: int) -> bool:
         """Return whether there is any account but this one."""
+        query = t"SELECT EXISTS (SELECT FROM users WHERE id <> {user_id})"
         with translate_db_errors(), self._engine.connect() as connection:
-            return bool(connection.scalar(_HAS_OTHER_USERS, {"id": user_id}))
+            return bool(run_sql(connection, query).scalar())
 
     def set_inviter(self, user_id: int, sender_id: int) -> None:
         """Store which operator invited a user, to be named in the invitation e-mail."""
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_SET_INVITER, {"id": user_id, "sender": sender_id})
+            run_sql(connection, t"UPDATE users SET invited_by = {sender_id} WHERE id = {user_id}")
 
     def set_password(self, user_id: int, password_hash: str) -> RevokedSecrets:
         """Set a new password, as `store_password` does. Raises: NotFound."""
@@ -168,9 +150,13 @@ class Users:
 
     def rehash(self, account: UserAccount, password_hash: str) -> None:
         """Store a stronger hash of the same password, which signs nobody out."""
-        hashes = {"old_hash": account.password_hash, "new_hash": password_hash}
+        # Comparing the old hash keeps a password that was changed while its owner was signing in.
+        query = t"""
+            UPDATE users SET password_hash = {password_hash}
+            WHERE id = {account.user.id} AND password_hash = {account.password_hash}
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_REPLACE_HASH, {"id": account.user.id, **hashes})
+            run_sql(connection, query)
 
 
 def store_password(
@@ -181,14 +167,25 @@ def store_password(
     An account's first password revokes nothing, because nobody can have known an earlier one.
     Raises: NotFound.
     """
-    old_hash = connection.scalar(_LOCK_PASSWORD, {"id": user_id})
+    query = t"SELECT password_hash FROM users WHERE id = {user_id} FOR NO KEY UPDATE"
+    old_hash = run_sql(connection, query).scalar()
     if old_hash is None:
         raise NotFound(f"there is no user {user_id}")
-    connection.execute(_SET_PASSWORD, {"id": user_id, "password_hash": password_hash})
-    connection.execute(SIGN_OUT, {"id": user_id})
+    run_sql(connection, t"UPDATE users SET password_hash = {password_hash} WHERE id = {user_id}")
+    sign_out(connection, user_id)
     if revoke and old_hash not in NO_PASSWORD:
         return revoke_secrets(connection, user_id)
     return RevokedSecrets()
+
+
+def sign_out(connection: Connection, user_id: int) -> None:
+    """End all sessions of a user, and the links that set a password or change the address."""
+    query = t"""
+        WITH links AS (DELETE FROM password_links WHERE user_id = {user_id}),
+            changes AS (DELETE FROM address_changes WHERE user_id = {user_id} AND NOT is_done)
+        DELETE FROM sessions WHERE user_id = {user_id}
+    """
+    run_sql(connection, query)
 
 
 def add_user(

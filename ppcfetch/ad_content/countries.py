@@ -13,16 +13,10 @@ from datetime import UTC, datetime
 from functools import partial
 from typing import NotRequired, TypedDict, cast
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.ad_content.placements import max_search_pages
-from ppcfetch.ad_content.window import (
-    CURRENT_ADS_SQL,
-    NEWEST_ADS_SQL,
-    AdKey,
-    lock_advertisers,
-    newest_ads_parameters,
-)
+from ppcfetch.ad_content.window import AdKey, current_ads_sql, lock_advertisers, newest_ads_sql
 from ppcfetch.archive.ad import Ad
 from ppcfetch.archive.order import last_shown_times, listed_back_to, without_strays
 from ppcfetch.archive.placements import PLATFORMS_BEGIN, is_platform, placement_query
@@ -31,39 +25,12 @@ from ppcfetch.checks.paging.fetch_page import ArchiveAccess, fetch_page
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveRejected
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.worker_ports import JobRun
 
 _END_OF_RESULTS = -1
 """The Unix time that a complete search has gone back to. It precedes undated ads, at time 0."""
-
-_SELECT_ACTIVE_ADS = text(f"""
-SELECT advertiser_id, creative_id, last_shown FROM ({CURRENT_ADS_SQL}) newest
-""")  # noqa: S608 -- our own names
-
-_SELECT_NEWEST_ADS = text(NEWEST_ADS_SQL)
-
-# The archive has taken down these advertisers' ads, so their absence from a search proves nothing.
-_SELECT_REMOVED_ADVERTISERS = text("""
-SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND is_removed
-""")
-
-# Adds placements and never removes any: `united` is our SQL function for the union of two arrays.
-# Inserts the row if the ad's preview has not been read yet.
-_MERGE_PLACEMENTS = text("""
-INSERT INTO ad_content AS stored (
-    domain, advertiser_id, creative_id, countries, platforms, looked_up, looked_up_at
-)
-SELECT :domain, advertiser_id, creative_id, countries, platforms, looked_up,
-    (SELECT coalesce(jsonb_object_agg(placement, now()), '{}') FROM unnest(looked_up) placement)
-FROM json_populate_recordset(NULL::ad_content, CAST(:ads AS json))
-ORDER BY advertiser_id, creative_id
-ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE
-SET countries = united(excluded.countries, stored.countries),
-    platforms = united(excluded.platforms, stored.platforms),
-    looked_up = united(excluded.looked_up, stored.looked_up),
-    looked_up_at = stored.looked_up_at || excluded.looked_up_at
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -137,11 +104,13 @@ def _initial_checkpoint(
     database: Engine, domain: DomainName, window: int, ad_count: int | None
 ) -> _Checkpoint:
     """Select the newest `ad_count` ads to search for, or without it up to `window` active ads."""
-    statement = _SELECT_ACTIVE_ADS if ad_count is None else _SELECT_NEWEST_ADS
+    if ad_count is None:
+        active_ads = current_ads_sql(domain.name, window)
+        query = t"SELECT advertiser_id, creative_id, last_shown FROM ({active_ads}) newest"
+    else:
+        query = newest_ads_sql(domain.name, ad_count or window)
     with translate_db_errors(), database.connect() as connection:
-        rows = connection.execute(
-            statement, newest_ads_parameters(domain.name, ad_count or window)
-        ).all()
+        rows = run_sql(connection, query).all()
     return {
         "ads": [[row.advertiser_id, row.creative_id] for row in rows],
         "times": [row.last_shown.timestamp() if row.last_shown else None for row in rows],
@@ -234,7 +203,24 @@ def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Plac
         for (advertiser, creative), placements in ads.items()
     ]
     lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
-    connection.execute(_MERGE_PLACEMENTS, {"domain": domain, "ads": json.dumps(rows)})
+    # Adds placements and never removes any: `united` is our SQL function for the union of two
+    # arrays. Inserts the row if the ad's preview has not been read yet.
+    merge_placements = t"""
+        INSERT INTO ad_content AS stored (
+            domain, advertiser_id, creative_id, countries, platforms, looked_up, looked_up_at
+        )
+        SELECT {domain}, advertiser_id, creative_id, countries, platforms, looked_up,
+            (SELECT coalesce(jsonb_object_agg(placement, now()), '{{}}')
+                FROM unnest(looked_up) placement)
+        FROM json_populate_recordset(NULL::ad_content, CAST({json.dumps(rows)} AS json))
+        ORDER BY advertiser_id, creative_id
+        ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE
+        SET countries = united(excluded.countries, stored.countries),
+            platforms = united(excluded.platforms, stored.platforms),
+            looked_up = united(excluded.looked_up, stored.looked_up),
+            looked_up_at = stored.looked_up_at || excluded.looked_up_at
+    """
+    run_sql(connection, merge_placements)
 
 
 def _store_results(
@@ -243,9 +229,12 @@ def _store_results(
     indexes_by_placement = {
         placement: set(checkpoint["shown"][placement]) for placement in placements
     }
-    removed_advertisers = set(
-        connection.scalars(_SELECT_REMOVED_ADVERTISERS, {"domain": domain.name})
-    )
+    # The archive has taken down these advertisers' ads, so their absence from a search proves
+    # nothing.
+    removed_advertisers_query = t"""
+        SELECT advertiser_id FROM domain_advertisers WHERE domain = {domain.name} AND is_removed
+    """
+    removed_advertisers = set(run_sql(connection, removed_advertisers_query).scalars())
     ads = {}
     for index, (advertiser, creative) in enumerate(checkpoint["ads"]):
         # Keep only definite results: the ad was found, or the search would have had to find it.

@@ -5,9 +5,9 @@ A placement is a country or platform, such as `DE` or `youtube`. `countries` run
 
 from collections.abc import Sequence
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
-from ppcfetch.ad_content.window import CURRENT_ADS_SQL, NEWEST_ADS_SQL, newest_ads_parameters
+from ppcfetch.ad_content.window import current_ads_sql, newest_ads_sql
 from ppcfetch.archive.ad import PAGE_SIZE
 from ppcfetch.archive.placements import (
     ALL_COUNTRIES,
@@ -16,24 +16,10 @@ from ppcfetch.archive.placements import (
     is_looked_up,
     is_platform,
 )
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_PLACEMENT_ADS = 2_000
 """The maximum number of a domain's ads whose placements a user can request."""
-
-# One row per distinct state of the ads in `{}`. `known` lists the placements where an ad was found,
-# plus those searched for it (`looked_up`); with `:again`, only searches younger than `:fresh`.
-# `is_too_old` means that the ad ended before the archive began to record platforms.
-_PLACEMENT_STATES_SQL = """
-SELECT DISTINCT countries IS NOT NULL AS has_countries,
-    countries || platforms || CASE WHEN NOT :again THEN looked_up ELSE ARRAY(
-        SELECT key FROM jsonb_each_text(looked_up_at)
-        WHERE CAST(value AS timestamptz) > now() - CAST(:fresh AS interval)
-    ) END AS known,
-    last_shown < :platforms_begin AS is_too_old
-FROM ({}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
-"""
-_SELECT_ACTIVE = text(_PLACEMENT_STATES_SQL.format(CURRENT_ADS_SQL))
-_SELECT_NEWEST = text(_PLACEMENT_STATES_SQL.format(NEWEST_ADS_SQL))
 
 
 def max_search_pages(ads: int) -> int:
@@ -56,9 +42,24 @@ def unknown_placements(
     If `placements` is empty, return `[ALL_COUNTRIES]` if any ad has no country results at all. With
     `again`, a result of "not shown there" expires after `PLACEMENT_RECHECK_DELAY`.
     """
-    parameters = {**newest_ads_parameters(domain, window), "platforms_begin": PLATFORMS_BEGIN}
-    parameters |= {"again": again, "fresh": PLACEMENT_RECHECK_DELAY}
-    states = connection.execute(_SELECT_ACTIVE if only_active else _SELECT_NEWEST, parameters).all()
+    if only_active:
+        ads = current_ads_sql(domain, window)
+    else:
+        ads = newest_ads_sql(domain, window)
+    # One row per distinct state of `ads`. `known` lists the placements where an ad was found,
+    # plus those searched for it (`looked_up`); with `again`, only recent searches.
+    # `is_too_old` means that the ad ended before the archive began to record platforms.
+    states_query = t"""
+        SELECT DISTINCT countries IS NOT NULL AS has_countries,
+            countries || platforms || CASE WHEN NOT {again} THEN looked_up ELSE ARRAY(
+                SELECT key FROM jsonb_each_text(looked_up_at)
+                WHERE CAST(value AS timestamptz)
+                    > now() - CAST({PLACEMENT_RECHECK_DELAY} AS interval)
+            ) END AS known,
+            last_shown < {PLATFORMS_BEGIN} AS is_too_old
+        FROM ({ads}) newest LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
+    """
+    states = run_sql(connection, states_query).all()
     if not placements:
         return [] if all(state.has_countries for state in states) else [ALL_COUNTRIES]
     return [

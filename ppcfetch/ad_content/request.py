@@ -11,9 +11,10 @@ The job queue serves requesters round-robin. These jobs have separate requesters
 
 from collections.abc import Iterable, Sequence
 from itertools import islice
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.ad_content.placements import max_search_pages, unknown_placements
 from ppcfetch.ad_content.preview_queue import PREVIEW_SLOTS, enqueue_domain, take_next_domains
@@ -29,7 +30,7 @@ from ppcfetch.ad_content.window import (
 )
 from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.postgres.country import read_only_country
-from ppcfetch.catalogue.pages.ad import DETAILS_FAILURE
+from ppcfetch.catalogue.pages.ad import details_failure_sql
 from ppcfetch.checks.billing.price import with_margin
 from ppcfetch.checks.billing.user_limits import (
     ALLOWANCE_RESERVED,
@@ -41,6 +42,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.formatting import plural
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.job import Job, NewJob
@@ -67,78 +69,29 @@ MAX_DETAILS_ADS = 200
 _BATCH_JOB_PREFIX = "ads of "
 """A batch job reads many ads' details, with the kind `COUNTRIES` and the subject "ads of AR…"."""
 
-# Here and below, the redundant `kind <> 'walk'` lets Postgres use a partial index on `jobs`.
-PENDING_DETAILS_SQL = f"""
-SELECT subject FROM jobs
-WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
-UNION ALL
-SELECT jsonb_array_elements_text(task -> 'creatives') FROM jobs
-WHERE kind = 'countries' AND subject = '{_BATCH_JOB_PREFIX}' || CAST(:advertiser AS text)
-    AND state IN ('queued', 'running') AND kind <> 'walk'
-"""  # noqa: S608 -- our own text
-"""Selects the ads of all active single-ad details jobs, and of `:advertiser`'s batch jobs."""
 
-FAILED_DETAILS_SQL = f"""
-SELECT jsonb_array_elements_text(checkpoint -> 'skipped') FROM jobs
-WHERE kind = 'countries' AND subject = '{_BATCH_JOB_PREFIX}' || CAST(:advertiser AS text)
-    AND state = 'done' AND finished_at > now() - interval '1 hour'
-"""  # noqa: S608 -- our own text
-"""Selects the ads of `:advertiser` whose details a batch job failed to get in the last hour."""
+def pending_details_sql(advertiser_id: str) -> Template:
+    """Select the ads of all active single-ad details jobs, and of an advertiser's batch jobs."""
+    # Here and below, the redundant `kind <> 'walk'` lets Postgres use a partial index on `jobs`.
+    return t"""
+        SELECT subject FROM jobs
+        WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
+        UNION ALL
+        SELECT jsonb_array_elements_text(task -> 'creatives') FROM jobs
+        WHERE kind = 'countries'
+            AND subject = {_BATCH_JOB_PREFIX:literal} || CAST({advertiser_id} AS text)
+            AND state IN ('queued', 'running') AND kind <> 'walk'
+    """
 
-# This lock prevents duplicates: it is held from looking for an active job until a new one commits.
-_LOCK_KEY_SQL = (
-    "hashtextextended('ppcfetch.' || CAST(:kind AS text) || ' ' || CAST(:subject AS text), 0)"
-)
-_LOCK_SUBJECT = text(f"SELECT pg_advisory_xact_lock({_LOCK_KEY_SQL})")
-_TRY_LOCK_SUBJECT = text(f"SELECT pg_try_advisory_xact_lock({_LOCK_KEY_SQL})")
 
-_SELECT_REQUESTER = text("SELECT requester FROM jobs WHERE id = :id")
-
-_SELECT_LAST_CHECK_USER = text(
-    "SELECT asked_by FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT 1"
-)
-
-_SELECT_ACTIVE_JOB = text("""
-SELECT id FROM jobs
-WHERE kind = :kind AND subject = :subject AND state IN ('queued', 'running') AND kind <> 'walk'
-""")
-
-_COUNT_USER_JOBS = text("""
-SELECT count(*) FROM jobs
-WHERE pool = :pool AND requester = :requester AND state IN ('queued', 'running')
-""")
-
-# `placements` and `ads` are NULL for an automatic job.
-_SELECT_PLACEMENT_JOBS = text("""
-SELECT task -> 'placements' AS placements, task -> 'ads' AS ads FROM jobs
-WHERE kind = 'countries' AND subject = :subject AND state IN ('queued', 'running')
-    AND kind <> 'walk'
-""")
-
-# False if the ad's details have just failed or are under a day old. No row if the ad is unknown.
-_NEEDS_DETAILS = text(f"""
-SELECT NOT EXISTS ({DETAILS_FAILURE}) AND NOT EXISTS (
-    SELECT FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
-        AND read_at > clock_timestamp() - interval '1 day'
-) FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative LIMIT 1
-""")  # noqa: S608 -- our own text
-
-_SELECT_PENDING_ADS = text(PENDING_DETAILS_SQL)
-
-# Counts the pages that a user's jobs still need. The daily allowance has already been charged for
-# the pages read, and for at least one per job.
-_COUNT_RESERVED_PAGES = text("""
-SELECT coalesce(sum(jsonb_array_length(task -> 'creatives') - CAST(greatest(pages, 1) AS int)), 0)
-FROM jobs WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
-""")
-
-# `IS NOT true` also covers a profile that was never read, whose `profile_at` is NULL.
-_NEEDS_PROFILE = text("""
-SELECT (profile_at > clock_timestamp() - interval '30 days') IS NOT true
-FROM advertisers WHERE advertiser_id = :advertiser
-""")
-
-_IS_PARTLY_READ = text("SELECT partly_read_at IS NOT NULL FROM domains WHERE domain = :domain")
+def failed_details_sql(advertiser_id: str) -> Template:
+    """Select an advertiser's ads whose details a batch job failed to get in the last hour."""
+    return t"""
+        SELECT jsonb_array_elements_text(checkpoint -> 'skipped') FROM jobs
+        WHERE kind = 'countries'
+            AND subject = {_BATCH_JOB_PREFIX:literal} || CAST({advertiser_id} AS text)
+            AND state = 'done' AND finished_at > now() - interval '1 hour'
+    """
 
 
 def queue_previews(
@@ -160,7 +113,8 @@ def queue_next_domains(connection: Connection, slots: int = PREVIEW_SLOTS) -> in
     domains = take_next_domains(connection, slots)
     for domain in domains:
         # If the lock is taken, its holder is about to requeue the domain anyway.
-        if connection.scalar(_TRY_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain}):
+        try_lock = t"SELECT pg_try_advisory_xact_lock({_lock_key_sql(PREVIEWS, domain)})"
+        if run_sql(connection, try_lock).scalar():
             job = NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK)
             _enqueue_once(connection, job)
     return len(domains)
@@ -177,7 +131,8 @@ def queue_successors(connection: Connection, job: Job, *, window: int, slots: in
     domain = job.task["domain"]
     due = _requeue_domain(connection, domain, window).due
     if due and due[0].priority is Priority.OPENED:
-        requester = connection.execute(_SELECT_REQUESTER, {"id": job.id}).scalar_one()
+        requester_query = t"SELECT requester FROM jobs WHERE id = {job.id}"
+        requester = run_sql(connection, requester_query).scalar_one()
         _enqueue_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
     queue_next_domains(connection, slots)
 
@@ -202,7 +157,12 @@ def queue_countries(
 
 def queue_profile(connection: Connection, advertiser_id: str, person: int | None = None) -> None:
     """Queue a job that reads a known advertiser's profile, unless that is recent."""
-    if connection.scalar(_NEEDS_PROFILE, {"advertiser": advertiser_id}):
+    # `IS NOT true` also covers a profile that was never read, whose `profile_at` is NULL.
+    needs_profile = t"""
+        SELECT (profile_at > clock_timestamp() - interval '30 days') IS NOT true
+        FROM advertisers WHERE advertiser_id = {advertiser_id}
+    """
+    if run_sql(connection, needs_profile).scalar():
         task = {"advertiser": advertiser_id}
         requester = _background_requester(PROFILE, person)
         _enqueue_once(connection, NewJob(PROFILE, task, advertiser_id, requester, Pool.BULK))
@@ -223,7 +183,8 @@ def queue_content(
     if placements:
         placements = allowed_placements(read_only_country(connection), placements)
     needs_searches = with_countries or placements or advertiser_id
-    if needs_searches and connection.scalar(_IS_PARTLY_READ, {"domain": domain}):
+    is_partly_read = t"SELECT partly_read_at IS NOT NULL FROM domains WHERE domain = {domain}"
+    if needs_searches and run_sql(connection, is_partly_read).scalar():
         return  # Previews are free, but the rest costs searches that nobody has agreed to.
     if with_countries or placements:
         queue_countries(connection, domain, previews, placements)
@@ -292,7 +253,17 @@ class ContentRequests:
         """
         task = {"advertiser": advertiser_id, "creative": creative_id}
         with translate_db_errors(), self._engine.begin() as connection:
-            needed = connection.scalar(_NEEDS_DETAILS, task)
+            # False if the ad's details have just failed or are under a day old. No row if the ad is
+            # unknown.
+            needs_details = t"""
+                SELECT NOT EXISTS ({details_failure_sql(creative_id)}) AND NOT EXISTS (
+                    SELECT FROM ad_details
+                    WHERE advertiser_id = {advertiser_id} AND creative_id = {creative_id}
+                        AND read_at > clock_timestamp() - interval '1 day'
+                ) FROM ads WHERE advertiser_id = {advertiser_id} AND creative_id = {creative_id}
+                LIMIT 1
+            """
+            needed = run_sql(connection, needs_details).scalar()
             if needed is None:
                 raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
             is_awaited = pool is Pool.INTERACTIVE
@@ -321,8 +292,8 @@ class ContentRequests:
         subject, requester = f"{_BATCH_JOB_PREFIX}{advertiser_id}", _requester(person)
         with translate_db_errors(), self._engine.begin() as connection:
             for lock in (requester, subject):
-                connection.execute(_LOCK_SUBJECT, {"kind": COUNTRIES, "subject": lock})
-            pending = set(connection.scalars(_SELECT_PENDING_ADS, {"advertiser": advertiser_id}))
+                _lock_subject(connection, COUNTRIES, lock)
+            pending = set(run_sql(connection, pending_details_sql(advertiser_id)).scalars())
             ad_ids = [ad_id for ad_id in creative_ids if ad_id not in pending][:MAX_DETAILS_ADS]
             if not ad_ids:
                 return False
@@ -398,9 +369,20 @@ class ContentRequests:
         return True
 
 
+def _lock_subject(connection: Connection, kind: str, subject: str) -> None:
+    """Prevent duplicate jobs: lock from looking for an active job until a new one commits."""
+    run_sql(connection, t"SELECT pg_advisory_xact_lock({_lock_key_sql(kind, subject)})")
+
+
+def _lock_key_sql(kind: str, subject: str) -> Template:
+    return t"""
+        hashtextextended('ppcfetch.' || CAST({kind} AS text) || ' ' || CAST({subject} AS text), 0)
+    """
+
+
 def _requeue_domain(connection: Connection, domain: str, window: int) -> PendingPreviews:
     """Return a domain's pending previews, and update its entry in the preview queue."""
-    connection.execute(_LOCK_SUBJECT, {"kind": PREVIEWS, "subject": domain})
+    _lock_subject(connection, PREVIEWS, domain)
     pending = pending_previews(connection, domain, window)
     enqueue_domain(connection, domain, pending)
     return pending
@@ -408,8 +390,14 @@ def _requeue_domain(connection: Connection, domain: str, window: int) -> Pending
 
 def _lock_placement_jobs(connection: Connection, domain: str) -> Sequence[Row[Any]]:
     """Return a domain's active placement jobs, and block new ones until the commit."""
-    connection.execute(_LOCK_SUBJECT, {"kind": COUNTRIES, "subject": domain})
-    return connection.execute(_SELECT_PLACEMENT_JOBS, {"subject": domain}).all()
+    _lock_subject(connection, COUNTRIES, domain)
+    # `placements` and `ads` are NULL for an automatic job.
+    placement_jobs_query = t"""
+        SELECT task -> 'placements' AS placements, task -> 'ads' AS ads FROM jobs
+        WHERE kind = 'countries' AND subject = {domain} AND state IN ('queued', 'running')
+            AND kind <> 'walk'
+    """
+    return run_sql(connection, placement_jobs_query).all()
 
 
 def _pages_left(connection: Connection, person: int, daily_limit: int | None) -> int | None:
@@ -421,9 +409,16 @@ def _pages_left(connection: Connection, person: int, daily_limit: int | None) ->
     remaining = checks_left(connection, person, daily_limit)
     if remaining is None:
         return None
-    reserved: int = connection.execute(
-        _COUNT_RESERVED_PAGES, {"requester": _requester(person)}
-    ).scalar_one()
+    # Counts the pages that a user's jobs still need. The daily allowance has already been charged
+    # for the pages read, and for at least one per job.
+    count_reserved_pages = t"""
+        SELECT coalesce(
+            sum(jsonb_array_length(task -> 'creatives') - CAST(greatest(pages, 1) AS int)), 0
+        )
+        FROM jobs
+        WHERE pool = 'bulk' AND requester = {_requester(person)} AND state IN ('queued', 'running')
+    """
+    reserved: int = run_sql(connection, count_reserved_pages).scalar_one()
     if remaining <= reserved:
         raise BudgetUsed(ALLOWANCE_RESERVED)
     return remaining - reserved
@@ -441,25 +436,37 @@ def _background_requester(kind: str, person: int | None) -> str:
 
 def _last_check_user(connection: Connection, domain: str) -> int | None:
     """Return who requested the latest check of a domain."""
-    person: int | None = connection.scalar(_SELECT_LAST_CHECK_USER, {"domain": domain})
+    last_check_user_query = t"""
+        SELECT asked_by FROM fetches WHERE domain = {domain} ORDER BY id DESC LIMIT 1
+    """
+    person: int | None = run_sql(connection, last_check_user_query).scalar()
     return person
 
 
 def _active_job(connection: Connection, kind: str, subject: str) -> int | None:
-    job_id: int | None = connection.scalar(_SELECT_ACTIVE_JOB, {"kind": kind, "subject": subject})
+    active_job_query = t"""
+        SELECT id FROM jobs
+        WHERE kind = {kind} AND subject = {subject} AND state IN ('queued', 'running')
+            AND kind <> 'walk'
+    """
+    job_id: int | None = run_sql(connection, active_job_query).scalar()
     return job_id
 
 
 def _enqueue_once(connection: Connection, job: NewJob) -> int:
     """Return the active job of this kind for the same subject; queue this one if there is none."""
-    connection.execute(_LOCK_SUBJECT, {"kind": job.kind, "subject": job.subject})
+    _lock_subject(connection, job.kind, job.subject)
     active = _active_job(connection, job.kind, job.subject)
     return enqueue_jobs(connection, [job])[0] if active is None else active
 
 
 def _enforce_job_limit(connection: Connection, person: int, pool: Pool = Pool.INTERACTIVE) -> None:
-    parameters = {"requester": _requester(person), "pool": pool}
-    job_count = connection.scalar(_COUNT_USER_JOBS, parameters) or 0
+    requester = _requester(person)
+    count_user_jobs = t"""
+        SELECT count(*) FROM jobs
+        WHERE pool = {pool} AND requester = {requester} AND state IN ('queued', 'running')
+    """
+    job_count = run_sql(connection, count_user_jobs).scalar() or 0
     if job_count >= MAX_JOBS_PER_USER:
         raise NotAllowedNow(
             plural(

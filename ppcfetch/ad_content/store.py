@@ -11,6 +11,7 @@ import re
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, text
@@ -21,6 +22,7 @@ from ppcfetch.archive.content import AdContent, Picture, TextOrigin, Words
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.infrastructure.database.notifications import notify
+from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.text.comparing.index import build_tsvector
 from ppcfetch.text.folding import wording_key
 
@@ -30,7 +32,7 @@ NEW_PICTURES = "ppcfetch_pictures"
 MAX_EARLIER = 20
 """How many earlier texts an ad's page shows expanded. All of them are stored."""
 
-CAPTURED_AT = "CASE WHEN state = 'read' THEN read_at ELSE captured_at END"
+CAPTURED_AT = t"CASE WHEN state = 'read' THEN read_at ELSE captured_at END"
 """SQL for when a row's text and picture were downloaded, even if later attempts failed."""
 
 
@@ -64,51 +66,6 @@ _ATTEMPT_COLUMNS = (
 )
 _COLUMNS = (*_CONTENT_COLUMNS, *_ATTEMPT_COLUMNS, "wording", "named_domain")
 
-_INSERT_PICTURES = text("""
-INSERT INTO pictures (hash, body, width, height) VALUES (:hash, :body, :width, :height)
-ON CONFLICT (hash) DO NOTHING
-""")
-
-_SELECT_PICTURE = text("""
-SELECT body, width, height, hash, look
-FROM ad_content JOIN pictures ON pictures.hash = ad_content.picture
-WHERE read_from = :address AND picture IS NOT NULL AND look IS NOT NULL AND state = 'read' LIMIT 1
-""")
-
-# Failed rows are excluded, because they still hold the content of an earlier address. So are rows
-# whose picture was deleted to free space, which have a `look` but no `picture`.
-_SELECT_SCRIPT_CONTENT = text(f"""
-SELECT {", ".join(_TEXT_COLUMNS)}, body, width, height, hash, look
-FROM ad_content LEFT JOIN pictures ON pictures.hash = ad_content.picture
-WHERE read_from = :address AND source = 'script' AND state = 'read'
-    AND (picture IS NOT NULL OR look IS NULL)
-LIMIT 1
-""")  # noqa: S608 -- our own names
-
-_LOCK_CONTENT = text(f"""
-SELECT advertiser_id, creative_id, tries, read_from, asked_at, {", ".join(_CONTENT_COLUMNS)},
-    {CAPTURED_AT} AS captured_at
-FROM ad_content
-WHERE domain = :domain AND creative_id = ANY(CAST(:creatives AS text[]))
-ORDER BY advertiser_id, creative_id
-FOR UPDATE
-""")  # noqa: S608 -- our own names
-
-_UPSERT_CONTENT = text(f"""
-INSERT INTO ad_content (domain, advertiser_id, creative_id, {", ".join(_COLUMNS)}, search)
-VALUES (:domain, :advertiser_id, :creative_id, {", ".join(f":{name}" for name in _COLUMNS)},
-    CAST(:search AS tsvector))
-ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
-    {", ".join(f"{name} = excluded.{name}" for name in (*_COLUMNS, "search"))}
-""")  # noqa: S608 -- our own names
-
-# A picture that is locked is being pruned, and waiting for it would deadlock.
-_RECORD_REPLACED_PICTURE = text("""
-INSERT INTO earlier_pictures (advertiser_id, creative_id, picture, captured_at, replaced_at)
-SELECT :advertiser_id, :creative_id, hash, :captured_at, :now
-FROM pictures WHERE hash = :picture FOR KEY SHARE SKIP LOCKED
-ON CONFLICT DO NOTHING
-""")
 
 _EMPTY_CONTENT: Mapping[str, Any] = {
     **dict.fromkeys(_CONTENT_COLUMNS),
@@ -120,13 +77,28 @@ _EMPTY_CONTENT: Mapping[str, Any] = {
 
 def stored_picture(connection: Connection, address: str) -> Picture | None:
     """Return the stored picture of this address, so that it need not be requested again."""
-    row = connection.execute(_SELECT_PICTURE, {"address": address}).one_or_none()
+    picture_query = t"""
+        SELECT body, width, height, hash, look
+        FROM ad_content JOIN pictures ON pictures.hash = ad_content.picture
+        WHERE read_from = {address} AND picture IS NOT NULL AND look IS NOT NULL AND state = 'read'
+        LIMIT 1
+    """
+    row = run_sql(connection, picture_query).one_or_none()
     return None if row is None else Picture(**row._mapping)  # noqa: SLF001 - part of its interface
 
 
 def stored_script_content(connection: Connection, address: str) -> AdContent | None:
     """Return a script's content as stored for any ad; None if missing or partly deleted."""
-    row = connection.execute(_SELECT_SCRIPT_CONTENT, {"address": address}).one_or_none()
+    # Failed rows are excluded, because they still hold the content of an earlier address. So are
+    # rows whose picture was deleted to free space, which have a `look` but no `picture`.
+    script_content_query = t"""
+        SELECT {_column_list(_TEXT_COLUMNS)}, body, width, height, hash, look
+        FROM ad_content LEFT JOIN pictures ON pictures.hash = ad_content.picture
+        WHERE read_from = {address} AND source = 'script' AND state = 'read'
+            AND (picture IS NOT NULL OR look IS NULL)
+        LIMIT 1
+    """
+    row = run_sql(connection, script_content_query).one_or_none()
     if row is None:
         return None
     words = {name: getattr(row, name) for name in _TEXT_COLUMNS}
@@ -139,7 +111,11 @@ def store_pictures(connection: Connection, pictures: Sequence[Picture]) -> None:
     """Store pictures, each only once."""
     if pictures:
         in_order = sorted(pictures, key=lambda picture: picture.hash)
-        connection.execute(_INSERT_PICTURES, [asdict(picture) for picture in in_order])
+        insert_pictures = """
+            INSERT INTO pictures (hash, body, width, height) VALUES (:hash, :body, :width, :height)
+            ON CONFLICT (hash) DO NOTHING
+        """
+        connection.execute(text(insert_pictures), [asdict(picture) for picture in in_order])
 
 
 def store_preview_results(
@@ -152,21 +128,53 @@ def store_preview_results(
     store_pictures(connection, pictures)
     lock_advertisers(connection, (result.ad.advertiser_id for result in results))
     creatives = [result.ad.creative_id for result in results]
-    rows = connection.execute(_LOCK_CONTENT, {"domain": domain, "creatives": creatives}).mappings()
+    lock_content = t"""
+        SELECT advertiser_id, creative_id, tries, read_from, asked_at,
+            {_column_list(_CONTENT_COLUMNS)}, {CAPTURED_AT} AS captured_at
+        FROM ad_content
+        WHERE domain = {domain} AND creative_id = ANY(CAST({creatives} AS text[]))
+        ORDER BY advertiser_id, creative_id
+        FOR UPDATE
+    """
+    rows = run_sql(connection, lock_content).mappings()
     old_rows = {(row["advertiser_id"], row["creative_id"]): dict(row) for row in rows}
-    now = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
+    now = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
     new_rows = []
     for result in sorted(results, key=lambda result: result.ad.key):
         advertiser, creative = result.ad.key
         before = old_rows.get(result.ad.key)
         row = _build_row(before, result, now)
         if before and before["picture"] not in {None, row["picture"]}:
-            connection.execute(_RECORD_REPLACED_PICTURE, {**before, "now": now})
+            # A picture that is locked is being pruned, and waiting for it would deadlock.
+            record_replaced_picture = t"""
+                INSERT INTO earlier_pictures
+                    (advertiser_id, creative_id, picture, captured_at, replaced_at)
+                SELECT {advertiser}, {creative}, hash, {before["captured_at"]}, {now}
+                FROM pictures WHERE hash = {before["picture"]} FOR KEY SHARE SKIP LOCKED
+                ON CONFLICT DO NOTHING
+            """
+            run_sql(connection, record_replaced_picture)
         key = {"domain": domain, "advertiser_id": advertiser, "creative_id": creative}
         new_rows.append({**key, **row, "named_domain": domain_named_in(row)})
-    connection.execute(_UPSERT_CONTENT, new_rows)
+    _upsert_content(connection, new_rows)
     if any(row["to_transcribe"] for row in new_rows):
         notify(connection, NEW_PICTURES)
+
+
+def _upsert_content(connection: Connection, rows: Sequence[Mapping[str, Any]]) -> None:
+    names = ", ".join(_COLUMNS)
+    placeholders = ", ".join(f":{name}" for name in _COLUMNS)
+    assignments = ", ".join(f"{name} = excluded.{name}" for name in (*_COLUMNS, "search"))
+    statement = f"""
+        INSERT INTO ad_content (domain, advertiser_id, creative_id, {names}, search)
+        VALUES (:domain, :advertiser_id, :creative_id, {placeholders}, CAST(:search AS tsvector))
+        ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET {assignments}
+    """  # noqa: S608 -- our own names
+    connection.execute(text(statement), rows)
+
+
+def _column_list(names: Sequence[str]) -> Template:
+    return join_sql(t", ", [t"{name:identifier}" for name in names])
 
 
 def words_to_columns(words: Words, source: TextOrigin | None) -> dict[str, Any]:

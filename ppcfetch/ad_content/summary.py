@@ -3,20 +3,13 @@
 from collections.abc import Sequence
 from datetime import date, timedelta
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.ad_content.request import queue_content
 from ppcfetch.events.activity import MAX_INLINE_ADS, count_if_awaited
 from ppcfetch.events.day_queue import MERGE_DAYS_SQL, QueuedDays, process_day_queue
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.summary import store_summaries
-
-# Queues the work if the domain has over `:small` ads and its check was a short one ('refresh').
-_DEFER_IF_LARGE = text(f"""
-INSERT INTO event_queue (domain, task, first_day, last_day)
-SELECT :domain, 'summary', CAST(checked_at AS date), CAST(checked_at AS date)
-FROM domains JOIN fetches ON fetches.id = complete_fetch_id
-WHERE domains.domain = :domain AND ads > :small AND kind = 'refresh' {MERGE_DAYS_SQL}
-""")  # noqa: S608 -- our own text
 
 
 def finish_check(
@@ -32,7 +25,16 @@ def finish_check(
     Both take longer the more ads a domain has. So after a short (incremental) check of a large
     domain they are deferred to `finish_queued`, which workers call periodically.
     """
-    if connection.execute(_DEFER_IF_LARGE, {"domain": domain, "small": MAX_INLINE_ADS}).rowcount:
+    # Queues the work if the domain has over `MAX_INLINE_ADS` ads and its check was a short one
+    # ('refresh').
+    defer_if_large = t"""
+        INSERT INTO event_queue (domain, task, first_day, last_day)
+        SELECT {domain}, 'summary', CAST(checked_at AS date), CAST(checked_at AS date)
+        FROM domains JOIN fetches ON fetches.id = complete_fetch_id
+        WHERE domains.domain = {domain} AND ads > {MAX_INLINE_ADS} AND kind = 'refresh'
+        {MERGE_DAYS_SQL}
+    """
+    if run_sql(connection, defer_if_large).rowcount:
         return
     count_if_awaited(connection, domain)
     store_summary(connection, domain)

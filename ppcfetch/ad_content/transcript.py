@@ -8,9 +8,10 @@ A banner's loose words go in `picture_text`, and `earlier` lists an ad's previou
 import json
 from collections.abc import Sequence
 from dataclasses import replace
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_content.broken import is_broken_text, restore_content
 from ppcfetch.ad_content.ocr.engine import Transcript
@@ -23,6 +24,7 @@ from ppcfetch.ad_content.store import (
 from ppcfetch.ad_content.window import lock_advertisers
 from ppcfetch.archive.content import TextOrigin, Words
 from ppcfetch.catalogue.unread import UNCLEAR
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.text.folding import edit_distance
 
 VERSION = 1
@@ -30,67 +32,41 @@ VERSION = 1
 MAX_MISREAD = 2
 """The largest edit distance from the expected domain that is treated as an OCR error."""
 
-IS_OUTDATED = f"""(
-    source IS DISTINCT FROM 'script' AND NOT to_transcribe AND (
-        coalesce(tried_version, 0) < {VERSION}
-        OR tried_version = {VERSION} AND source IS NULL
-            AND NOT tried_models @> CAST(:models AS text[])
-    )
-)"""
-"""True if OCR should be run again on a row that is not queued for it and has no text from a script:
-either older code has read it, or no ad fields were found and some of `:models` are untried."""
 
-SET_TRIED_SQL = f"""
-tried_version = {VERSION}, tried_models = ARRAY(
-    SELECT unnest(CAST(:models AS text[]))
-    UNION SELECT unnest(tried_models) WHERE tried_version = {VERSION} ORDER BY 1
-)
-"""
-"""Records an OCR attempt.
+def is_outdated(models: Sequence[str]) -> Template:
+    """Return the condition that OCR should be run again on a row of `ad_content`.
 
-The tried models accumulate, or processes with different models would redo each other's work for
-ever."""
+    The row is not queued for OCR and has no text from a script. Either older code has read it, or
+    no ad fields were found and some of `models` are untried.
+    """
+    return t"""(
+        source IS DISTINCT FROM 'script' AND NOT to_transcribe AND (
+            coalesce(tried_version, 0) < {VERSION:literal}
+            OR tried_version = {VERSION:literal} AND source IS NULL
+                AND NOT tried_models @> CAST({list(models)} AS text[])
+        )
+    )"""
 
-_AD_KEY_SQL = "domain = :domain AND advertiser_id = :advertiser_id AND creative_id = :creative_id"
 
-_SELECT_TRANSCRIPT = text(f"""
-SELECT source, headline, description, display_url, business, sitelinks, picture_text,
-    read_by, unread
-FROM ad_content
-WHERE picture = :hash AND (source = 'picture' OR source IS NULL AND picture_text IS NOT NULL)
-    AND tried_version = {VERSION} AND transcribe_at IS NULL AND NOT {IS_OUTDATED}
-LIMIT 1
-""")  # noqa: S608 -- our own names
+def set_tried_sql(models: Sequence[str]) -> Template:
+    """Return the assignments that record an OCR attempt.
 
-_SELECT_ADVERTISERS = text("SELECT DISTINCT advertiser_id FROM ad_content WHERE picture = :hash")
+    The tried models accumulate, or processes with different models would redo each other's work for
+    ever.
+    """
+    return t"""
+        tried_version = {VERSION:literal}, tried_models = ARRAY(
+            SELECT unnest(CAST({list(models)} AS text[]))
+            UNION SELECT unnest(tried_models) WHERE tried_version = {VERSION:literal} ORDER BY 1
+        )
+    """
 
-# Locks the ads with this picture that await OCR, are reserved for it (`transcribe_at`), or are
-# outdated. `targets` lists all domains and advertisers under which the same ad is stored.
-_LOCK_WAITING_ADS = text(f"""
-SELECT domain, advertiser_id, creative_id, earlier, landing_url, source, picture_text, read_by,
-    read_at, ARRAY(
-        SELECT domain FROM ad_content copy WHERE copy.creative_id = ad_content.creative_id
-        ORDER BY domain
-    ) AS targets
-FROM ad_content
-WHERE picture = :hash AND source IS DISTINCT FROM 'script'
-    AND (to_transcribe OR transcribe_at IS NOT NULL OR {IS_OUTDATED})
-ORDER BY domain, advertiser_id, creative_id
-FOR UPDATE
-""")  # noqa: S608 -- our own names
 
-_STORE_TRANSCRIPT = text(f"""
-UPDATE ad_content SET source = :source, headline = :headline, description = :description,
-    business = :business, display_url = :display_url, sitelinks = :sitelinks, wording = :wording,
-    search = CAST(:search AS tsvector), earlier = :earlier, picture_text = :picture_text,
-    to_transcribe = false, transcribe_at = NULL, named_domain = :named_domain,
-    read_by = :read_by, unread = :unread, {SET_TRIED_SQL}
-WHERE {_AD_KEY_SQL}
-""")  # noqa: S608 -- our own names
-
-_RECORD_TRY = text(
-    f"UPDATE ad_content SET transcribe_at = NULL, {SET_TRIED_SQL} WHERE {_AD_KEY_SQL}"  # noqa: S608
-)
+def _ad_key_sql(ad: Row[Any]) -> Template:
+    return t"""
+        domain = {ad.domain} AND advertiser_id = {ad.advertiser_id}
+            AND creative_id = {ad.creative_id}
+    """
 
 
 def correct_display_url(address: str | None, domain: str) -> str | None:
@@ -107,16 +83,25 @@ def correct_display_url(address: str | None, domain: str) -> str | None:
 
 def lock_picture(connection: Connection, picture: bytes | None) -> None:
     """Lock the advertisers whose ads show a picture, as `lock_advertisers` does."""
-    lock_advertisers(connection, connection.scalars(_SELECT_ADVERTISERS, {"hash": picture}))
+    advertisers_query = t"SELECT DISTINCT advertiser_id FROM ad_content WHERE picture = {picture}"
+    lock_advertisers(connection, run_sql(connection, advertisers_query).scalars())
 
 
 def cached_transcript(
     connection: Connection, picture: bytes, models: Sequence[str]
 ) -> Transcript | None:
     """Return the picture's stored transcript, unless it has none or `models` may do better."""
-    ad = connection.execute(
-        _SELECT_TRANSCRIPT, {"hash": picture, "models": list(models)}
-    ).one_or_none()
+    transcript_query = t"""
+        SELECT source, headline, description, display_url, business, sitelinks, picture_text,
+            read_by, unread
+        FROM ad_content
+        WHERE picture = {picture}
+            AND (source = 'picture' OR source IS NULL AND picture_text IS NOT NULL)
+            AND tried_version = {VERSION:literal} AND transcribe_at IS NULL
+            AND NOT {is_outdated(models)}
+        LIMIT 1
+    """
+    ad = run_sql(connection, transcript_query).one_or_none()
     if ad is None:
         return None
     links = tuple(ad.sitelinks)
@@ -131,23 +116,55 @@ def store_transcript(
 
     The replaced text is not added to the ad's history, since the ad itself has not changed.
     """
-    parameters = {"models": list(models)}
     lock_picture(connection, picture)
-    for ad in connection.execute(_LOCK_WAITING_ADS, {"hash": picture, **parameters}).all():
-        key = {name: getattr(ad, name) for name in ("domain", "advertiser_id", "creative_id")}
+    # Locks the ads with this picture that await OCR, are reserved for it (`transcribe_at`), or are
+    # outdated. `targets` lists all domains and advertisers under which the same ad is stored.
+    lock_waiting_ads = t"""
+        SELECT domain, advertiser_id, creative_id, earlier, landing_url, source, picture_text,
+            read_by, read_at, ARRAY(
+                SELECT domain FROM ad_content copy WHERE copy.creative_id = ad_content.creative_id
+                ORDER BY domain
+            ) AS targets
+        FROM ad_content
+        WHERE picture = {picture} AND source IS DISTINCT FROM 'script'
+            AND (to_transcribe OR transcribe_at IS NOT NULL OR {is_outdated(models)})
+        ORDER BY domain, advertiser_id, creative_id
+        FOR UPDATE
+    """
+    for ad in run_sql(connection, lock_waiting_ads).all():
         was_read_by_missing_model = ad.read_by and _model(ad) not in models
         if is_broken_text(transcript.found):
             # The archive sometimes serves an error picture in place of the ad. Undo that download.
             restore_content(connection, ad, picture)
         elif was_read_by_missing_model and not transcript.found:
-            connection.execute(_RECORD_TRY, key | parameters)  # keeps that model's text
+            # Keep that model's text.
+            record_try = t"""
+                UPDATE ad_content SET transcribe_at = NULL, {set_tried_sql(models)}
+                WHERE {_ad_key_sql(ad)}
+            """
+            run_sql(connection, record_try)
         else:
-            columns = _transcript_columns(ad, transcript)
-            connection.execute(_STORE_TRANSCRIPT, columns | key | parameters)
+            _store_columns(connection, ad, _transcript_columns(ad, transcript), models)
+
+
+def _store_columns(
+    connection: Connection, ad: Row[Any], columns: dict[str, Any], models: Sequence[str]
+) -> None:
+    statement = t"""
+        UPDATE ad_content SET source = {columns["source"]}, headline = {columns["headline"]},
+            description = {columns["description"]}, business = {columns["business"]},
+            display_url = {columns["display_url"]}, sitelinks = {columns["sitelinks"]},
+            wording = {columns["wording"]}, search = CAST({columns["search"]} AS tsvector),
+            earlier = {columns["earlier"]}, picture_text = {columns["picture_text"]},
+            to_transcribe = false, transcribe_at = NULL, named_domain = {columns["named_domain"]},
+            read_by = {columns["read_by"]}, unread = {columns["unread"]}, {set_tried_sql(models)}
+        WHERE {_ad_key_sql(ad)}
+    """
+    run_sql(connection, statement)
 
 
 def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
-    """Return the parameters of `_STORE_TRANSCRIPT`, except the ad's key and `models`."""
+    """Return the values of `ad_content` that a transcript gives an ad."""
     result = transcript.found
     if isinstance(result, Words):
         words, banner = result, None

@@ -14,15 +14,17 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import IntEnum
 from itertools import islice, zip_longest
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Row, TextClause, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.ad import AdFormat, Preview
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
-from ppcfetch.catalogue.read_ads import READ_SINCE_SQL
+from ppcfetch.catalogue.read_ads import read_since_sql
 from ppcfetch.days import RECENT_PERIOD, archive_day_sql
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
 from ppcfetch.verdicts.accounts import read_records
 
@@ -61,164 +63,13 @@ class Priority(IntEnum):
 
 # A stable key for a preview, normally its URL. The archive signs the URL of a script (kind 2)
 # differently each time, so a script is identified by its creative and version.
-_URL_KEY = r"""
+_URL_KEY = rt"""
 CASE preview_kind WHEN 2 THEN coalesce(
     substring(preview_url FROM '[?&](creativeId=[^&]*)')
         || coalesce(substring(preview_url FROM '&versionId=[^&]*'), ''),
     'ad=' || creative_id
 ) ELSE preview_url END
 """
-
-# Each format is queried separately, because the index is ordered by format first.
-NEWEST_ADS_SQL = """
-SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
-CROSS JOIN LATERAL (
-    SELECT * FROM ads WHERE domain = :domain AND format = wanted.format
-    ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window
-) found
-ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window
-"""
-"""Selects a domain's most recently shown ads. `newest_ads_parameters` supplies the parameters."""
-
-CURRENT_ADS_SQL = f"""
-SELECT * FROM (
-    SELECT *, row_number() OVER (
-        ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id
-    ) AS place FROM ({NEWEST_ADS_SQL}) newest
-) numbered
-WHERE place <= {SCREEN_ADS} OR last_shown > {READ_SINCE_SQL}
-"""  # noqa: S608 -- our own names
-"""Selects the ads of `NEWEST_ADS_SQL` that are active or on the first screen."""
-
-# A template with one result row per ad of the subquery `ads`: must its preview be downloaded?
-_STATES_SQL = f"""
-WITH chosen AS MATERIALIZED ({{ads}})
-SELECT chosen.advertiser_id, chosen.creative_id, format, latest.preview_kind, latest.preview_width,
-    latest.preview_height, address, stored.problem, stored.is_pruned, stored.retry_at, is_due,
-    CASE WHEN is_due THEN latest.preview_url END AS preview_url
-FROM chosen
--- The latest preview (kind 0 means none). An ad can be listed under several domains and its
--- advertiser, whose checks would otherwise alternate between an old and a new preview.
-CROSS JOIN LATERAL (
-    SELECT preview_kind, preview_url, preview_width, preview_height, {_URL_KEY} AS address FROM ads
-    WHERE advertiser_id = chosen.advertiser_id AND creative_id = chosen.creative_id
-    ORDER BY preview_kind = 0, last_fetch_id DESC LIMIT 1
-) latest
--- The outcome of the last download.
-LEFT JOIN LATERAL (
-    SELECT state, problem, read_from, asked_at,
-        -- Only a picture that was deleted leaves its perceptual hash (look) behind.
-        state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned,
-        CASE WHEN state IN ('failed', 'gone')
-                AND (tries < {MAX_TRIES} OR problem IN (:unanswered, :forbidden))
-            THEN read_at + CAST(:first_delay AS interval) * power(6, tries - 1) END AS retry_at
-    FROM ad_content
-    WHERE domain = chosen.domain AND advertiser_id = chosen.advertiser_id
-        AND creative_id = chosen.creative_id
-    OFFSET 0 -- makes Postgres look up each ad by its key
-) stored ON true
-CROSS JOIN LATERAL (
-    SELECT stored.state IS NULL OR stored.state = 'waiting' -- never downloaded
-        OR stored.asked_at IS NOT NULL -- opened by a user
-        OR stored.read_from IS DISTINCT FROM address -- changed since the download
-        OR coalesce(stored.retry_at <= statement_timestamp(), false) AS is_due
-) due
-ORDER BY stored.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.advertiser_id,
-    chosen.creative_id
-"""  # noqa: S608 -- our own names
-
-_RETRY_PARAMETERS = {
-    "first_delay": FIRST_DELAY,
-    "unanswered": NO_RESPONSE_ERROR,
-    "forbidden": FORBIDDEN_ERROR,
-}
-
-# Loads the row of `ads` for each key in `named`.
-_JOIN_ADS_SQL = """
-CROSS JOIN LATERAL (
-    SELECT * FROM ads WHERE domain = :domain AND advertiser_id = named.advertiser_id
-        AND creative_id = named.creative_id
-    OFFSET 0
-) found
-"""
-_AD_KEYS_SQL = """
-unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    AS named (advertiser_id, creative_id)
-"""
-
-
-def _states_of(ads_sql: str) -> TextClause:
-    return text(_STATES_SQL.format(ads=ads_sql))
-
-
-_SELECT_ACTIVE = _states_of(CURRENT_ADS_SQL)
-_SELECT_NEWEST = _states_of(NEWEST_ADS_SQL)
-_SELECT_BY_KEYS = _states_of(f"SELECT found.* FROM {_AD_KEYS_SQL} {_JOIN_ADS_SQL}")  # noqa: S608 -- our own names
-_SELECT_OPENED = _states_of(f"""
-SELECT found.* FROM ad_content named {_JOIN_ADS_SQL}
-WHERE named.domain = :domain AND named.asked_at IS NOT NULL
-""")  # noqa: S608 -- our own names
-
-# The active ads of the advertisers `:others`.
-_SELECT_OTHERS_ADS = _states_of(f"""
-SELECT found.* FROM (
-    SELECT advertiser_id, sum(ads) OVER (ORDER BY ads, advertiser_id) AS running_total
-    FROM domain_advertisers
-    WHERE domain = :domain AND advertiser_id = ANY(CAST(:others AS text[]))
-) others
-CROSS JOIN LATERAL (
-    SELECT *, row_number() OVER (ORDER BY last_shown DESC, creative_id) AS place FROM ads
-    WHERE domain = :domain AND advertiser_id = others.advertiser_id
-        AND last_shown > {READ_SINCE_SQL}
-) found
--- If there are too many ads to scan, the largest advertisers are left out.
-WHERE running_total <= {MAX_SEARCHED}
--- Round-robin: the first ad of every advertiser, then the second, and so on.
-ORDER BY place, found.advertiser_id LIMIT :window
-""")  # noqa: S608 -- our own names
-
-# The ads that began in the last week, up to a quarter of the limit.
-_SELECT_NEW_ADS = _states_of(f"""
-SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
-CROSS JOIN LATERAL (
-    SELECT * FROM ads
-    WHERE domain = :domain AND format = wanted.format
-        AND first_shown > now() - interval '{RECENT_PERIOD.days} days'
-    ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT :window / 4
-) found
-ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT :window / 4
-""")  # noqa: S608 -- our own names
-
-_SELECT_ACTIVE_ADVERTISERS = text(f"""
-SELECT listed.advertiser_id, listed.ads, listed.advertiser_id IN (
-    SELECT advertiser_id FROM events
-    WHERE domain = :domain AND kind = '{Kind.ADVERTISER_ACTIVE}'
-        AND day > {archive_day_sql("now()")} - {RECENT_PERIOD.days}
-) AS is_new
-FROM domain_advertisers listed
-WHERE domain = :domain AND listed.last_shown > {READ_SINCE_SQL}
-ORDER BY listed.first_shown DESC NULLS LAST, listed.advertiser_id LIMIT {MAX_ADVERTISERS}
-""")  # noqa: S608 -- our own names
-
-_LOCK_ADVERTISERS = text("SELECT lock_content(CAST(:advertisers AS text[]), true)")
-
-
-_MARK_OPENED = text(f"""
-INSERT INTO ad_content (domain, advertiser_id, creative_id, asked_at)
-SELECT :domain, advertiser_id, creative_id, now() FROM {_AD_KEYS_SQL}
-ORDER BY advertiser_id, creative_id
-ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET asked_at = now()
-""")  # noqa: S608 -- our own names
-
-_TRANSCRIBE_FIRST = text(f"""
-UPDATE ad_content SET priority = {Priority.OPENED}
-WHERE domain = :domain AND (advertiser_id, creative_id) IN (
-    SELECT advertiser_id, creative_id FROM ad_content
-    WHERE domain = :domain AND creative_id = ANY(CAST(:creatives AS text[]))
-        AND to_transcribe AND picture IS NOT NULL AND priority > {Priority.OPENED}
-    FOR UPDATE SKIP LOCKED
-)
-""")  # noqa: S608 -- our own names
 
 
 @dataclass(frozen=True, slots=True)
@@ -250,12 +101,40 @@ class PendingPreviews:
     """The earliest future retry of a preview that got no response or was refused."""
 
 
+def newest_ads_sql(domain: str, window: int) -> Template:
+    """Select a domain's `window` most recently shown ads."""
+    # Each format is queried separately, because the index is ordered by format first.
+    return t"""
+        SELECT found.* FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
+        CROSS JOIN LATERAL (
+            SELECT * FROM ads WHERE domain = {domain} AND format = wanted.format
+            ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT {window}
+        ) found
+        ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT {window}
+    """
+
+
+def current_ads_sql(domain: str, window: int) -> Template:
+    """Select the ads of `newest_ads_sql` that are active or on the first screen."""
+    return t"""
+        SELECT * FROM (
+            SELECT *, row_number() OVER (
+                ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id
+            ) AS place FROM ({newest_ads_sql(domain, window)}) newest
+        ) numbered
+        WHERE place <= {SCREEN_ADS:literal} OR last_shown > {read_since_sql(domain)}
+    """
+
+
 def pending_previews(connection: Connection, domain: str, window: int) -> PendingPreviews:
     """Return the ads whose previews were not read, have changed or are due for another try."""
-    parameters = {**newest_ads_parameters(domain, window), **_RETRY_PARAMETERS}
-    automatic_ads = _choose_automatic_ads(connection, domain, window, parameters) if window else []
+    automatic_ads = _choose_automatic_ads(connection, domain, window) if window else []
     # Ads that users have opened come first, and do not count towards the limit.
-    opened = connection.execute(_SELECT_OPENED, parameters)
+    opened_ads = t"""
+        SELECT found.* FROM ad_content named {_join_ads_sql(domain)}
+        WHERE named.domain = {domain} AND named.asked_at IS NOT NULL
+    """
+    opened = _select_states(connection, opened_ads)
     due = {_key(row): _due_ad(row, Priority.OPENED) for row in opened}
     retry_times = []
     for row, priority in automatic_ads:
@@ -267,22 +146,56 @@ def pending_previews(connection: Connection, domain: str, window: int) -> Pendin
 
 
 def _choose_automatic_ads(
-    connection: Connection, domain: str, window: int, parameters: dict[str, object]
+    connection: Connection, domain: str, window: int
 ) -> list[tuple[Row[Any], Priority]]:
-    """Return up to `window` rows of `_STATES_SQL`, due or not, in download order."""
-    rows = _by_key(connection.execute(_SELECT_ACTIVE, parameters))
+    """Return up to `window` rows of `_select_states`, due or not, in download order."""
+    rows = _by_key(_select_states(connection, current_ads_sql(domain, window)))
     is_at_limit = len(rows) == window
     # Advertisers only affect the order, so skip their query if there is nothing to order.
     needs_order = is_at_limit or any(row.is_due for row in rows.values())
     others = _other_advertisers(connection, domain) if needs_order else ()
     if is_at_limit:  # The limit may have cut off new ads and other advertisers' ads.
         first_screen = dict(islice(rows.items(), SCREEN_ADS))
-        new_ads = _by_key(connection.execute(_SELECT_NEW_ADS, parameters))
+        new_ads = _by_key(_select_states(connection, _new_ads_sql(domain, window)))
         # New ads reveal what has changed, so they go right after the first screen.
         rows = first_screen | new_ads | rows
     if is_at_limit and others:
-        rows |= _by_key(connection.execute(_SELECT_OTHERS_ADS, {**parameters, "others": others}))
+        rows |= _by_key(_select_states(connection, _others_ads_sql(domain, others, window)))
     return [(rows[key], priority) for key, priority in _prioritise(list(rows), others)[:window]]
+
+
+def _new_ads_sql(domain: str, window: int) -> Template:
+    # The ads that began in the last week, up to a quarter of the limit.
+    return t"""
+        SELECT found.* FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
+        CROSS JOIN LATERAL (
+            SELECT * FROM ads
+            WHERE domain = {domain} AND format = wanted.format
+                AND first_shown > now() - {RECENT_PERIOD:literal}
+            ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT {window} / 4
+        ) found
+        ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT {window} / 4
+    """
+
+
+def _others_ads_sql(domain: str, others: Sequence[str], window: int) -> Template:
+    # The active ads of the advertisers `others`.
+    return t"""
+        SELECT found.* FROM (
+            SELECT advertiser_id, sum(ads) OVER (ORDER BY ads, advertiser_id) AS running_total
+            FROM domain_advertisers
+            WHERE domain = {domain} AND advertiser_id = ANY(CAST({others} AS text[]))
+        ) others
+        CROSS JOIN LATERAL (
+            SELECT *, row_number() OVER (ORDER BY last_shown DESC, creative_id) AS place FROM ads
+            WHERE domain = {domain} AND advertiser_id = others.advertiser_id
+                AND last_shown > {read_since_sql(domain)}
+        ) found
+        -- If there are too many ads to scan, the largest advertisers are left out.
+        WHERE running_total <= {MAX_SEARCHED:literal}
+        -- Round-robin: the first ad of every advertiser, then the second, and so on.
+        ORDER BY place, found.advertiser_id LIMIT {window}
+    """
 
 
 def due_ads(connection: Connection, domain: str, window: int) -> Sequence[DueAd]:
@@ -292,13 +205,13 @@ def due_ads(connection: Connection, domain: str, window: int) -> Sequence[DueAd]
 
 def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
     """Filter `ads` to those whose preview is due, or whose picture was deleted."""
-    rows = _select_states(connection, domain, ads)
+    rows = _select_states_by_key(connection, domain, ads)
     return [_key(row) for row in rows if row.is_due or row.is_pruned]
 
 
 def due_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
     """Filter `ads` to those whose preview is due."""
-    return [_key(row) for row in _select_states(connection, domain, ads) if row.is_due]
+    return [_key(row) for row in _select_states_by_key(connection, domain, ads) if row.is_due]
 
 
 def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None:
@@ -306,31 +219,41 @@ def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None
 
     A write to `ad_content` takes this lock anyway, but too late to rule out a deadlock.
     """
-    connection.execute(_LOCK_ADVERTISERS, {"advertisers": list(set(advertisers))})
+    run_sql(connection, t"SELECT lock_content(CAST({list(set(advertisers))} AS text[]), true)")
 
 
 def mark_opened(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
     """Put the previews of these ads first, however old they are."""
     lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
-    connection.execute(_MARK_OPENED, _key_parameters(domain, ads))
+    statement = t"""
+        INSERT INTO ad_content (domain, advertiser_id, creative_id, asked_at)
+        SELECT {domain}, advertiser_id, creative_id, now() FROM {_ad_keys_sql(ads)}
+        ORDER BY advertiser_id, creative_id
+        ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET asked_at = now()
+    """
+    run_sql(connection, statement)
 
 
 def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]) -> None:
     """Move these ads' pictures to the front of the OCR queue, if they are waiting in it."""
-    connection.execute(_TRANSCRIBE_FIRST, _key_parameters(domain, ads))
+    creatives = [creative for _advertiser, creative in ads]
+    statement = t"""
+        UPDATE ad_content SET priority = {Priority.OPENED.value:literal}
+        WHERE domain = {domain} AND (advertiser_id, creative_id) IN (
+            SELECT advertiser_id, creative_id FROM ad_content
+            WHERE domain = {domain} AND creative_id = ANY(CAST({creatives} AS text[]))
+                AND to_transcribe AND picture IS NOT NULL
+                AND priority > {Priority.OPENED.value:literal}
+            FOR UPDATE SKIP LOCKED
+        )
+    """
+    run_sql(connection, statement)
 
 
 def request_deleted_pictures(connection: Connection, domain: str) -> None:
     """Request again the first screen's pictures that were deleted to free space."""
-    rows = connection.execute(
-        _SELECT_NEWEST, {**newest_ads_parameters(domain, SCREEN_ADS), **_RETRY_PARAMETERS}
-    )
+    rows = _select_states(connection, newest_ads_sql(domain, SCREEN_ADS))
     mark_opened(connection, domain, [_key(row) for row in rows if row.is_pruned])
-
-
-def newest_ads_parameters(domain: str, window: int) -> dict[str, object]:
-    """Return the SQL parameters for `NEWEST_ADS_SQL` and `CURRENT_ADS_SQL`."""
-    return {"domain": domain, "window": window, "formats": sorted(FORMATS_BY_CODE)}
 
 
 def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
@@ -339,7 +262,18 @@ def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
     If no advertiser is proven to be the owner, the largest is assumed to be. How users have
     classified advertisers is ignored: nobody should be able to put an advertiser's ads last.
     """
-    rows = connection.execute(_SELECT_ACTIVE_ADVERTISERS, {"domain": domain}).all()
+    active_advertisers_query = t"""
+        SELECT listed.advertiser_id, listed.ads, listed.advertiser_id IN (
+            SELECT advertiser_id FROM events
+            WHERE domain = {domain} AND kind = {Kind.ADVERTISER_ACTIVE}
+                AND day > {archive_day_sql(t"now()")} - {RECENT_PERIOD.days:literal}
+        ) AS is_new
+        FROM domain_advertisers listed
+        WHERE domain = {domain} AND listed.last_shown > {read_since_sql(domain)}
+        ORDER BY listed.first_shown DESC NULLS LAST, listed.advertiser_id
+        LIMIT {MAX_ADVERTISERS:literal}
+    """
+    rows = run_sql(connection, active_advertisers_query).all()
     records = read_records(connection, [(domain, row.advertiser_id) for row in rows])
     owners = [row for row in rows if records[domain, row.advertiser_id].proof]
     if not owners:
@@ -374,19 +308,75 @@ def _round_robin(ads: Sequence[AdKey], advertisers: Sequence[str]) -> list[AdKey
     return [ad for ads_of_round in rounds for ad in ads_of_round if ad is not None]
 
 
-def _select_states(
+def _select_states(connection: Connection, ads: Template) -> Sequence[Row[Any]]:
+    # One row per ad of the subquery `ads`: must its preview be downloaded?
+    query = t"""
+        WITH chosen AS MATERIALIZED ({ads})
+        SELECT chosen.advertiser_id, chosen.creative_id, format, latest.preview_kind,
+            latest.preview_width, latest.preview_height, address, stored.problem, stored.is_pruned,
+            stored.retry_at, is_due,
+            CASE WHEN is_due THEN latest.preview_url END AS preview_url
+        FROM chosen
+        -- The latest preview (kind 0 means none). An ad can be listed under several domains and its
+        -- advertiser, whose checks would otherwise alternate between an old and a new preview.
+        CROSS JOIN LATERAL (
+            SELECT preview_kind, preview_url, preview_width, preview_height, {_URL_KEY} AS address
+            FROM ads
+            WHERE advertiser_id = chosen.advertiser_id AND creative_id = chosen.creative_id
+            ORDER BY preview_kind = 0, last_fetch_id DESC LIMIT 1
+        ) latest
+        -- The outcome of the last download.
+        LEFT JOIN LATERAL (
+            SELECT state, problem, read_from, asked_at,
+                -- Only a picture that was deleted leaves its perceptual hash (look) behind.
+                state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned,
+                CASE WHEN state IN ('failed', 'gone')
+                        AND (tries < {MAX_TRIES:literal}
+                            OR problem IN ({NO_RESPONSE_ERROR}, {FORBIDDEN_ERROR}))
+                    THEN read_at + CAST({FIRST_DELAY} AS interval) * power(6, tries - 1) END
+                        AS retry_at
+            FROM ad_content
+            WHERE domain = chosen.domain AND advertiser_id = chosen.advertiser_id
+                AND creative_id = chosen.creative_id
+            OFFSET 0 -- makes Postgres look up each ad by its key
+        ) stored ON true
+        CROSS JOIN LATERAL (
+            SELECT stored.state IS NULL OR stored.state = 'waiting' -- never downloaded
+                OR stored.asked_at IS NOT NULL -- opened by a user
+                OR stored.read_from IS DISTINCT FROM address -- changed since the download
+                OR coalesce(stored.retry_at <= statement_timestamp(), false) AS is_due
+        ) due
+        ORDER BY stored.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.advertiser_id,
+            chosen.creative_id
+    """
+    return run_sql(connection, query).all()
+
+
+def _select_states_by_key(
     connection: Connection, domain: str, ads: Collection[AdKey]
-) -> Iterable[Row[Any]]:
-    parameters = {**_key_parameters(domain, ads), **_RETRY_PARAMETERS}
-    return connection.execute(_SELECT_BY_KEYS, parameters)
+) -> Sequence[Row[Any]]:
+    named_ads = t"SELECT found.* FROM {_ad_keys_sql(ads)} {_join_ads_sql(domain)}"
+    return _select_states(connection, named_ads)
 
 
-def _key_parameters(domain: str, ads: Collection[AdKey]) -> dict[str, object]:
-    return {
-        "domain": domain,
-        "advertisers": [advertiser for advertiser, _creative in ads],
-        "creatives": [creative for _advertiser, creative in ads],
-    }
+def _ad_keys_sql(ads: Collection[AdKey]) -> Template:
+    advertisers = [advertiser for advertiser, _creative in ads]
+    creatives = [creative for _advertiser, creative in ads]
+    return t"""
+        unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))
+            AS named (advertiser_id, creative_id)
+    """
+
+
+def _join_ads_sql(domain: str) -> Template:
+    # Loads the row of `ads` for each key in `named`.
+    return t"""
+        CROSS JOIN LATERAL (
+            SELECT * FROM ads WHERE domain = {domain} AND advertiser_id = named.advertiser_id
+                AND creative_id = named.creative_id
+            OFFSET 0
+        ) found
+    """
 
 
 def _key(row: Row[Any]) -> AdKey:

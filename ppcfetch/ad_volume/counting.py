@@ -15,222 +15,41 @@ pauses of a week or more that a check has seen. An ad stops counting three days 
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from datetime import date, datetime, timedelta
 from functools import lru_cache
-from itertools import accumulate, pairwise
+from itertools import accumulate
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume import thresholds
 from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts, Series
-from ppcfetch.ad_volume.running import IS_LISTED, ListedAdsFilter, RunningAds
+from ppcfetch.ad_volume.running import ListedAdsFilter, RunningAds, is_listed_sql
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import archive_day_sql, start_of
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _BATCH_SIZE = 200_000
 """Roughly how many ads one statement counts. Ads last shown on the same day are never split."""
-
-# The first day of each later batch. In `ad_days`, an empty advertiser ID is the domain's total.
-_SELECT_BATCH_FIRST_DAYS = text("""
-SELECT min(day) FROM (
-    SELECT day, div(sum(sum(ended)) OVER (ORDER BY day), :part) AS batch FROM ad_days
-    WHERE domain = :domain AND advertiser_id = '' AND day > :first_day GROUP BY day
-) days WHERE batch > 0 GROUP BY batch ORDER BY batch
-""")
-
-# One row per relevant check: its ID, and how far back it or any later check has read.
-_SELECT_CHECK_DEPTHS = text("""
-WITH trusted_checks AS (
-    -- `start_mark` is the newest showing at a check.
-    SELECT id, kind, until, broke_off, lag(start_mark) OVER (ORDER BY id) AS previous_mark
-    FROM fetches
-    WHERE domain = :domain AND state = 'done'
-        AND NOT shrunk AND NOT is_doubted -- Ignore checks that found suspiciously few ads.
-        AND NOT has_recent_gap
-), depths AS (
-    -- A short check reads back to `until`.
-    SELECT id, until AS reach FROM trusted_checks WHERE kind = 'refresh' AND until IS NOT NULL
-    UNION ALL
-    -- The latest full check (`walked_in`) may have ended early without any sign. It is trusted only
-    -- for the ads that were running at the previous check, and back to the oldest ad that it found.
-    SELECT walked_in, least(
-        (SELECT previous_mark - interval '72 hours' FROM trusted_checks WHERE id = walked_in),
-        (
-            SELECT min(last_shown) FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
-            CROSS JOIN LATERAL (
-                SELECT last_shown FROM ads
-                WHERE format = wanted.format AND domain = :domain AND last_shown IS NOT NULL
-                    AND last_fetch_id >= walked_in
-                ORDER BY last_shown NULLS FIRST LIMIT 1
-            ) oldest
-        )
-    ) FROM domains
-    WHERE domain = :domain AND (SELECT has_recent_gap FROM fetches WHERE id = walked_in) IS NOT true
-    UNION ALL
-    -- The full check before it covers the whole year.
-    SELECT max(id), :horizon FROM trusted_checks
-    WHERE kind = 'full' AND NOT broke_off
-        AND id < (SELECT walked_in FROM domains WHERE domain = :domain)
-    UNION ALL
-    -- So does the last check that found almost all ads taken down.
-    SELECT max(fetch_id), :horizon FROM events
-    WHERE domain = :domain AND kind = 'taken_down' AND advertiser_id IS NULL
-)
-SELECT id, min(reach) OVER (ORDER BY id DESC) AS reach FROM depths WHERE id IS NOT NULL ORDER BY id
-""")
-
-
-def _depth_after_sql(check_id: str) -> str:
-    """Return SQL for how far back the checks after `check_id` have read; NULL if there are none."""
-    # `width_bucket` is a binary search in an array.
-    next_check = f"width_bucket({check_id}, CAST(:checks AS bigint[])) + 1"
-    return f"(CAST(:reaches AS timestamptz[]))[{next_check}]"
-
-
-# The next four strings are the steps of `_SELECT_DAILY_DELTAS`. `:grace` is the number of days for
-# which an ad still counts as running after its last showing, because the archive lags.
-
-# Step 1. One row per group of ads with the same format, days and flags.
-_AD_GROUPS_SQL = f"""
-SELECT format, pauses, last_fetch_id, count(*) AS ads,
-    -- The indexes of the first and last day. All days too early to matter get the same index.
-    coalesce(width_bucket(first_shown, CAST(:days AS timestamptz[])), 0) - 1 - :grace AS first,
-    width_bucket(last_shown, CAST(:days AS timestamptz[])) - 1 - :grace AS last,
-    (days_shown < :rare_share * unpaused_days) IS true AS is_rare,
-    (days_shown < :daily_share * unpaused_days) IS true AS skips_days,
-    -- Without a later check the depth is NULL, hence `IS NOT true`: the ad is still listed.
-    advertiser_id NOT IN (SELECT advertiser_id FROM vanished)
-        AND (last_shown >= {_depth_after_sql("last_fetch_id")}) IS NOT true AS is_listed
-FROM ads
-LEFT JOIN LATERAL (
-    SELECT array_agg(int4range(first_day - :first_day, last_day - :first_day + 1)) AS pauses,
-        sum(last_day - first_day + 1) AS paused_days
-    FROM ad_pauses
-    WHERE ads.resumed_after IS NOT NULL AND domain = :domain
-        AND advertiser_id = ads.advertiser_id AND creative_id = ads.creative_id
-) paused ON true,
-LATERAL (
-    SELECT date_part('day', last_shown - first_shown) + 1 - coalesce(paused_days, 0)
-        AS unpaused_days
-) lifetime
-WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain
-    AND last_shown >= :since AND last_shown < CAST(:until AS timestamptz) -- This is one batch.
-    AND (first_shown >= :tomorrow) IS NOT true
-GROUP BY format, pauses, last_fetch_id, first, last, is_rare, skips_days, is_listed
-"""  # noqa: S608 -- our own text
-
-# Step 2. One row per check that was the last to find some removed ads, with the day on which those
-# ads were last `seen` and the day on which they were first `missed`.
-_REMOVAL_DAYS_SQL = f"""
-SELECT last_fetch_id, seen,
-    -- If retention has kept only the time of the check, the ads are missed on the following day.
-    least(coalesce(missed, seen + 1), :today) AS missed
-FROM (SELECT DISTINCT last_fetch_id FROM ad_groups WHERE NOT is_listed) unlisted
-LEFT JOIN fetches stored ON stored.id = last_fetch_id
-LEFT JOIN fetch_times pruned ON pruned.fetch_id = last_fetch_id,
-LATERAL (
-    SELECT {archive_day_sql("coalesce(stored.as_of, stored.finished_at, pruned.finished_at)")}
-        - :first_day,
-    (
-        SELECT {archive_day_sql("coalesce(as_of, finished_at)")} - :first_day FROM fetches
-        WHERE domain = :domain AND id > stored.id AND state = 'done' AND NOT has_recent_gap
-        ORDER BY id LIMIT 1
-    )
-) AS check_days (seen, missed)
-"""  # noqa: S608 -- our own text
-
-# Step 3. Each group again, with whether and until when its ads count as running.
-_COUNTED_GROUPS_SQL = """
-SELECT ad_groups.*, missed, last >= :today - :grace AS is_running, ran_until_removed,
-    -- A rarely shown ad counts only if it still runs, or did when it was removed.
-    NOT is_rare OR ran_until_removed OR is_listed AND last >= :today - :grace AS is_counted,
-    least(last + :grace + 1, missed) AS counts_until
-FROM ad_groups
-LEFT JOIN removal_days ON NOT is_listed AND removal_days.last_fetch_id = ad_groups.last_fetch_id,
-LATERAL (SELECT (last >= seen - :grace) IS true AS ran_until_removed) removal
-"""
-
-# Step 4. One row per group and turning point (`turn`) in the life of its ads, with its `day` and
-# the signed number of ads (`delta`). Each series adds up the deltas of certain turns. Five ads
-# shown on days 10 to 20 give: start (10, +5), last (20, +5), end (21, -5) and expiry (24, -5).
-_DELTAS_SQL = """
-SELECT counted_groups.*, point.* FROM counted_groups, LATERAL (
-    VALUES
-        ('start', least(first, last), ads),
-        ('end', last + 1, -ads), -- The ads leave the levels.
-        ('last', last, ads), -- The last showing, which only `ended` counts.
-        ('expiry', greatest(counts_until, least(first, last)), -ads) -- The ads leave the count.
-) AS point (turn, day, delta)
-UNION ALL
-SELECT counted_groups.*, 'removal', missed, ads FROM counted_groups WHERE ran_until_removed
-UNION ALL
--- A pause has the same four turns, with a resumption in place of the start.
-SELECT counted_groups.*, turn, least(day, last), delta
-FROM counted_groups, unnest(pauses) AS pause, LATERAL (
-    VALUES
-        ('pause', lower(pause), -ads),
-        ('resumption', upper(pause), ads),
-        ('last before pause', lower(pause) - 1, ads),
-        ('expiry in pause', least(lower(pause) + :grace, upper(pause)), -ads)
-) AS point (turn, day, delta)
-WHERE pauses IS NOT NULL
-"""
-
-# One row per format and day, with that day's change to each field of `Series`, in field order.
-_SELECT_DAILY_DELTAS = text(f"""
-WITH vanished AS MATERIALIZED (
-    SELECT advertiser_id FROM domain_advertisers
-    WHERE domain = :domain AND last_shown >= {_depth_after_sql("seen_in")}
-),
-ad_groups AS ({_AD_GROUPS_SQL}),
-removal_days AS MATERIALIZED ({_REMOVAL_DAYS_SQL}),
-counted_groups AS ({_COUNTED_GROUPS_SQL}),
-deltas AS ({_DELTAS_SQL})
-SELECT format, greatest(day, 0) AS day,
-    sum(delta) FILTER (WHERE is_listed AND turn = 'start' AND day >= 0) AS starts,
-    sum(delta) FILTER (WHERE changes_level AND is_listed AND NOT is_rare) AS regular,
-    sum(delta) FILTER (WHERE changes_level AND is_listed) AS listed,
-    -- Here, removed ads never end if they have only just left the archive.
-    sum(delta) FILTER (
-        WHERE changes_level AND (is_listed OR turn <> 'end' OR last < :just_left_from)
-    ) AS stored,
-    -- Here, running ads that skip days never end.
-    sum(delta) FILTER (
-        WHERE changes_level AND is_listed
-            AND CASE WHEN skips_days AND is_running THEN turn <> 'end' ELSE NOT is_rare END
-    ) AS drawn,
-    sum(delta) FILTER (
-        WHERE is_counted AND turn IN ('start', 'expiry', 'expiry in pause', 'resumption')
-    ) AS running,
-    sum(delta) FILTER (WHERE changes_level AND NOT is_listed AND NOT is_rare) AS unlisted,
-    -- The sign is reversed, because these ads are unseen from their expiry until their removal.
-    -sum(delta) FILTER (WHERE ran_until_removed AND turn IN ('expiry', 'removal')) AS unseen,
-    sum(delta) FILTER (WHERE turn = 'start' AND day >= 0) AS began,
-    sum(delta) FILTER (
-        WHERE is_counted AND day >= 0
-            AND (turn = 'last' AND NOT ran_until_removed OR turn = 'last before pause')
-    ) AS ended,
-    sum(delta) FILTER (WHERE is_counted AND turn = 'resumption' AND day >= 0) AS resumed,
-    sum(delta) FILTER (WHERE turn = 'removal' AND day >= 0) AS removed
-FROM deltas, LATERAL (SELECT turn IN ('start', 'end', 'pause', 'resumption') AS changes_level) kind
-WHERE day <= :today GROUP BY 1, 2
-""")  # noqa: S608 -- our own text
+_FORMATS = sorted(FORMATS_BY_CODE)
+_GRACE = thresholds.LAG_DAYS
+"""For this many days after its last showing, an ad counts as running, because the archive lags."""
 _NON_CUMULATIVE_SERIES = frozenset({"starts", "began", "ended", "resumed", "removed"})
 """The series that do not carry a day's number over to the next."""
 
-_SELECT_VANISHED_ADVERTISERS = text(f"""
-SELECT advertiser_id FROM domain_advertisers
-WHERE domain = :domain AND last_shown >= :since AND last_shown >= {_depth_after_sql("seen_in")}
-""")  # noqa: S608 -- our own text
+type _Batch = tuple[datetime, datetime | str]
+"""The start and end of a range of last showings. The end of the latest batch is "infinity"."""
 
-_COUNT_RUNNING_ADS = text(f"""
-SELECT advertiser_id, format, count(*) FROM ads
-WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = :domain AND last_shown >= :since
-    AND {IS_LISTED}
-GROUP BY advertiser_id, format
-""")  # noqa: S608 -- our own text
+
+@dataclass(frozen=True, slots=True)
+class _Depths:
+    """IDs of checks in rising order, and how far back each of them or any later one has read."""
+
+    checks: list[int]
+    reaches: list[datetime | None]
 
 
 def count_by_day(
@@ -241,36 +60,15 @@ def count_by_day(
     `gap` is the number of days since the previous count, and `part` the batch size in ads.
     """
     first_day = checked_on - timedelta(days=TODAY_INDEX)
-    parameters = {
-        "domain": domain,
-        "formats": sorted(FORMATS_BY_CODE),
-        "horizon": start_of(first_day),
-    }
-    checks = connection.execute(_SELECT_CHECK_DEPTHS, parameters).all()
-    parameters |= {
-        "checks": [check.id for check in checks],
-        "reaches": [check.reach for check in checks],
-        "first_day": first_day,
-        "days": _starts_of_days(first_day),
-        "today": TODAY_INDEX,
-        "part": part,
-        "tomorrow": start_of(checked_on + timedelta(days=1)),
-        "grace": thresholds.LAG_DAYS,
-        "just_left_from": TODAY_INDEX - gap - thresholds.MONTH,
-        "rare_share": thresholds.RARE_SHARE,
-        "daily_share": thresholds.DAILY_SHARE,
-    }
-    earliest = first_day - timedelta(days=thresholds.LAG_DAYS)
-    batch_first_days = [earliest, *connection.scalars(_SELECT_BATCH_FIRST_DAYS, parameters)]
-    batch_bounds = [*map(start_of, batch_first_days), "infinity"]
+    depths = _read_check_depths(connection, domain, start_of(first_day))
     by_format = _build_series(
         row
-        for since, until in pairwise(batch_bounds)
-        for row in connection.execute(
-            _SELECT_DAILY_DELTAS, {**parameters, "since": since, "until": until}
+        for batch in _read_batches(connection, domain, first_day, part)
+        for row in _read_daily_deltas(
+            connection, domain, first_day, gap=gap, depths=depths, batch=batch
         )
     )
-    running = _count_running(connection, parameters, checked_on)
+    running = _count_running(connection, domain, depths, checked_on)
     return ActivityCounts(by_format, running.by_format, running)
 
 
@@ -282,25 +80,282 @@ def group_running_ads(rows: Iterable[Sequence[Any]]) -> Mapping[str, Mapping[AdF
     return dict(ads)
 
 
+def _read_check_depths(connection: Connection, domain: str, horizon: datetime) -> _Depths:
+    """Return the relevant checks, and how far back each of them or any later check has read."""
+    query = t"""
+        WITH trusted_checks AS (
+            -- `start_mark` is the newest showing at a check.
+            SELECT id, kind, until, broke_off, lag(start_mark) OVER (ORDER BY id) AS previous_mark
+            FROM fetches
+            WHERE domain = {domain} AND state = 'done'
+                AND NOT shrunk AND NOT is_doubted -- Ignore checks that found suspiciously few ads.
+                AND NOT has_recent_gap
+        ), depths AS (
+            -- A short check reads back to `until`.
+            SELECT id, until AS reach FROM trusted_checks
+            WHERE kind = 'refresh' AND until IS NOT NULL
+            UNION ALL
+            -- The latest full check (`walked_in`) may have ended early without any sign. It is
+            -- trusted only for the ads that were running at the previous check, and back to the
+            -- oldest ad that it found.
+            SELECT walked_in, least(
+                (
+                    SELECT previous_mark - interval '72 hours' FROM trusted_checks
+                    WHERE id = walked_in
+                ),
+                (
+                    SELECT min(last_shown)
+                    FROM unnest(CAST({_FORMATS} AS smallint[])) AS wanted (format)
+                    CROSS JOIN LATERAL (
+                        SELECT last_shown FROM ads
+                        WHERE format = wanted.format AND domain = {domain}
+                            AND last_shown IS NOT NULL AND last_fetch_id >= walked_in
+                        ORDER BY last_shown NULLS FIRST LIMIT 1
+                    ) oldest
+                )
+            ) FROM domains
+            WHERE domain = {domain}
+                AND (SELECT has_recent_gap FROM fetches WHERE id = walked_in) IS NOT true
+            UNION ALL
+            -- The full check before it covers the whole year.
+            SELECT max(id), {horizon} FROM trusted_checks
+            WHERE kind = 'full' AND NOT broke_off
+                AND id < (SELECT walked_in FROM domains WHERE domain = {domain})
+            UNION ALL
+            -- So does the last check that found almost all ads taken down.
+            SELECT max(fetch_id), {horizon} FROM events
+            WHERE domain = {domain} AND kind = 'taken_down' AND advertiser_id IS NULL
+        )
+        SELECT id, min(reach) OVER (ORDER BY id DESC) AS reach FROM depths
+        WHERE id IS NOT NULL ORDER BY id
+    """
+    rows = run_sql(connection, query).all()
+    return _Depths([row.id for row in rows], [row.reach for row in rows])
+
+
+def _depth_after_sql(check_id: Template, depths: _Depths) -> Template:
+    """Return SQL for how far back the checks after `check_id` have read; NULL if there are none."""
+    # `width_bucket` is a binary search in an array.
+    next_check = t"width_bucket({check_id}, CAST({depths.checks} AS bigint[])) + 1"
+    return t"(CAST({depths.reaches} AS timestamptz[]))[{next_check}]"
+
+
+def _read_batches(
+    connection: Connection, domain: str, first_day: date, part: int
+) -> Iterable[_Batch]:
+    # The first day of each later batch. In `ad_days`, an empty advertiser ID is the domain's total.
+    query = t"""
+        SELECT min(day) FROM (
+            SELECT day, div(sum(sum(ended)) OVER (ORDER BY day), {part}) AS batch FROM ad_days
+            WHERE domain = {domain} AND advertiser_id = '' AND day > {first_day} GROUP BY day
+        ) days WHERE batch > 0 GROUP BY batch ORDER BY batch
+    """
+    earliest = first_day - timedelta(days=thresholds.LAG_DAYS)
+    starts = [start_of(day) for day in (earliest, *run_sql(connection, query).scalars())]
+    return zip(starts, [*starts[1:], "infinity"], strict=True)
+
+
+def _read_daily_deltas(
+    connection: Connection,
+    domain: str,
+    first_day: date,
+    *,
+    gap: int,
+    depths: _Depths,
+    batch: _Batch,
+) -> Iterable[Sequence[Any]]:
+    """Return one row per format and day, with that day's change to each field of `Series`.
+
+    The changes are in field order. The next four functions are the steps of the query.
+    """
+    just_left_from = TODAY_INDEX - gap - thresholds.MONTH
+    query = t"""
+        WITH vanished AS MATERIALIZED (
+            SELECT advertiser_id FROM domain_advertisers
+            WHERE domain = {domain} AND last_shown >= {_depth_after_sql(t"seen_in", depths)}
+        ),
+        ad_groups AS ({_ad_groups_sql(domain, first_day, depths, batch)}),
+        removal_days AS MATERIALIZED ({_removal_days_sql(domain, first_day)}),
+        counted_groups AS ({_counted_groups_sql()}),
+        deltas AS ({_deltas_sql()})
+        SELECT format, greatest(day, 0) AS day,
+            sum(delta) FILTER (WHERE is_listed AND turn = 'start' AND day >= 0) AS starts,
+            sum(delta) FILTER (WHERE changes_level AND is_listed AND NOT is_rare) AS regular,
+            sum(delta) FILTER (WHERE changes_level AND is_listed) AS listed,
+            -- Here, removed ads never end if they have only just left the archive.
+            sum(delta) FILTER (
+                WHERE changes_level AND (is_listed OR turn <> 'end' OR last < {just_left_from})
+            ) AS stored,
+            -- Here, running ads that skip days never end.
+            sum(delta) FILTER (
+                WHERE changes_level AND is_listed
+                    AND CASE WHEN skips_days AND is_running THEN turn <> 'end' ELSE NOT is_rare END
+            ) AS drawn,
+            sum(delta) FILTER (
+                WHERE is_counted AND turn IN ('start', 'expiry', 'expiry in pause', 'resumption')
+            ) AS running,
+            sum(delta) FILTER (WHERE changes_level AND NOT is_listed AND NOT is_rare) AS unlisted,
+            -- The sign is reversed, because these ads are unseen from their expiry until their
+            -- removal.
+            -sum(delta) FILTER (WHERE ran_until_removed AND turn IN ('expiry', 'removal'))
+                AS unseen,
+            sum(delta) FILTER (WHERE turn = 'start' AND day >= 0) AS began,
+            sum(delta) FILTER (
+                WHERE is_counted AND day >= 0
+                    AND (turn = 'last' AND NOT ran_until_removed OR turn = 'last before pause')
+            ) AS ended,
+            sum(delta) FILTER (WHERE is_counted AND turn = 'resumption' AND day >= 0) AS resumed,
+            sum(delta) FILTER (WHERE turn = 'removal' AND day >= 0) AS removed
+        FROM deltas,
+            LATERAL (SELECT turn IN ('start', 'end', 'pause', 'resumption') AS changes_level) kind
+        WHERE day <= {TODAY_INDEX} GROUP BY 1, 2
+    """
+    return run_sql(connection, query)
+
+
+def _ad_groups_sql(domain: str, first_day: date, depths: _Depths, batch: _Batch) -> Template:
+    """Step 1. One row per group of ads with the same format, days and flags."""
+    since, until = batch
+    days = _starts_of_days(first_day)
+    tomorrow = start_of(first_day + timedelta(days=TODAY_INDEX + 1))
+    return t"""
+        SELECT format, pauses, last_fetch_id, count(*) AS ads,
+            -- The indexes of the first and last day. All days too early to matter get the same
+            -- index.
+            coalesce(width_bucket(first_shown, CAST({days} AS timestamptz[])), 0) - 1 - {_GRACE}
+                AS first,
+            width_bucket(last_shown, CAST({days} AS timestamptz[])) - 1 - {_GRACE} AS last,
+            (days_shown < {thresholds.RARE_SHARE} * unpaused_days) IS true AS is_rare,
+            (days_shown < {thresholds.DAILY_SHARE} * unpaused_days) IS true AS skips_days,
+            -- Without a later check the depth is NULL, hence `IS NOT true`: the ad is still listed.
+            advertiser_id NOT IN (SELECT advertiser_id FROM vanished)
+                AND (last_shown >= {_depth_after_sql(t"last_fetch_id", depths)}) IS NOT true
+                AS is_listed
+        FROM ads
+        LEFT JOIN LATERAL (
+            SELECT
+                array_agg(int4range(first_day - {first_day}, last_day - {first_day} + 1)) AS pauses,
+                sum(last_day - first_day + 1) AS paused_days
+            FROM ad_pauses
+            WHERE ads.resumed_after IS NOT NULL AND domain = {domain}
+                AND advertiser_id = ads.advertiser_id AND creative_id = ads.creative_id
+        ) paused ON true,
+        LATERAL (
+            SELECT date_part('day', last_shown - first_shown) + 1 - coalesce(paused_days, 0)
+                AS unpaused_days
+        ) lifetime
+        WHERE format = ANY(CAST({_FORMATS} AS smallint[])) AND domain = {domain}
+            -- This is one batch.
+            AND last_shown >= {since} AND last_shown < CAST({until} AS timestamptz)
+            AND (first_shown >= {tomorrow}) IS NOT true
+        GROUP BY format, pauses, last_fetch_id, first, last, is_rare, skips_days, is_listed
+    """
+
+
+def _removal_days_sql(domain: str, first_day: date) -> Template:
+    """Step 2. One row per check that was the last to find some removed ads.
+
+    It has the day on which those ads were last `seen`, and that on which they were first `missed`.
+    """
+    seen_at = t"coalesce(stored.as_of, stored.finished_at, pruned.finished_at)"
+    return t"""
+        SELECT last_fetch_id, seen,
+            -- If retention has kept only the time of the check, the ads are missed on the following
+            -- day.
+            least(coalesce(missed, seen + 1), {TODAY_INDEX}) AS missed
+        FROM (SELECT DISTINCT last_fetch_id FROM ad_groups WHERE NOT is_listed) unlisted
+        LEFT JOIN fetches stored ON stored.id = last_fetch_id
+        LEFT JOIN fetch_times pruned ON pruned.fetch_id = last_fetch_id,
+        LATERAL (
+            SELECT {archive_day_sql(seen_at)} - {first_day},
+            (
+                SELECT {archive_day_sql(t"coalesce(as_of, finished_at)")} - {first_day} FROM fetches
+                WHERE domain = {domain} AND id > stored.id AND state = 'done' AND NOT has_recent_gap
+                ORDER BY id LIMIT 1
+            )
+        ) AS check_days (seen, missed)
+    """
+
+
+def _counted_groups_sql() -> Template:
+    """Step 3. Each group again, with whether and until when its ads count as running."""
+    return t"""
+        SELECT ad_groups.*, missed, last >= {TODAY_INDEX} - {_GRACE} AS is_running,
+            ran_until_removed,
+            -- A rarely shown ad counts only if it still runs, or did when it was removed.
+            NOT is_rare OR ran_until_removed OR is_listed AND last >= {TODAY_INDEX} - {_GRACE}
+                AS is_counted,
+            least(last + {_GRACE} + 1, missed) AS counts_until
+        FROM ad_groups
+        LEFT JOIN removal_days
+            ON NOT is_listed AND removal_days.last_fetch_id = ad_groups.last_fetch_id,
+        LATERAL (SELECT (last >= seen - {_GRACE}) IS true AS ran_until_removed) removal
+    """
+
+
+def _deltas_sql() -> Template:
+    """Step 4. One row per group and turning point (`turn`) in the life of its ads.
+
+    It has the `day` and the signed number of ads (`delta`). Each series adds up the deltas of
+    certain turns. Five ads shown on days 10 to 20 give: start (10, +5), last (20, +5), end (21, -5)
+    and expiry (24, -5).
+    """
+    return t"""
+        SELECT counted_groups.*, point.* FROM counted_groups, LATERAL (
+            VALUES
+                ('start', least(first, last), ads),
+                ('end', last + 1, -ads), -- The ads leave the levels.
+                ('last', last, ads), -- The last showing, which only `ended` counts.
+                -- The ads leave the count.
+                ('expiry', greatest(counts_until, least(first, last)), -ads)
+        ) AS point (turn, day, delta)
+        UNION ALL
+        SELECT counted_groups.*, 'removal', missed, ads FROM counted_groups WHERE ran_until_removed
+        UNION ALL
+        -- A pause has the same four turns, with a resumption in place of the start.
+        SELECT counted_groups.*, turn, least(day, last), delta
+        FROM counted_groups, unnest(pauses) AS pause, LATERAL (
+            VALUES
+                ('pause', lower(pause), -ads),
+                ('resumption', upper(pause), ads),
+                ('last before pause', lower(pause) - 1, ads),
+                ('expiry in pause', least(lower(pause) + {_GRACE}, upper(pause)), -ads)
+        ) AS point (turn, day, delta)
+        WHERE pauses IS NOT NULL
+    """
+
+
 def _count_running(
-    connection: Connection, parameters: Mapping[str, Any], checked_on: date
+    connection: Connection, domain: str, depths: _Depths, checked_on: date
 ) -> RunningAds:
     """Count the ads running on the day of the check, with the same filter that pages use."""
     since = start_of(checked_on - timedelta(days=thresholds.LAG_DAYS))
-    parameters = {**parameters, "since": since}
+    query = t"""
+        SELECT advertiser_id FROM domain_advertisers
+        WHERE domain = {domain} AND last_shown >= {since}
+            AND last_shown >= {_depth_after_sql(t"seen_in", depths)}
+    """
+    vanished = tuple(run_sql(connection, query).scalars())
+
     # Keep only the last check for each depth. All depths before `since` are equivalent here.
     check_by_depth = {
         max(depth, since): check_id
-        for check_id, depth in zip(parameters["checks"], parameters["reaches"], strict=True)
+        for check_id, depth in zip(depths.checks, depths.reaches, strict=True)
         if depth
     }
     listing = ListedAdsFilter(
         checks=tuple(check_by_depth.values()),
         reaches=tuple(check_by_depth),
-        vanished=tuple(connection.scalars(_SELECT_VANISHED_ADVERTISERS, parameters)),
-        began_before=parameters["tomorrow"],
+        vanished=vanished,
+        began_before=start_of(checked_on + timedelta(days=1)),
     )
-    rows = connection.execute(_COUNT_RUNNING_ADS, parameters | listing.values)
+    query = t"""
+        SELECT advertiser_id, format, count(*) FROM ads
+        WHERE format = ANY(CAST({_FORMATS} AS smallint[])) AND domain = {domain}
+            AND last_shown >= {since} AND {is_listed_sql(listing)}
+        GROUP BY advertiser_id, format
+    """
+    rows = run_sql(connection, query)
     return RunningAds(since, group_running_ads(rows), listing)
 
 
@@ -313,7 +368,7 @@ def _starts_of_days(first_day: date) -> str:
 
 
 def _build_series(rows: Iterable[Sequence[Any]]) -> Mapping[AdFormat, Series]:
-    """Turn the rows of `_SELECT_DAILY_DELTAS` into a `Series` for each format."""
+    """Turn the rows of `_read_daily_deltas` into a `Series` for each format."""
     deltas_by_format = defaultdict[AdFormat, list[list[int]]](
         lambda: [[0] * (TODAY_INDEX + 1) for _ in Series._fields]
     )

@@ -11,17 +11,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import cached_property
+from string.templatelib import Template
 
 from ppcfetch.archive.ad import Ad, AdFormat
-
-IS_LISTED = """(
-    advertiser_id <> ALL(CAST(:vanished AS text[])) AND (
-        last_shown >= (CAST(:reaches AS timestamptz[]))[
-            width_bucket(last_fetch_id, CAST(:checks AS bigint[])) + 1
-        ]
-    ) IS NOT true AND (first_shown >= CAST(:began_before AS timestamptz)) IS NOT true
-)"""
-"""The SQL version of `ListedAdsFilter.has` for a row of `ads`. Bind `ListedAdsFilter.values`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -49,11 +41,16 @@ class ListedAdsFilter:
             for check, depth in zip(self.checks, self.reaches, strict=True)
         )
 
-    @property
-    def values(self) -> dict[str, object]:
-        """The query parameters for `IS_LISTED`."""
-        arrays = {name: list(getattr(self, name)) for name in ("checks", "reaches", "vanished")}
-        return {**arrays, "began_before": self.began_before}
+
+def is_listed_sql(listing: ListedAdsFilter) -> Template:
+    """Return the SQL version of `ListedAdsFilter.has` for a row of `ads`."""
+    return t"""(
+        advertiser_id <> ALL(CAST({list(listing.vanished)} AS text[])) AND (
+            last_shown >= (CAST({list(listing.reaches)} AS timestamptz[]))[
+                width_bucket(last_fetch_id, CAST({list(listing.checks)} AS bigint[])) + 1
+            ]
+        ) IS NOT true AND (first_shown >= CAST({listing.began_before} AS timestamptz)) IS NOT true
+    )"""
 
 
 @dataclass(frozen=True)

@@ -7,25 +7,19 @@ advertiser or look-alike domain that uses such a word becomes a finding, which t
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.brand_alerts.ads import MAX_ADVERTISERS
 from ppcfetch.brand_alerts.findings import Review, count_findings
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 
 # For queries of `brand_alerts`. Only findings with a brand word in an ad have `said_at`.
-IS_ALERT_FULL_SQL = f"""(
-    SELECT count(said_at) >= {MAX_ADVERTISERS} FROM brand_findings WHERE alert_id = brand_alerts.id
+IS_ALERT_FULL_SQL = t"""(
+    SELECT count(said_at) >= {MAX_ADVERTISERS:literal} FROM brand_findings
+    WHERE alert_id = brand_alerts.id
 )"""
-_SELECT_ALERTS = text(f"""
-SELECT *, {IS_ALERT_FULL_SQL} AS is_full FROM brand_alerts
-WHERE id IN ({user_alerts_sql(":user")}) AND domain = coalesce(:domain, domain) ORDER BY domain
-""")
-_SELECT_FULL_ALERTS = planned_once(
-    f"SELECT domain FROM brand_alerts WHERE user_id = :user AND {IS_ALERT_FULL_SQL} ORDER BY domain"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,7 +44,12 @@ def read_alerts(
     connection: Connection, user_id: int, domain: DomainName | None = None
 ) -> Sequence[Alert]:
     """Return a user's alerts and those attached to their lists, optionally for one domain only."""
-    parameters = {"user": user_id, "domain": domain.name if domain else None}
+    domain_name = domain.name if domain else None
+    alerts_query = t"""
+        SELECT *, {IS_ALERT_FULL_SQL} AS is_full FROM brand_alerts
+        WHERE id IN ({user_alerts_sql(user_id)}) AND domain = coalesce({domain_name}, domain)
+        ORDER BY domain
+    """
     return [
         Alert(
             id=row.id,
@@ -62,10 +61,14 @@ def read_alerts(
             counts=count_findings(connection, row.id),
             is_own=row.user_id == user_id,
         )
-        for row in connection.execute(_SELECT_ALERTS, parameters).all()
+        for row in run_sql(connection, alerts_query).all()
     ]
 
 
 def read_full_alerts(connection: Connection, user_id: int) -> Sequence[DomainName]:
     """Return the domains of a user's alerts that have reached `MAX_ADVERTISERS`."""
-    return list(map(DomainName, connection.scalars(_SELECT_FULL_ALERTS, {"user": user_id})))
+    full_alerts_query = t"""
+        SELECT domain FROM brand_alerts WHERE user_id = {user_id} AND {IS_ALERT_FULL_SQL}
+        ORDER BY domain
+    """
+    return list(map(DomainName, run_sql(connection, full_alerts_query, plan_once=True).scalars()))

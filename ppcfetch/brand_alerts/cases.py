@@ -8,9 +8,10 @@ word or lead to a look-alike. A `DomainName` holds either a domain or an adverti
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.brand_alerts.findings import FINDINGS, AdExcerpt, Review
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, stored_ad
@@ -20,6 +21,7 @@ from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import sanitise_text
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import own_verdict_sql
 
@@ -28,79 +30,6 @@ MAX_ADS = 10_000
 MAX_LISTED_ADVERTISERS = 50
 """Only this many of a look-alike domain's largest advertisers are listed."""
 
-_SELECT_ALERT = text(f"""
-SELECT id, words FROM brand_alerts WHERE id IN ({user_alerts_sql(":user")}) AND domain = :brand
-""")
-
-_IN_CASE_SQL = f"""(target = :target OR target IN (
-    SELECT paying.domain FROM domain_advertisers paying
-    WHERE advertiser_id = :target AND {is_domain_sql("paying.domain")}
-))"""
-"""True for the finding of the suspect itself, and for those of domains that it advertises."""
-
-_SELECT_FINDINGS = text(f"""
-SELECT target, name, named, review FROM ({FINDINGS}) finding
-WHERE alert_id = :alert AND {_IN_CASE_SQL} ORDER BY target
-""")
-
-_SELECT_SUSPECT = text(f"""
-SELECT (SELECT name FROM advertisers WHERE advertiser_id = :target) AS name,
-    (SELECT political FROM advertisers WHERE advertiser_id = :target) IS true AS is_political,
-    (SELECT checked_at FROM domains WHERE domain = :target) AS checked_at,
-    {own_verdict_sql(":brand", ":target", ":user")} AS verdict
-""")
-
-# The advertiser's ads that contain a brand word or lead to one of the look-alike `:domains`.
-# `OFFSET 0` makes Postgres look up each ad by its key.
-_SELECT_CASE_ADS = text(f"""
-WITH chosen AS (
-    SELECT creative_id, true AS has_word FROM brand_ads
-    WHERE alert_id = :alert AND advertiser_id = :target
-    UNION ALL
-    SELECT creative_id, false FROM ads
-    WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = :target
-)
-SELECT creative_id, bool_or(has_word) AS has_word FROM chosen CROSS JOIN LATERAL (
-    SELECT last_shown FROM ads
-    WHERE advertiser_id = :target AND creative_id = chosen.creative_id OFFSET 0
-) ad
-GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id LIMIT {MAX_ADS}
-""")
-
-# One row per requested ad, with its content and quote. An ad can be stored under both its
-# advertiser and a domain; the domain's copy is preferred, because it shows where the ad leads.
-_SELECT_EXHIBITS = text(f"""
-SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}, hit.word, hit.quote, hit.from_picture
-FROM unnest(CAST(:creatives AS text[])) WITH ORDINALITY AS wanted (id, place)
-CROSS JOIN LATERAL (
-    SELECT * FROM ads WHERE advertiser_id = :target AND creative_id = wanted.id
-    ORDER BY domain = :target, last_fetch_id DESC LIMIT 1
-) kept
-LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-LEFT JOIN brand_ads hit
-    ON (hit.alert_id, hit.advertiser_id, hit.creative_id) = (:alert, :target, wanted.id)
-{JOIN_CONTENT_SQL}
-ORDER BY wanted.place
-""")
-
-_SELECT_ADVERTISERS = text(f"""
-SELECT advertiser_id, name, ads FROM domain_advertisers LEFT JOIN advertisers USING (advertiser_id)
-WHERE domain = :target ORDER BY ads DESC, advertiser_id LIMIT {MAX_LISTED_ADVERTISERS}
-""")
-
-# One row per alert of the user. A finding counts only while a brand word is in its ads (`said_at`)
-# or its name (`named`). The review 'other' means that the user has confirmed the suspicion.
-_SELECT_STATUSES = text(f"""
-SELECT domain, {own_verdict_sql("alert.domain", ":target", ":user")} AS verdict, found.*
-FROM brand_alerts alert CROSS JOIN LATERAL (
-    SELECT count(*) > 0 AS has_case,
-        bool_or(target = :target AND review = 'unrelated') IS true AS is_unrelated,
-        bool_or(review = 'other') IS true AS has_marked_look_alike
-    FROM brand_findings
-    WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL) AND {_IN_CASE_SQL}
-) found
-WHERE alert.id IN ({user_alerts_sql(":user")}) ORDER BY domain
-""")
 
 _UNCLEARED = {Review.UNKNOWN, Review.OTHER}
 """A finding with one of these reviews is still under suspicion. Any other review clears it."""
@@ -157,6 +86,22 @@ def read_advertiser_statuses(
     connection: Connection, user_id: int, advertiser_id: str
 ) -> Sequence[AdvertiserStatus]:
     """Return an advertiser's status in each brand alert that a user sees."""
+    verdict = own_verdict_sql(t"alert.domain", t"{advertiser_id}", user_id)
+    # One row per alert of the user. A finding counts only while a brand word is in its ads
+    # (`said_at`) or its name (`named`). The review 'other' means that the user has confirmed the
+    # suspicion.
+    statuses_query = t"""
+        SELECT domain, {verdict} AS verdict, found.*
+        FROM brand_alerts alert CROSS JOIN LATERAL (
+            SELECT count(*) > 0 AS has_case,
+                bool_or(target = {advertiser_id} AND review = 'unrelated') IS true AS is_unrelated,
+                bool_or(review = 'other') IS true AS has_marked_look_alike
+            FROM brand_findings
+            WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL)
+                AND {_in_case_sql(advertiser_id)}
+        ) found
+        WHERE alert.id IN ({user_alerts_sql(user_id)}) ORDER BY domain
+    """
     return [
         AdvertiserStatus(
             domain=DomainName(row.domain),
@@ -164,7 +109,7 @@ def read_advertiser_statuses(
             has_case=row.has_case,
             is_unrelated=row.is_unrelated and not row.verdict,
         )
-        for row in connection.execute(_SELECT_STATUSES, {"user": user_id, "target": advertiser_id})
+        for row in run_sql(connection, statuses_query)
     ]
 
 
@@ -179,14 +124,29 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
 
     A domain's case has no ads: they are in the cases of its advertisers. Raises: NotFound.
     """
-    params: dict[str, object] = {"user": user_id, "brand": brand.name, "target": suspect.name}
-    alert = connection.execute(_SELECT_ALERT, params).first()
-    params["alert"] = alert and alert.id
-    rows = {row.target: row for row in connection.execute(_SELECT_FINDINGS, params)}
+    alert_query = t"""
+        SELECT id, words FROM brand_alerts
+        WHERE id IN ({user_alerts_sql(user_id)}) AND domain = {brand.name}
+    """
+    alert = run_sql(connection, alert_query).first()
+    alert_id = alert and alert.id
+    findings_query = t"""
+        SELECT target, name, named, review FROM ({FINDINGS}) finding
+        WHERE alert_id = {alert_id} AND {_in_case_sql(suspect.name)} ORDER BY target
+    """
+    rows = {row.target: row for row in run_sql(connection, findings_query)}
     if alert is None or not rows:
         raise NotFound(f"your brand alert for {brand} has not found {suspect}")
     own_finding = rows.get(suspect.name)  # None if the suspect only advertises a look-alike.
-    details = connection.execute(_SELECT_SUSPECT, params).one()
+    verdict = own_verdict_sql(t"{brand.name}", t"{suspect.name}", user_id)
+    suspect_query = t"""
+        SELECT (SELECT name FROM advertisers WHERE advertiser_id = {suspect.name}) AS name,
+            (SELECT political FROM advertisers WHERE advertiser_id = {suspect.name}) IS true
+                AS is_political,
+            (SELECT checked_at FROM domains WHERE domain = {suspect.name}) AS checked_at,
+            {verdict} AS verdict
+    """
+    details = run_sql(connection, suspect_query).one()
     # Without a finding or verdict of its own, an advertiser takes the review of its domains,
     # preferring a domain that is still under suspicion.
     reviews = [row.review for row in rows.values()]
@@ -199,7 +159,7 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
         targets = [target for target in rows if rows[target].review in _UNCLEARED] or targets
     findings = list(map(DomainName, targets))
     domains = [target.name for target in findings if not target.advertiser_id]
-    ads = connection.execute(_SELECT_CASE_ADS, {**params, "domains": domains}).all()
+    ads = _select_case_ads(connection, alert.id, suspect.name, domains)
     return Case(
         alert_id=alert.id,
         brand=brand,
@@ -216,15 +176,53 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
     )
 
 
+def _select_case_ads(
+    connection: Connection, alert_id: int, advertiser_id: str, domains: list[str]
+) -> Sequence[Row[Any]]:
+    # The advertiser's ads that contain a brand word or lead to one of the look-alike `domains`.
+    # `OFFSET 0` makes Postgres look up each ad by its key.
+    query = t"""
+        WITH chosen AS (
+            SELECT creative_id, true AS has_word FROM brand_ads
+            WHERE alert_id = {alert_id} AND advertiser_id = {advertiser_id}
+            UNION ALL
+            SELECT creative_id, false FROM ads
+            WHERE domain = ANY(CAST({domains} AS text[])) AND advertiser_id = {advertiser_id}
+        )
+        SELECT creative_id, bool_or(has_word) AS has_word FROM chosen CROSS JOIN LATERAL (
+            SELECT last_shown FROM ads
+            WHERE advertiser_id = {advertiser_id} AND creative_id = chosen.creative_id OFFSET 0
+        ) ad
+        GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id
+        LIMIT {MAX_ADS:literal}
+    """
+    return run_sql(connection, query).all()
+
+
 def read_exhibits(connection: Connection, case: Case, ads: Sequence[str]) -> Sequence[Exhibit]:
     """Return the ads of a case that have the given creative IDs, in the order of the IDs."""
-    params = {"alert": case.alert_id, "target": case.suspect.name, "creatives": list(ads)}
+    # One row per requested ad, with its content and quote. An ad can be stored under both its
+    # advertiser and a domain; the domain's copy is preferred, because it shows where the ad leads.
+    exhibits_query = t"""
+        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}, hit.word, hit.quote, hit.from_picture
+        FROM unnest(CAST({list(ads)} AS text[])) WITH ORDINALITY AS wanted (id, place)
+        CROSS JOIN LATERAL (
+            SELECT * FROM ads WHERE advertiser_id = {case.suspect.name} AND creative_id = wanted.id
+            ORDER BY domain = {case.suspect.name}, last_fetch_id DESC LIMIT 1
+        ) kept
+        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        LEFT JOIN brand_ads hit
+            ON (hit.alert_id, hit.advertiser_id, hit.creative_id)
+                = ({case.alert_id}, {case.suspect.name}, wanted.id)
+        {JOIN_CONTENT_SQL}
+        ORDER BY wanted.place
+    """
     return [
         Exhibit(
             stored_ad(row),
             AdExcerpt(row.creative_id, row.word, row.quote, row.from_picture) if row.word else None,
         )
-        for row in connection.execute(_SELECT_EXHIBITS, params)
+        for row in run_sql(connection, exhibits_query)
     ]
 
 
@@ -232,7 +230,21 @@ def read_look_alike_advertisers(
     connection: Connection, domain: DomainName
 ) -> Mapping[str, tuple[str, int]]:
     """Return the name and the number of ads of a look-alike's advertisers, by ID."""
-    rows = connection.execute(_SELECT_ADVERTISERS, {"target": domain.name})
+    advertisers_query = t"""
+        SELECT advertiser_id, name, ads FROM domain_advertisers
+        LEFT JOIN advertisers USING (advertiser_id)
+        WHERE domain = {domain.name} ORDER BY ads DESC, advertiser_id
+        LIMIT {MAX_LISTED_ADVERTISERS:literal}
+    """
+    rows = run_sql(connection, advertisers_query)
     return {
         row.advertiser_id: (sanitise_text(row.name) or row.advertiser_id, row.ads) for row in rows
     }
+
+
+def _in_case_sql(target: str) -> Template:
+    """Return a condition for the findings of the suspect and of the domains that it advertises."""
+    return t"""(target = {target} OR target IN (
+        SELECT paying.domain FROM domain_advertisers paying
+        WHERE advertiser_id = {target} AND {is_domain_sql(t"paying.domain")}
+    ))"""

@@ -7,52 +7,17 @@ company is an advertiser together with the look-alike domains that it advertises
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.brand_alerts.findings import FINDING_ADS_SQL, FINDINGS, Review
 from ppcfetch.brand_alerts.mentions import read_own_accounts
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.followed import user_alerts_sql
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.rivalries import read_rivals_of
 from ppcfetch.verdicts.rule import YEAR
-
-# One row per finding with the given review, with the fields of `Suspect`. `named` is the brand word
-# in the finding's name, if there is one.
-_SELECT_SUSPECTS = planned_once(f"""
-WITH finding AS MATERIALIZED (
-    -- OFFSET 0 forces Postgres to collect the findings alert by alert.
-    SELECT found.*, brand.domain AS brand
-    FROM brand_alerts brand CROSS JOIN LATERAL (
-        SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id OFFSET 0
-    ) found
-    WHERE brand.id = ANY(ARRAY({user_alerts_sql(":user")}))
-        AND brand.id = coalesce(:alert, brand.id)
-        AND review = :review
-), main_advertiser AS MATERIALIZED (
-    -- The largest advertiser of each look-alike domain, among the advertisers that are findings.
-    SELECT DISTINCT ON (alert_id, target) alert_id, target, advertiser_id
-    FROM finding JOIN domain_advertisers ON domain = target
-    WHERE {is_domain_sql("target")}
-        AND (alert_id, advertiser_id) IN (SELECT alert_id, target FROM finding)
-    ORDER BY alert_id, target, ads DESC, advertiser_id
-)
-SELECT alert_id, brand, target, coalesce(advertiser_id, target) AS company,
-    (SELECT count(*) FROM {FINDING_ADS_SQL}) AS brand_ads,
-    EXISTS (SELECT FROM domains WHERE domain = target AND ads > 0) AS has_ads,
-    named IS NOT NULL AND (
-        SELECT min(first_shown) < now() - :year AND NOT bool_or(domain = brand)
-        FROM domain_advertisers advertised WHERE advertised.advertiser_id = target
-    ) IS true AS is_namesake
-FROM finding LEFT JOIN main_advertiser USING (alert_id, target)
-ORDER BY found_at DESC, target, brand
-""")
-
-_SELECT_ADVERTISED_DOMAINS = planned_once("""
-SELECT domain, advertiser_id FROM domain_advertisers
-WHERE domain = ANY(CAST(:domains AS text[])) AND advertiser_id = ANY(CAST(:ids AS text[]))
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,11 +50,47 @@ def read_companies(
     Companies with the most ads that use the brand come first; namesakes and companies without ads
     come last.
     """
-    params = {"user": user_id, "alert": alert_id, "review": review.value, "year": YEAR}
     companies = defaultdict(list)
-    for row in connection.execute(_SELECT_SUSPECTS, params):
+    for row in _select_suspects(connection, user_id, review, alert_id):
         companies[row.company].append(Suspect(*row))
     return sorted(companies.values(), key=_sort_key)
+
+
+def _select_suspects(
+    connection: Connection, user_id: int, review: Review, alert_id: int | None
+) -> Sequence[Row[*tuple[Any, ...]]]:
+    # One row per finding with the given review, with the fields of `Suspect`. `named` is the brand
+    # word in the finding's name, if there is one.
+    query = t"""
+        WITH finding AS MATERIALIZED (
+            -- OFFSET 0 forces Postgres to collect the findings alert by alert.
+            SELECT found.*, brand.domain AS brand
+            FROM brand_alerts brand CROSS JOIN LATERAL (
+                SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id OFFSET 0
+            ) found
+            WHERE brand.id = ANY(ARRAY({user_alerts_sql(user_id)}))
+                AND brand.id = coalesce({alert_id}, brand.id)
+                AND review = {review.value}
+        ), main_advertiser AS MATERIALIZED (
+            -- The largest advertiser of each look-alike domain, among the advertisers that are
+            -- findings.
+            SELECT DISTINCT ON (alert_id, target) alert_id, target, advertiser_id
+            FROM finding JOIN domain_advertisers ON domain = target
+            WHERE {is_domain_sql(t"target")}
+                AND (alert_id, advertiser_id) IN (SELECT alert_id, target FROM finding)
+            ORDER BY alert_id, target, ads DESC, advertiser_id
+        )
+        SELECT alert_id, brand, target, coalesce(advertiser_id, target) AS company,
+            (SELECT count(*) FROM {FINDING_ADS_SQL}) AS brand_ads,
+            EXISTS (SELECT FROM domains WHERE domain = target AND ads > 0) AS has_ads,
+            named IS NOT NULL AND (
+                SELECT min(first_shown) < now() - {YEAR} AND NOT bool_or(domain = brand)
+                FROM domain_advertisers advertised WHERE advertised.advertiser_id = target
+            ) IS true AS is_namesake
+        FROM finding LEFT JOIN main_advertiser USING (alert_id, target)
+        ORDER BY found_at DESC, target, brand
+    """
+    return run_sql(connection, query, plan_once=True).all()
 
 
 def without_listed_rivals(
@@ -105,13 +106,15 @@ def without_listed_rivals(
     rivals_by_brand = read_rivals_of(connection, user_id, {suspect.brand for suspect in suspects})
     if not any(rivals_by_brand.values()):
         return companies
-    params = {
-        "domains": [*set(rivals_by_brand).union(*rivals_by_brand.values())],
-        "ids": [suspect.target for suspect in suspects],
-    }
+    domains = [*set(rivals_by_brand).union(*rivals_by_brand.values())]
+    ids = [suspect.target for suspect in suspects]
+    advertised_domains_query = t"""
+        SELECT domain, advertiser_id FROM domain_advertisers
+        WHERE domain = ANY(CAST({domains} AS text[])) AND advertiser_id = ANY(CAST({ids} AS text[]))
+    """
     advertised = {
         (row.domain, row.advertiser_id)
-        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, params)
+        for row in run_sql(connection, advertised_domains_query, plan_once=True)
     }
     owned_domains = defaultdict(set)
     for domain, advertiser in read_own_accounts(connection, advertised, user_id):

@@ -10,16 +10,17 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Row, TextClause, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.rule import AdvertiserAccount, Verdict
 from ppcfetch.verdicts.store import own_verdict_sql
@@ -82,44 +83,44 @@ class Finding:
     """Whether it is a political advertiser, whose political ads no check finds."""
 
 
-UNCLEARED_SQL = "('unknown', 'other')"
+UNCLEARED_SQL = t"('unknown', 'other')"
 """The reviews with which a finding is still checked and reported."""
 
 # An unreviewed domain inherits the review of its advertisers, once all of them are reviewed. If
 # they differ, `min` makes 'other' win.
-_ADVERTISERS_REVIEW_SQL = f"""
+_ADVERTISERS_REVIEW_SQL = t"""
 SELECT CASE WHEN bool_and(review <> 'unknown') THEN min(review) END FROM (
-    SELECT coalesce({own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")}, (
+    SELECT coalesce({own_verdict_sql(t"alert.domain", t"paying.advertiser_id", t"alert.user_id")}, (
         SELECT review FROM brand_findings
         WHERE alert_id = alert.id AND target = paying.advertiser_id
     ), 'unknown') AS review
     FROM domain_advertisers paying
-    WHERE paying.domain = found.target AND {is_domain_sql("found.target")}
+    WHERE paying.domain = found.target AND {is_domain_sql(t"found.target")}
 ) payers
 """
 
 # An advertiser inherits the review 'other' from a domain that it advertises. Reviews that clear a
 # domain are not inherited, because anybody can buy an ad that leads to a cleared domain.
-_LOOK_ALIKE_REVIEW_SQL = """
+_LOOK_ALIKE_REVIEW_SQL = t"""
 SELECT 'other' FROM domain_advertisers paying
 JOIN brand_findings marked ON marked.alert_id = alert.id AND marked.target = paying.domain
 WHERE paying.advertiser_id = found.target AND marked.review = 'other' LIMIT 1
 """
 
-LOOK_ALIKE_ADVERTISERS_SQL = f"""
+LOOK_ALIKE_ADVERTISERS_SQL = t"""
 SELECT alert.domain, paying.advertiser_id, user_id AS set_by, marked.found_at AS set_at,
     false AS by_operator
 FROM brand_alerts alert JOIN brand_findings marked ON alert_id = alert.id AND review = 'other'
 JOIN domain_advertisers paying ON paying.domain = marked.target
-WHERE {own_verdict_sql("alert.domain", "paying.advertiser_id", "alert.user_id")} IS NULL
+WHERE {own_verdict_sql(t"alert.domain", t"paying.advertiser_id", t"alert.user_id")} IS NULL
 """
 """Selects the advertisers that inherit 'other' from a look-alike, as if they had that verdict."""
 
-FINDINGS = f"""
+FINDINGS = t"""
 SELECT alert_id, target, found.found_at, said_at, check_every,
     coalesce(known.name, found.name) AS name, named,
     coalesce(
-        {own_verdict_sql("alert.domain", "found.target", "alert.user_id")},
+        {own_verdict_sql(t"alert.domain", t"found.target", t"alert.user_id")},
         found.review, ({_ADVERTISERS_REVIEW_SQL}), ({_LOOK_ALIKE_REVIEW_SQL}), 'unknown'
     ) AS review
 FROM brand_findings found JOIN brand_alerts alert ON alert.id = alert_id
@@ -133,11 +134,11 @@ WHERE said_at IS NOT NULL OR named IS NOT NULL
 `review` is the first of these that exists: a verdict by the alert's owner or their team, the
 finding's stored review, and an inherited review. `OFFSET 0` forces a look-up by key."""
 
-FINDING_ADS_SQL = "brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
+FINDING_ADS_SQL = t"brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
 """Follows FROM, to select the ads of the row `finding` that contain a brand word."""
-QUOTE_SQL = "jsonb_build_array(creative_id, word, quote, from_picture)"
+QUOTE_SQL = t"jsonb_build_array(creative_id, word, quote, from_picture)"
 """The fields of an `AdExcerpt`, from a row of `brand_ads`."""
-EDITED_BEFORE_FOUND_SQL = """(
+EDITED_BEFORE_FOUND_SQL = t"""(
     SELECT max(edited_at) FROM jsonb_array_elements(earlier) version,
         CAST(version ->> 'until' AS timestamptz) edited_at
     WHERE edited_at <= found_at
@@ -148,49 +149,13 @@ The ad's older text may have lacked the name, so a use of the name is dated no e
 It needs the columns `earlier` of `ad_content`, and `found_at` of the hit or mention.
 """
 
-# One row per finding that matches the filter `{chosen}`, with the columns for a `Finding`.
-_DETAILS_SQL = f"""
-SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
-    (SELECT political FROM advertisers WHERE advertiser_id = target) IS true AS is_political,
-    -- The latest check of the suspect did not complete, or checks have missed some of its ads.
-    attempted_at > coalesce(checked_at, '-infinity') OR {IS_LOWER_BOUND_SQL} AS is_failing,
-    (SELECT count(*) FROM {FINDING_ADS_SQL}) AS ads,
-    ARRAY(
-        -- Distinct texts, those of new ads first.
-        SELECT {QUOTE_SQL} FROM (
-            SELECT DISTINCT ON (quote) * FROM {FINDING_ADS_SQL}
-            ORDER BY quote, found_at DESC, creative_id
-        ) different ORDER BY is_new DESC, found_at DESC, from_picture, creative_id
-        LIMIT {SAMPLES_PER_FINDING}
-    ) AS quotes,
-    ARRAY(
-        SELECT jsonb_build_array(advertiser_id, advertisers.name)
-        FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
-        WHERE paying.domain = target AND {is_domain_sql("target")}
-        ORDER BY paying.ads DESC, advertiser_id LIMIT {SAMPLES_PER_FINDING}
-    ) AS payers
-FROM (
-    SELECT * FROM ({FINDINGS}) findings WHERE alert_id = :alert AND {{chosen}}
-) finding LEFT JOIN domains ON domains.domain = target
-ORDER BY found_at DESC, target
-"""
-_PAGE_FILTER_SQL = (
-    f"review = :review ORDER BY found_at DESC, target LIMIT {FINDINGS_PER_PAGE} OFFSET :skipped"
-)
-_SELECT_PAGE = text(_DETAILS_SQL.format(chosen=_PAGE_FILTER_SQL))
-_SELECT_BY_TARGET = planned_once(
-    _DETAILS_SQL.format(chosen="target = ANY(CAST(:targets AS text[]))")
-)
-
-_SELECT_ALERT = planned_once("SELECT domain, user_id FROM brand_alerts WHERE id = :alert")
-_COUNT_BY_REVIEW = text(
-    f"SELECT review, count(*) FROM ({FINDINGS}) findings WHERE alert_id = :alert GROUP BY 1"
-)
-
 
 def count_findings(connection: Connection, alert_id: int) -> Mapping[Review, int]:
     """Return how many findings have each review."""
-    counts = {row[0]: row[1] for row in connection.execute(_COUNT_BY_REVIEW, {"alert": alert_id})}
+    count_by_review = t"""
+        SELECT review, count(*) FROM ({FINDINGS}) findings WHERE alert_id = {alert_id} GROUP BY 1
+    """
+    counts = {row[0]: row[1] for row in run_sql(connection, count_by_review)}
     return {review: counts.get(review, 0) for review in Review}
 
 
@@ -198,25 +163,62 @@ def read_findings(
     connection: Connection, alert_id: int, review: Review, page: int = 1
 ) -> Sequence[Finding]:
     """Return a page of the findings with one review, the newest first."""
-    params = {"alert": alert_id, "review": review.value, "skipped": (page - 1) * FINDINGS_PER_PAGE}
-    return _query_findings(connection, _SELECT_PAGE, params)
+    skipped = (page - 1) * FINDINGS_PER_PAGE
+    on_page = t"""
+        review = {review.value}
+        ORDER BY found_at DESC, target LIMIT {FINDINGS_PER_PAGE:literal} OFFSET {skipped}
+    """
+    rows = run_sql(connection, _details_sql(alert_id, on_page)).all()
+    return _complete_findings(connection, alert_id, rows)
 
 
 def read_findings_by_target(
     connection: Connection, alert_id: int, targets: Sequence[str]
 ) -> Sequence[Finding]:
     """Return an alert's findings for the given advertiser IDs and domains."""
-    return _query_findings(
-        connection, _SELECT_BY_TARGET, {"alert": alert_id, "targets": list(targets)}
-    )
+    query = _details_sql(alert_id, t"target = ANY(CAST({list(targets)} AS text[]))")
+    rows = run_sql(connection, query, plan_once=True).all()
+    return _complete_findings(connection, alert_id, rows)
 
 
-def _query_findings(
-    connection: Connection, statement: TextClause, params: Mapping[str, object]
+def _details_sql(alert_id: int, chosen: Template) -> Template:
+    # One row per finding that matches the filter `chosen`, with the columns for a `Finding`.
+    return t"""
+        SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
+            (SELECT political FROM advertisers WHERE advertiser_id = target) IS true
+                AS is_political,
+            -- The latest check of the suspect did not complete, or checks have missed some of its
+            -- ads.
+            attempted_at > coalesce(checked_at, '-infinity') OR {IS_LOWER_BOUND_SQL} AS is_failing,
+            (SELECT count(*) FROM {FINDING_ADS_SQL}) AS ads,
+            ARRAY(
+                -- Distinct texts, those of new ads first.
+                SELECT {QUOTE_SQL} FROM (
+                    SELECT DISTINCT ON (quote) * FROM {FINDING_ADS_SQL}
+                    ORDER BY quote, found_at DESC, creative_id
+                ) different ORDER BY is_new DESC, found_at DESC, from_picture, creative_id
+                LIMIT {SAMPLES_PER_FINDING:literal}
+            ) AS quotes,
+            ARRAY(
+                SELECT jsonb_build_array(advertiser_id, advertisers.name)
+                FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
+                WHERE paying.domain = target AND {is_domain_sql(t"target")}
+                ORDER BY paying.ads DESC, advertiser_id LIMIT {SAMPLES_PER_FINDING:literal}
+            ) AS payers
+        FROM (
+            SELECT * FROM ({FINDINGS}) findings WHERE alert_id = {alert_id} AND {chosen}
+        ) finding LEFT JOIN domains ON domains.domain = target
+        ORDER BY found_at DESC, target
+    """
+
+
+def _complete_findings(
+    connection: Connection, alert_id: int, rows: Sequence[Row[Any]]
 ) -> Sequence[Finding]:
-    """Run a query for findings, then add each advertiser's account and unambiguous name."""
-    findings = [_finding_from_row(row) for row in connection.execute(statement, params)]
-    alert = connection.execute(_SELECT_ALERT, params).first()
+    """Turn rows into findings, adding each advertiser's account and unambiguous name."""
+    findings = [_finding_from_row(row) for row in rows]
+    alert_query = t"SELECT domain, user_id FROM brand_alerts WHERE id = {alert_id}"
+    alert = run_sql(connection, alert_query, plan_once=True).first()
     if alert is None:
         return []
     names = {

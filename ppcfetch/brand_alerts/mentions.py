@@ -9,11 +9,11 @@ when an OCR error is corrected or a name is hidden.
 import re
 from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from datetime import date, datetime
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.brand_alerts.findings import EDITED_BEFORE_FOUND_SQL, AdExcerpt
 from ppcfetch.brand_alerts.mention_search import phrases_with
@@ -22,8 +22,8 @@ from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.infrastructure.database.cached_plans import planned_once
-from ppcfetch.lists.rivalries import VISIBLE_MENTIONS
+from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.lists.rivalries import visible_mentions
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
@@ -33,67 +33,6 @@ _MAX_SHORT_NAME_LENGTH = 4
 _MAX_QUOTE_LENGTH = 140
 _CONTEXT_LENGTH = 60
 """An excerpt of a long text starts at most this many characters before the client's name."""
-_NO_LIMITS = asdict(EventFilter()) | {"only_news": False}
-
-# One row per stored mention (client, ad and phrase), with the ad's days and texts; `OFFSET 0` makes
-# Postgres look up both by key. Exact texts come before OCR texts, and then the newest ads first.
-_SELECT_MENTIONS = planned_once(f"""
-SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
-    content.*, shown.*, precedes_alert, EXISTS (
-    SELECT FROM brand_ads
-    WHERE (alert_id, advertiser_id, creative_id)
-        = (alert.id, mention.advertiser_id, mention.creative_id)
-        AND (is_new OR NOT precedes_alert)
-) AS is_in_alert
-FROM ({VISIBLE_MENTIONS}) mention
-LEFT JOIN brand_alerts alert ON alert.domain = client AND alert.id IN ({user_alerts_sql(":user")})
--- Whether the advertiser's mentions were news before the alert found its first ad. If so, they
--- remain the news, and the alert reports only new ads.
-CROSS JOIN LATERAL (
-    SELECT EXISTS (
-        SELECT FROM brand_findings JOIN mentions earlier ON earlier.advertiser_id = target
-        WHERE alert_id = alert.id AND target = mention.advertiser_id
-            AND (earlier.client, earlier.rival) = (mention.client, mention.rival)
-            AND earlier.is_news AND earlier.found_at < said_at
-    ) AS precedes_alert
-) order_of_finding
-CROSS JOIN LATERAL (
-    SELECT {archive_day_sql("first_shown")} AS first_day,
-        {archive_day_sql("last_shown")} AS last_day
-    FROM ads
-    WHERE (domain, advertiser_id, creative_id) = (rival, mention.advertiser_id, mention.creative_id)
-    OFFSET 0
-) shown
-CROSS JOIN LATERAL (
-    SELECT source, picture_text, array_remove(
-        ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL
-    ) AS texts, {archive_day_sql(EDITED_BEFORE_FOUND_SQL)} AS edited_on
-    FROM ad_content
-    WHERE (domain, advertiser_id, creative_id) = (rival, mention.advertiser_id, mention.creative_id)
-    OFFSET 0
-) content
-WHERE (is_news OR NOT CAST(:only_news AS boolean))
-    -- The limits of an EventFilter. IS NOT false lets a row pass a limit that is NULL.
-    AND (
-        position > CAST(:after AS bigint) AND position <= CAST(:until AS bigint)
-        AND found_at > CAST(:known_after AS timestamptz)
-    ) IS NOT false
-    AND (last_day >= CAST(:first_day AS date) AND first_day <= CAST(:last_day AS date)) IS NOT false
-    -- Omit rivals that the user has reviewed as harmless in the brand alert of the client.
-    AND NOT EXISTS (
-        SELECT FROM brand_findings
-        WHERE alert_id = alert.id AND target IN (rival, mention.advertiser_id) AND review <> 'other'
-    )
-ORDER BY source = 'picture', first_day DESC NULLS LAST, mention.creative_id, checksum
-""")
-
-# Selects when our reading of an ad was corrected, and all strings of the ad's earlier versions.
-_SELECT_AD_REVISION = text("""
-SELECT revised_at, jsonb_path_query_array(earlier, '$[*].* ? (@.type() == "string")') AS earlier
-FROM ad_content JOIN revised_claims USING (domain)
-WHERE (domain, advertiser_id, creative_id) = (:rival, :advertiser_id, :creative_id)
-    AND claim = 'ad:' || creative_id
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,13 +73,12 @@ def read_mentions(
         by_quote: return one mention per distinct text, for a report's author to choose from.
             Otherwise a client whose name is a common word has no mentions.
     """
-    only_news = any(limit is not None for limit in (span.after, span.until, span.known_after))
-    params = asdict(span) | {"user": user_id, "list": list_id, "only_news": only_news}
-    all_rows = connection.execute(_SELECT_MENTIONS, params).all()
+    all_rows = _select_mentions(connection, user_id, list_id, span)
     rows = [row for row in all_rows if with_alerted or not row.is_in_alert]
     if rows and not by_quote:
-        if only_news:  # Whether a name is a common word is judged by all mentions, not just news.
-            all_rows = connection.execute(_SELECT_MENTIONS, params | _NO_LIMITS).all()
+        # Whether a name is a common word is judged by all mentions, not just news.
+        if _selects_only_news(span):
+            all_rows = _select_mentions(connection, user_id, list_id, EventFilter())
         client_names = {row.word for row in rows}
         common_words = {name for name in client_names if _is_common_word(name, all_rows)}
         rows = [row for row in rows if row.word not in common_words]
@@ -159,6 +97,73 @@ def read_mentions(
     return [_build_mention(group, names[group[0].rival]) for _key, group in sorted(groups.items())]
 
 
+def _select_mentions(
+    connection: Connection, user_id: int, list_id: int | None, span: EventFilter
+) -> Sequence[Row[Any]]:
+    # One row per stored mention (client, ad and phrase), with the ad's days and texts; `OFFSET 0`
+    # makes Postgres look up both by key. Exact texts come before OCR texts, and then the newest ads
+    # first.
+    query = t"""
+        SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
+            content.*, shown.*, precedes_alert, EXISTS (
+            SELECT FROM brand_ads
+            WHERE (alert_id, advertiser_id, creative_id)
+                = (alert.id, mention.advertiser_id, mention.creative_id)
+                AND (is_new OR NOT precedes_alert)
+        ) AS is_in_alert
+        FROM ({visible_mentions(user_id, list_id)}) mention
+        LEFT JOIN brand_alerts alert ON alert.domain = client
+            AND alert.id IN ({user_alerts_sql(user_id)})
+        -- Whether the advertiser's mentions were news before the alert found its first ad. If so,
+        -- they remain the news, and the alert reports only new ads.
+        CROSS JOIN LATERAL (
+            SELECT EXISTS (
+                SELECT FROM brand_findings JOIN mentions earlier ON earlier.advertiser_id = target
+                WHERE alert_id = alert.id AND target = mention.advertiser_id
+                    AND (earlier.client, earlier.rival) = (mention.client, mention.rival)
+                    AND earlier.is_news AND earlier.found_at < said_at
+            ) AS precedes_alert
+        ) order_of_finding
+        CROSS JOIN LATERAL (
+            SELECT {archive_day_sql(t"first_shown")} AS first_day,
+                {archive_day_sql(t"last_shown")} AS last_day
+            FROM ads
+            WHERE (domain, advertiser_id, creative_id)
+                = (rival, mention.advertiser_id, mention.creative_id)
+            OFFSET 0
+        ) shown
+        CROSS JOIN LATERAL (
+            SELECT source, picture_text, array_remove(
+                ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL
+            ) AS texts, {archive_day_sql(EDITED_BEFORE_FOUND_SQL)} AS edited_on
+            FROM ad_content
+            WHERE (domain, advertiser_id, creative_id)
+                = (rival, mention.advertiser_id, mention.creative_id)
+            OFFSET 0
+        ) content
+        WHERE (is_news OR NOT CAST({_selects_only_news(span)} AS boolean))
+            -- The limits of an EventFilter. IS NOT false lets a row pass a limit that is NULL.
+            AND (
+                position > CAST({span.after} AS bigint) AND position <= CAST({span.until} AS bigint)
+                AND found_at > CAST({span.known_after} AS timestamptz)
+            ) IS NOT false
+            AND (last_day >= CAST({span.first_day} AS date)
+                AND first_day <= CAST({span.last_day} AS date)) IS NOT false
+            -- Omit rivals that the user has reviewed as harmless in the brand alert of the client.
+            AND NOT EXISTS (
+                SELECT FROM brand_findings
+                WHERE alert_id = alert.id AND target IN (rival, mention.advertiser_id)
+                    AND review <> 'other'
+            )
+        ORDER BY source = 'picture', first_day DESC NULLS LAST, mention.creative_id, checksum
+    """
+    return run_sql(connection, query, plan_once=True).all()
+
+
+def _selects_only_news(span: EventFilter) -> bool:
+    return any(limit is not None for limit in (span.after, span.until, span.known_after))
+
+
 def read_ads_with_quote(
     connection: Connection, user_id: int, list_id: int, pair: tuple[str, str], *, quote: str
 ) -> Mapping[str, datetime | None]:
@@ -167,7 +172,7 @@ def read_ads_with_quote(
     `pair` is (client, rival). The result maps each creative ID to the time when corrected OCR
     removed the phrase, or else to None. Ads that the user has since dismissed are omitted.
     """
-    found = connection.execute(_SELECT_MENTIONS, _NO_LIMITS | {"user": user_id, "list": list_id})
+    found = _select_mentions(connection, user_id, list_id, EventFilter())
     of_pair = [row for row in found if (row.client, row.rival) == pair]
     rows = [row for row in of_pair if row.checksum in phrases_with(row.word, [quote])]
     if not rows and "…" in quote:  # The excerpt of a long text may have only a part of the phrase.
@@ -183,7 +188,16 @@ def read_ads_with_quote(
 
 def _read_correction_time(connection: Connection, mention: Row[Any]) -> datetime | None:
     """Return when corrected OCR removed the phrase; None if any version of the ad still has it."""
-    ad = connection.execute(_SELECT_AD_REVISION, mention._asdict()).one_or_none()
+    # Selects when our reading of an ad was corrected, and all strings of the ad's earlier versions.
+    ad_revision_query = t"""
+        SELECT revised_at,
+            jsonb_path_query_array(earlier, '$[*].* ? (@.type() == "string")') AS earlier
+        FROM ad_content JOIN revised_claims USING (domain)
+        WHERE (domain, advertiser_id, creative_id)
+            = ({mention.rival}, {mention.advertiser_id}, {mention.creative_id})
+            AND claim = 'ad:' || creative_id
+    """
+    ad = run_sql(connection, ad_revision_query).one_or_none()
     if ad is None or mention.checksum in phrases_with(mention.word, [*mention.texts, *ad.earlier]):
         return None
     revised_at: datetime = ad.revised_at

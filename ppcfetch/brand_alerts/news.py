@@ -15,7 +15,7 @@ from datetime import UTC, datetime, time, timedelta
 from itertools import groupby
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.brand_alerts.findings import (
     FINDING_ADS_SQL,
@@ -32,7 +32,7 @@ from ppcfetch.days import ACTIVE_PERIOD, PACIFIC, archive_day, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import _, plural
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.feed import FEED_PAGE_SIZE
 from ppcfetch.news.queries.selection import EventFilter
@@ -94,100 +94,24 @@ class BrandNews:
 
 # Aggregates a suspect's rows of `brand_ads` for the alert `brand`: their number, how many are news,
 # how many of those are new ads, and the best quote.
-_AD_TOTALS_SQL = f"""
+_AD_TOTALS_SQL = t"""
 count(creative_id) AS ads, count(*) FILTER (WHERE is_new) AS new_ads,
 count(*) FILTER (WHERE is_new AND (
     -- The first check to store the ad was requested after the alert's words were saved.
     SELECT (SELECT asked_at FROM fetches WHERE id = first_fetch_id) >= brand.changed_at
         -- An old ad is not new because it was edited, has resumed or was listed late.
-        AND {archive_day_sql("first_shown")}
-            >= {archive_day_sql("brand_ads.found_at")} - {ACTIVE_PERIOD.days}
+        AND {archive_day_sql(t"first_shown")}
+            >= {archive_day_sql(t"brand_ads.found_at")} - {ACTIVE_PERIOD.days:literal}
     FROM ads WHERE advertiser_id = brand_ads.advertiser_id AND creative_id = brand_ads.creative_id
     ORDER BY first_fetch_id LIMIT 1
 )) AS started_ads,
 (array_agg({QUOTE_SQL} ORDER BY is_new DESC, from_picture, creative_id))[1] AS quote
 """
 
-# One row per alert and suspect with news in that alert's span, unless the user has cleared the
-# suspect. A suspect's first report counts all its ads, and later reports count only new ads.
-_SELECT_NEWS = planned_once(f"""
-WITH alert_span AS (
-    -- The span of each alert has the positions in (after, until] and the times in (since, before].
-    SELECT alert_id, coalesce(after, 0) AS after, coalesce(until, last_position()) AS until,
-        coalesce(since, CASE WHEN after IS NULL THEN timestamptz '-infinity' ELSE 'epoch' END)
-            AS since,
-        coalesce(before, 'infinity') AS before
-    FROM unnest(
-        CAST(:alerts AS bigint[]), CAST(:after AS bigint[]), CAST(:until AS bigint[]),
-        CAST(:since AS timestamptz[]), CAST(:before AS timestamptz[])
-    ) AS span (alert_id, after, until, since, before)
-), touched AS MATERIALIZED (
-    -- The suspects that were found (is_found), or had an ad found, in the span.
-    SELECT alert_span.*, target, bool_or(is_found) AS is_found, max(position) AS position,
-        max(found_at) AS known_at
-    FROM alert_span CROSS JOIN LATERAL (
-        SELECT target, position, found_at, true AS is_found FROM brand_findings
-        WHERE alert_id = alert_span.alert_id
-        UNION ALL
-        SELECT advertiser_id, position, found_at, false FROM brand_ads
-        WHERE alert_id = alert_span.alert_id
-    ) found
-    WHERE position > after AND position <= until AND found_at > since AND found_at <= before
-    GROUP BY alert_span.alert_id, after, until, since, before, target
-)
-SELECT brand.domain, finding.*, totals.*, touched.position, known_at,
-    is_first OR is_found AS is_first
-FROM touched JOIN brand_alerts brand ON brand.id = touched.alert_id
-CROSS JOIN LATERAL (
-    -- OFFSET 0 makes Postgres compute the review only for the touched suspects.
-    SELECT * FROM ({FINDINGS}) findings
-    WHERE alert_id = touched.alert_id AND target = touched.target OFFSET 0
-) finding
-CROSS JOIN LATERAL (
-    -- Whether the first ad of the suspect, found at said_at, falls in the span. A silent correction
-    -- sets said_at to the epoch, which only a span without a start includes.
-    SELECT said_at > since
-        AND NOT EXISTS (SELECT FROM {FINDING_ADS_SQL} AND position <= after) AS is_first
-) first_ad
-CROSS JOIN LATERAL (
-    SELECT {_AD_TOTALS_SQL} FROM {FINDING_ADS_SQL} AND (is_new OR is_first)
-        AND position > after AND position <= until AND found_at > since AND found_at <= before
-) totals
--- There must be ads to report, or the suspect is newly found and has a brand word in its name.
-WHERE review IN {UNCLEARED_SQL} AND (ads > 0 OR named IS NOT NULL AND is_found)
-ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
-""")
-
-_SELECT_ALERT_IDS = planned_once(user_alerts_sql(":user"))
-
-# One row per suspect and time at which something was found. Rows with the same alert and time share
-# an `entry` number, which counts from the newest.
-_SELECT_FEED = text(f"""
-SELECT * FROM (
-    SELECT brand.domain, target, name, named, review, totals.*,
-        dense_rank() OVER (ORDER BY totals.found_at DESC, brand.domain) AS entry
-    FROM brand_alerts brand
-    CROSS JOIN LATERAL (
-        SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id OFFSET 0
-    ) finding
-    CROSS JOIN LATERAL (
-        -- The new ads of the suspect, and its first ads.
-        SELECT found_at, {_AD_TOTALS_SQL} FROM {FINDING_ADS_SQL} AND (is_new OR found_at = said_at)
-        GROUP BY found_at
-        UNION ALL
-        -- A match by name, unless it coincided with the first ads.
-        SELECT finding.found_at, 0, 0, 0, NULL
-        WHERE named IS NOT NULL AND said_at IS DISTINCT FROM finding.found_at
-    ) totals
-    WHERE brand.id IN ({user_alerts_sql(":user")}) AND review IN {UNCLEARED_SQL}
-        AND totals.found_at > now() - CAST(:age AS interval)
-) recent WHERE entry <= coalesce(CAST(:most AS bigint), entry) ORDER BY entry, ads DESC, target
-""")
-
 
 def read_brand_events(connection: Connection, user_id: int, span: EventFilter) -> list[Event]:
     """Return what a user's alerts and lists have found in a span, as one event per suspect."""
-    alert_ids = connection.scalars(_SELECT_ALERT_IDS, {"user": user_id})
+    alert_ids = run_sql(connection, user_alerts_sql(user_id), plan_once=True).scalars()
     alert_events = read_alert_events(connection, user_id, dict.fromkeys(alert_ids, span))
     return alert_events + read_mention_events(connection, user_id, span)
 
@@ -233,7 +157,7 @@ def read_alert_events(
 
     `list_id` is the list whose mentions the reader gets too; None stands for all the user's lists.
     """
-    rows = connection.execute(_SELECT_NEWS, _span_parameters(spans)).all() if spans else ()
+    rows = _select_news(connection, spans) if spans else ()
     # A span without limits introduces an alert to a new subscription, which has had no mentions.
     if EventFilter() not in spans.values():
         rows = _without_known_mentions(connection, rows, user_id, list_id)
@@ -241,6 +165,71 @@ def read_alert_events(
     # Colleagues may each have an alert for the same brand. Reversing keeps the first duplicate.
     unique = {(row.domain, row.target): row for row in reversed(rows)}
     return [_alert_event(row, _build_news(row, unique_names)) for row in unique.values()]
+
+
+def _select_news(connection: Connection, spans: Mapping[int, EventFilter]) -> Sequence[Row[Any]]:
+    alert_ids = list(spans)
+    after = [span.after for span in spans.values()]
+    until = [span.until for span in spans.values()]
+    since = [_span_start(span) for span in spans.values()]
+    before = [
+        span.last_day and datetime.combine(span.last_day, time.max, PACIFIC)
+        for span in spans.values()
+    ]
+    # One row per alert and suspect with news in that alert's span, unless the user has cleared the
+    # suspect. A suspect's first report counts all its ads, and later reports count only new ads.
+    query = t"""
+        WITH alert_span AS (
+            -- The span of each alert has the positions in (after, until] and the times in
+            -- (since, before].
+            SELECT alert_id, coalesce(after, 0) AS after, coalesce(until, last_position()) AS until,
+                coalesce(
+                    since, CASE WHEN after IS NULL THEN timestamptz '-infinity' ELSE 'epoch' END
+                ) AS since,
+                coalesce(before, 'infinity') AS before
+            FROM unnest(
+                CAST({alert_ids} AS bigint[]), CAST({after} AS bigint[]), CAST({until} AS bigint[]),
+                CAST({since} AS timestamptz[]), CAST({before} AS timestamptz[])
+            ) AS span (alert_id, after, until, since, before)
+        ), touched AS MATERIALIZED (
+            -- The suspects that were found (is_found), or had an ad found, in the span.
+            SELECT alert_span.*, target, bool_or(is_found) AS is_found, max(position) AS position,
+                max(found_at) AS known_at
+            FROM alert_span CROSS JOIN LATERAL (
+                SELECT target, position, found_at, true AS is_found FROM brand_findings
+                WHERE alert_id = alert_span.alert_id
+                UNION ALL
+                SELECT advertiser_id, position, found_at, false FROM brand_ads
+                WHERE alert_id = alert_span.alert_id
+            ) found
+            WHERE position > after AND position <= until AND found_at > since AND found_at <= before
+            GROUP BY alert_span.alert_id, after, until, since, before, target
+        )
+        SELECT brand.domain, finding.*, totals.*, touched.position, known_at,
+            is_first OR is_found AS is_first
+        FROM touched JOIN brand_alerts brand ON brand.id = touched.alert_id
+        CROSS JOIN LATERAL (
+            -- OFFSET 0 makes Postgres compute the review only for the touched suspects.
+            SELECT * FROM ({FINDINGS}) findings
+            WHERE alert_id = touched.alert_id AND target = touched.target OFFSET 0
+        ) finding
+        CROSS JOIN LATERAL (
+            -- Whether the first ad of the suspect, found at said_at, falls in the span. A silent
+            -- correction sets said_at to the epoch, which only a span without a start includes.
+            SELECT said_at > since
+                AND NOT EXISTS (SELECT FROM {FINDING_ADS_SQL} AND position <= after) AS is_first
+        ) first_ad
+        CROSS JOIN LATERAL (
+            SELECT {_AD_TOTALS_SQL} FROM {FINDING_ADS_SQL} AND (is_new OR is_first)
+                AND position > after AND position <= until AND found_at > since
+                AND found_at <= before
+        ) totals
+        -- There must be ads to report, or the suspect is newly found and has a brand word in its
+        -- name.
+        WHERE review IN {UNCLEARED_SQL} AND (ads > 0 OR named IS NOT NULL AND is_found)
+        ORDER BY new_ads DESC, ads DESC, brand.domain, finding.target
+    """
+    return run_sql(connection, query, plan_once=True).all()
 
 
 def _alert_event(row: Row[Any], news: BrandNews) -> Event:
@@ -264,11 +253,42 @@ def read_brand_feed(
 
     The newest group comes first. `most` limits the number of groups; None returns all.
     """
-    rows = connection.execute(_SELECT_FEED, {"user": user_id, "age": age, "most": most}).all()
+    rows = _select_feed(connection, user_id, age, most)
     rows = _without_known_mentions(connection, rows, user_id)
     unique_names = read_disambiguated_names(connection, {row.target for row in rows})
     entries = groupby(rows, lambda row: row.entry)
     return [[_build_news(row, unique_names) for row in group] for _entry, group in entries]
+
+
+def _select_feed(
+    connection: Connection, user_id: int, age: timedelta, most: int | None
+) -> Sequence[Row[Any]]:
+    # One row per suspect and time at which something was found. Rows with the same alert and time
+    # share an `entry` number, which counts from the newest.
+    query = t"""
+        SELECT * FROM (
+            SELECT brand.domain, target, name, named, review, totals.*,
+                dense_rank() OVER (ORDER BY totals.found_at DESC, brand.domain) AS entry
+            FROM brand_alerts brand
+            CROSS JOIN LATERAL (
+                SELECT * FROM ({FINDINGS}) findings WHERE alert_id = brand.id OFFSET 0
+            ) finding
+            CROSS JOIN LATERAL (
+                -- The new ads of the suspect, and its first ads.
+                SELECT found_at, {_AD_TOTALS_SQL}
+                FROM {FINDING_ADS_SQL} AND (is_new OR found_at = said_at)
+                GROUP BY found_at
+                UNION ALL
+                -- A match by name, unless it coincided with the first ads.
+                SELECT finding.found_at, 0, 0, 0, NULL
+                WHERE named IS NOT NULL AND said_at IS DISTINCT FROM finding.found_at
+            ) totals
+            WHERE brand.id IN ({user_alerts_sql(user_id)}) AND review IN {UNCLEARED_SQL}
+                AND totals.found_at > now() - CAST({age} AS interval)
+        ) recent WHERE entry <= coalesce(CAST({most} AS bigint), entry)
+        ORDER BY entry, ads DESC, target
+    """
+    return run_sql(connection, query).all()
 
 
 def _without_known_mentions(
@@ -288,19 +308,6 @@ def _without_known_mentions(
         )
 
     return [row for row in rows if not is_known(row)]
-
-
-def _span_parameters(spans: Mapping[int, EventFilter]) -> Mapping[str, Sequence[object]]:
-    return {
-        "alerts": list(spans),
-        "after": [span.after for span in spans.values()],
-        "until": [span.until for span in spans.values()],
-        "since": [_span_start(span) for span in spans.values()],
-        "before": [
-            span.last_day and datetime.combine(span.last_day, time.max, PACIFIC)
-            for span in spans.values()
-        ],
-    }
 
 
 def _span_start(span: EventFilter) -> datetime | None:

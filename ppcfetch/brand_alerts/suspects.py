@@ -18,6 +18,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.cancelling import cancel_orphans
 from ppcfetch.name_search.request import count_waiting, request_suggestions
 from ppcfetch.name_search.results import (
@@ -39,78 +40,6 @@ LARGE_SUSPECT_ADS = 10_000
 """A suspect with this many ads is checked only once the user confirms it. Otherwise one matching ad
 from a marketplace would keep the workers busy for days."""
 
-# An alert is due when it has new words or suggestions, and also hourly, which picks up advertisers
-# that were reviewed on other pages and suggestions that were committed late.
-_LOCK_DUE_ALERT = text("""
-SELECT alert.* FROM brand_alerts alert JOIN users ON users.id = user_id
-WHERE disabled_at IS NULL AND (
-    planned_at IS NULL OR planned_at < now() - interval '1 hour' OR EXISTS (
-        SELECT FROM suggestions WHERE text = ANY(searches) AND read_at > planned_at
-    )
-)
-ORDER BY planned_at NULLS FIRST, alert.id LIMIT 1
-FOR NO KEY UPDATE OF alert SKIP LOCKED
-""")
-
-_UPSERT_NAME_MATCH = text("""
-INSERT INTO brand_findings (alert_id, target, name, named, found_at)
-VALUES (:alert, :target, :name, :word, :now)
-ON CONFLICT (alert_id, target) DO UPDATE SET name = excluded.name, named = excluded.named
-WHERE brand_findings.named IS NULL
-""")
-
-# `planned_at` is when `update_suspects` last processed the alert.
-_SET_PLANNED_AT = text("""
-UPDATE brand_alerts SET planned_at = :now,
-    news_at = greatest(news_at, (SELECT max(found_at) FROM brand_findings WHERE alert_id = :alert))
-WHERE id = :alert
-""")
-
-# Sets `check_every` for an alert's most important suspects (`chosen`), and unsets it for the rest.
-_SET_CHECK_INTERVALS = text(f"""
-WITH chosen AS MATERIALIZED (
-    SELECT target,
-        -- A suspect is checked daily, or weekly if it had no ads or is cleared.
-        CASE WHEN is_empty OR is_cleared THEN interval '7 days' ELSE interval '1 day' END AS every
-    FROM ({FINDINGS}) finding, LATERAL (
-        SELECT (SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target)
-            IS true AS is_empty, review NOT IN {UNCLEARED_SQL} AS is_cleared
-    ) checked
-    -- A cleared suspect is not checked, except a domain that is cleared only through its
-    -- advertisers, because a new advertiser would make it a suspect again.
-    WHERE alert_id = :alert AND (NOT is_cleared OR target IN (
-        SELECT target FROM brand_findings
-        WHERE alert_id = :alert AND review IS NULL AND {is_domain_sql("target")}
-    )) AND (
-        -- A large suspect must be confirmed. total_lower is the lower estimate that the archive
-        -- gives of its number of ads, and IS NOT true lets a suspect of unknown size pass.
-        review = 'other'
-        OR (SELECT total_lower >= {LARGE_SUSPECT_ADS} FROM domains WHERE domain = target)
-            IS NOT true
-    )
-    -- Confirmed suspects rank first, and cleared or empty ones last. Among equals, a brand word in
-    -- the name wins, and then the newer finding.
-    ORDER BY review = 'other' DESC, is_cleared, is_empty, named IS NULL, found_at DESC, target
-    LIMIT {MAX_CHECKED_SUSPECTS}
-)
-UPDATE brand_findings found SET check_every = (SELECT every FROM chosen WHERE target = found.target)
-WHERE alert_id = :alert
-    AND check_every IS DISTINCT FROM (SELECT every FROM chosen WHERE target = found.target)
-""")
-
-# Selects scheduled checks that have shown a suspect to have too many ads. Includes checks that have
-# just stopped at their spending limit, which the schedule would continue.
-_SELECT_OVERSIZED_CHECKS = text(f"""
-SELECT alert.id, user_id, target FROM fetches
-JOIN brand_alerts alert ON user_id = asked_by
-JOIN brand_findings ON alert_id = alert.id AND target = fetches.domain
-WHERE reason = 'schedule' AND total_lower >= {LARGE_SUSPECT_ADS} AND fetches.id IN (
-    SELECT id FROM fetches WHERE state = 'active'
-    UNION ALL SELECT id FROM stopped_checks WHERE finished_at > now() - interval '1 hour'
-)
-ORDER BY alert.id FOR NO KEY UPDATE OF alert SKIP LOCKED
-""")
-
 
 def searches_for(words: Sequence[str]) -> list[str]:
     """Return the name searches for brand words: each word as typed, and as domains spell it."""
@@ -128,13 +57,66 @@ def _spelled_out(word: str) -> str:
 
 def plan_checks(connection: Connection, alert_id: int) -> None:
     """Choose which of an alert's suspects are checked, and how often. Needs the alert's lock."""
-    connection.execute(_SET_CHECK_INTERVALS, {"alert": alert_id})
+    # Sets `check_every` for an alert's most important suspects (`chosen`), and unsets it for the
+    # rest.
+    statement = t"""
+        WITH chosen AS MATERIALIZED (
+            SELECT target,
+                -- A suspect is checked daily, or weekly if it had no ads or is cleared.
+                CASE WHEN is_empty OR is_cleared
+                    THEN interval '7 days' ELSE interval '1 day' END AS every
+            FROM ({FINDINGS}) finding, LATERAL (
+                SELECT (
+                    SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target
+                ) IS true AS is_empty, review NOT IN {UNCLEARED_SQL} AS is_cleared
+            ) checked
+            -- A cleared suspect is not checked, except a domain that is cleared only through its
+            -- advertisers, because a new advertiser would make it a suspect again.
+            WHERE alert_id = {alert_id} AND (NOT is_cleared OR target IN (
+                SELECT target FROM brand_findings
+                WHERE alert_id = {alert_id} AND review IS NULL AND {is_domain_sql(t"target")}
+            )) AND (
+                -- A large suspect must be confirmed. total_lower is the lower estimate that the
+                -- archive gives of its number of ads, and IS NOT true lets a suspect of unknown
+                -- size pass.
+                review = 'other'
+                OR (
+                    SELECT total_lower >= {LARGE_SUSPECT_ADS:literal} FROM domains
+                    WHERE domain = target
+                ) IS NOT true
+            )
+            -- Confirmed suspects rank first, and cleared or empty ones last. Among equals, a brand
+            -- word in the name wins, and then the newer finding.
+            ORDER BY review = 'other' DESC, is_cleared, is_empty, named IS NULL, found_at DESC,
+                target
+            LIMIT {MAX_CHECKED_SUSPECTS:literal}
+        )
+        UPDATE brand_findings found
+        SET check_every = (SELECT every FROM chosen WHERE target = found.target)
+        WHERE alert_id = {alert_id}
+            AND check_every IS DISTINCT FROM (SELECT every FROM chosen WHERE target = found.target)
+    """
+    run_sql(connection, statement)
 
 
 def cancel_oversized_checks(engine: Engine) -> None:
     """Cancel the checks of suspects that turn out too large, unless somebody still needs them."""
     with translate_db_errors(), engine.begin() as connection:
-        oversized = connection.execute(_SELECT_OVERSIZED_CHECKS).all()
+        # Selects scheduled checks that have shown a suspect to have too many ads. Includes checks
+        # that have just stopped at their spending limit, which the schedule would continue.
+        oversized_checks_query = t"""
+            SELECT alert.id, user_id, target FROM fetches
+            JOIN brand_alerts alert ON user_id = asked_by
+            JOIN brand_findings ON alert_id = alert.id AND target = fetches.domain
+            WHERE reason = 'schedule' AND total_lower >= {LARGE_SUSPECT_ADS:literal}
+                AND fetches.id IN (
+                    SELECT id FROM fetches WHERE state = 'active'
+                    UNION ALL
+                    SELECT id FROM stopped_checks WHERE finished_at > now() - interval '1 hour'
+                )
+            ORDER BY alert.id FOR NO KEY UPDATE OF alert SKIP LOCKED
+        """
+        oversized = run_sql(connection, oversized_checks_query).all()
         for alert_id in {row.id for row in oversized}:
             plan_checks(connection, alert_id)
     for row in oversized:
@@ -149,16 +131,45 @@ def update_suspects(
     Return 1, or 0 if no alert is due. Requests are made only with `searches_names`, and within
     `pages_per_day`, the user's daily allowance.
     """
-    alert = connection.execute(_LOCK_DUE_ALERT).one_or_none()
+    # An alert is due when it has new words or suggestions, and also hourly, which picks up
+    # advertisers that were reviewed on other pages and suggestions that were committed late.
+    lock_due_alert = t"""
+        SELECT alert.* FROM brand_alerts alert JOIN users ON users.id = user_id
+        WHERE disabled_at IS NULL AND (
+            planned_at IS NULL OR planned_at < now() - interval '1 hour' OR EXISTS (
+                SELECT FROM suggestions WHERE text = ANY(searches) AND read_at > planned_at
+            )
+        )
+        ORDER BY planned_at NULLS FIRST, alert.id LIMIT 1
+        FOR NO KEY UPDATE OF alert SKIP LOCKED
+    """
+    alert = run_sql(connection, lock_due_alert).one_or_none()
     if alert is None:
         return 0
-    params = {"alert": alert.id, "now": read_now(connection)}
+    now = read_now(connection)
     suggestions = read_cached_suggestions(connection, alert.searches).values()
-    matches = [params | match for match in _matching_suggestions(alert, suggestions)]
+    matches = [
+        {"alert": alert.id, "now": now} | match
+        for match in _matching_suggestions(alert, suggestions)
+    ]
     if matches:
-        connection.execute(_UPSERT_NAME_MATCH, matches)
+        upsert_name_match = """
+            INSERT INTO brand_findings (alert_id, target, name, named, found_at)
+            VALUES (:alert, :target, :name, :word, :now)
+            ON CONFLICT (alert_id, target) DO UPDATE
+            SET name = excluded.name, named = excluded.named
+            WHERE brand_findings.named IS NULL
+        """
+        connection.execute(text(upsert_name_match), matches)
     plan_checks(connection, alert.id)
-    connection.execute(_SET_PLANNED_AT, params)
+    # `planned_at` is when `update_suspects` last processed the alert.
+    set_planned_at = t"""
+        UPDATE brand_alerts SET planned_at = {now}, news_at = greatest(
+            news_at, (SELECT max(found_at) FROM brand_findings WHERE alert_id = {alert.id})
+        )
+        WHERE id = {alert.id}
+    """
+    run_sql(connection, set_planned_at)
     if searches_names:
         _request_searches(connection, alert, pages_per_day)
     return 1

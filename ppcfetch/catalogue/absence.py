@@ -5,7 +5,7 @@ placement lists the ads that were ever shown there. So "shown in Germany" stays 
 in Germany" is only known up to the day of the search.
 """
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.placements import (
     ALL_COUNTRIES,
@@ -15,27 +15,12 @@ from ppcfetch.archive.placements import (
     is_platform,
 )
 from ppcfetch.catalogue.figures import AsOf
-from ppcfetch.catalogue.read_ads import FROM_CONTENT_SQL, ad_filter_sql
+from ppcfetch.catalogue.read_ads import from_content_sql
 from ppcfetch.catalogue.views import DomainQuery, PlacementAbsence
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.formatting import _, day
-
-# Counts the ads that a search in :answering covered (`looked_up`), but did not find in :placement.
-# `at` is an ad's latest such search, which may be repeated if undated or older than :fresh.
-_COUNT_ABSENT_ADS = f"""
-SELECT count(*) AS ads, CASE WHEN count(at) = count(*) THEN min(at) END AS oldest,
-    bool_or((at > now() - CAST(:fresh AS interval)) IS NOT true) AS can_ask_again
-FROM (
-    SELECT (
-        SELECT max(CAST(looked_up_at ->> name AS timestamptz))
-        FROM unnest(CAST(:answering AS text[])) name
-    ) AS at
-    FROM {FROM_CONTENT_SQL} AND looked_up && CAST(:answering AS text[])
-        AND (CAST(:placement AS text) = ANY(countries || platforms)) IS NOT true
-    OFFSET 0
-) absent
-"""  # noqa: S608 -- our own text
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def read_absences(
@@ -44,21 +29,35 @@ def read_absences(
     """Count the ads known to be absent from the query's country and platform, omitting zeros."""
     absences = []
     for placement in filter(None, (query.country, query.platform)):
-        conditions, parameters = ad_filter_sql(query, as_of)
-        covering_searches = (
-            [str(placement)] if is_platform(placement) else [placement, ALL_COUNTRIES]
-        )
-        parameters |= {
-            "placement": placement,
-            "answering": covering_searches,
-            "fresh": PLACEMENT_RECHECK_DELAY,
-        }
-        row = connection.execute(
-            text(_COUNT_ABSENT_ADS.format(conditions=conditions)), parameters
-        ).one()
-        if row.ads:
-            absences.append(PlacementAbsence(placement, row.ads, row.oldest, row.can_ask_again))
+        absence = _read_absence(connection, query, as_of, placement)
+        if absence.ads:
+            absences.append(absence)
     return tuple(absences)
+
+
+def _read_absence(
+    connection: Connection, query: DomainQuery, as_of: AsOf, placement: str
+) -> PlacementAbsence:
+    """Count the ads that a search covered (`looked_up`), but did not find in a placement."""
+    covering_searches = [str(placement)] if is_platform(placement) else [placement, ALL_COUNTRIES]
+    # `at` is an ad's latest such search, which may be repeated if it is undated or old enough.
+    statement = t"""
+        SELECT count(*) AS ads, CASE WHEN count(at) = count(*) THEN min(at) END AS oldest,
+            bool_or((at > now() - CAST({PLACEMENT_RECHECK_DELAY} AS interval)) IS NOT true)
+                AS can_ask_again
+        FROM (
+            SELECT (
+                SELECT max(CAST(looked_up_at ->> name AS timestamptz))
+                FROM unnest(CAST({covering_searches} AS text[])) name
+            ) AS at
+            FROM {from_content_sql(query, as_of)}
+                AND looked_up && CAST({covering_searches} AS text[])
+                AND (CAST({placement} AS text) = ANY(countries || platforms)) IS NOT true
+            OFFSET 0
+        ) absent
+    """
+    row = run_sql(connection, statement).one()
+    return PlacementAbsence(placement, row.ads, row.oldest, row.can_ask_again)
 
 
 def describe_absence(absence: PlacementAbsence) -> str:

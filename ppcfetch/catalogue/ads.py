@@ -14,19 +14,20 @@ import base64
 import binascii
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, date, datetime, timedelta
-from functools import cache, partial
+from functools import partial
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
-from ppcfetch.ad_volume.running import IS_LISTED
+from ppcfetch.ad_volume.running import is_listed_sql
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
 from ppcfetch.archive.content import TextOrigin, Words
-from ppcfetch.catalogue.period import IN_PERIOD_SQL, MAX_SCANNED_ADS
+from ppcfetch.catalogue.period import MAX_SCANNED_ADS, in_period_sql
 from ppcfetch.catalogue.views import (
     AdList,
     AdQuery,
@@ -39,8 +40,8 @@ from ppcfetch.catalogue.views import (
 from ppcfetch.days import archive_day_sql, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
-from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuple, as_named_tuples
+from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 
 MAX_COLLECTED_ADS = 50_000
 """An advertiser's ads are collected and sorted without the indexes only up to this number."""
@@ -48,7 +49,6 @@ MAX_COLLECTED_ADS = 50_000
 _MAX_DOMAINS = 100
 """At most this many domains are listed for one ad. Usually there is only one."""
 
-_cached_text = cache(text)
 
 MAX_TOKEN_LENGTH = 400
 _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
@@ -57,15 +57,16 @@ _ID_PATTERN = re.compile(r"[\x21-\x7e]{1,64}")
 _LOWEST_ID = "!"
 _TOKEN_PART_COUNT = 4
 _UNREAD_CONTENT = StoredContent()
+_SORT_COLUMNS = {AdSort.FIRST_SHOWN: t"first_shown", AdSort.LAST_SHOWN: t"last_shown"}
 
-STORED_AD_COLUMNS = """
+STORED_AD_COLUMNS = t"""
 kept.domain, kept.advertiser_id, kept.creative_id, kept.format, kept.first_shown, kept.last_shown,
 kept.days_shown, kept.preview_kind, kept.preview_url, kept.preview_width, kept.preview_height,
 kept.first_fetch_id, kept.last_fetch_id, kept.changed_fetch_id
 """
 """The columns of `ads`, under the alias `kept`, that `stored_ad` needs."""
 
-CONTENT_COLUMNS = """
+CONTENT_COLUMNS = t"""
 said.state, said.problem, said.source, said.headline, said.description, said.display_url,
 said.business, said.call_to_action, said.sitelinks, said.landing_url, said.language, said.video_id,
 said.look, said.wording, said.countries, said.platforms, said.looked_up, said.picture_text,
@@ -75,7 +76,7 @@ CAST(said.earlier -> -1 ->> 'until' AS timestamptz) AS edited_at
 """The text and picture columns that `stored_ad` needs. They require `JOIN_CONTENT_SQL`."""
 
 # OFFSET 0 forces one index look-up per ad, because the planner cannot know that `kept` is small.
-JOIN_CONTENT_SQL = """
+JOIN_CONTENT_SQL = t"""
 LEFT JOIN LATERAL (
     SELECT * FROM ad_content
     WHERE domain = kept.domain AND advertiser_id = kept.advertiser_id
@@ -87,111 +88,6 @@ LEFT JOIN LATERAL (
 ) seen ON true
 """
 """Joins the ads in `kept` to their text (alias `said`) and their picture (alias `seen`)."""
-
-# One row per ad after the page token, newest first by the date column {shown}. The token is a date
-# (:shown), an advertiser ID (:after) and an ad ID (:creative). {source} is `ads` or the `collected`
-# ads, and {conditions} holds the other filters.
-_SELECT_OLDER_ADS = """
-SELECT kept.*, advertisers.name, {content} FROM (
-    SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
-    CROSS JOIN LATERAL (
-        (
-            SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {conditions}
-                AND {shown} > :since AND {shown} <= :shown
-                AND ({shown} < :shown OR (advertiser_id, creative_id) > (:after, :creative))
-            ORDER BY {shown} DESC NULLS LAST, advertiser_id, creative_id LIMIT :count
-        ) UNION ALL (
-            -- Undated ads come last. If the token is still dated, they are read from their start.
-            SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {conditions}
-                AND :with_undated AND {shown} IS NULL
-                AND (:dated OR (advertiser_id, creative_id) > (:after, :creative))
-            ORDER BY advertiser_id, creative_id LIMIT :count
-        )
-    ) found
-    ORDER BY {shown} DESC NULLS LAST, advertiser_id, creative_id LIMIT :count
-) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{with_content}
-ORDER BY {shown} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
-"""
-
-_UNREAD_OR_YOUNG_SQL = "WHERE coalesce(state, 'waiting') = 'waiting' OR first_shown >= :young_from"
-
-# One row per ad that directly precedes the page token, also newest first.
-_SELECT_NEWER_ADS = """
-SELECT kept.*, advertisers.name, {content} FROM (
-    SELECT found.* FROM unnest(CAST(:formats AS smallint[])) AS wanted (format)
-    CROSS JOIN LATERAL (
-        (
-            SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {conditions}
-                AND NOT :dated AND {shown} IS NULL
-                AND (advertiser_id, creative_id) < (:after, :creative)
-            ORDER BY advertiser_id DESC, creative_id DESC LIMIT :count
-        ) UNION ALL (
-            SELECT * FROM {source}
-            WHERE domain = :domain AND format = wanted.format AND {conditions}
-                AND {shown} >= :shown AND {shown} <= :until
-                AND ({shown} > :shown OR (advertiser_id, creative_id) < (:after, :creative))
-            ORDER BY {shown} NULLS FIRST, advertiser_id DESC, creative_id DESC LIMIT :count
-        )
-    ) found
-    ORDER BY {shown} NULLS FIRST, advertiser_id DESC, creative_id DESC LIMIT :count
-) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{with_content}
-ORDER BY {shown} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
-"""
-
-_ADVERTISER_ADS_SQL = """
-WITH collected AS MATERIALIZED (
-    SELECT * FROM ads WHERE domain = :domain AND advertiser_id = :advertiser
-)
-"""
-
-_PLATFORM_ADS_SQL = """
-WITH collected AS MATERIALIZED (
-    SELECT ad.* FROM ad_content content CROSS JOIN LATERAL (
-        SELECT * FROM ads
-        WHERE domain = :domain AND advertiser_id = content.advertiser_id
-            AND creative_id = content.creative_id
-        OFFSET 0
-    ) ad
-    WHERE content.domain = :domain AND CAST(:platform AS text) = ANY(platforms)
-)
-"""
-
-# If an advertiser has most of the domain's ads, scanning the domain's index is faster.
-_SELECT_IS_SMALL_ADVERTISER = planned_once("""
-SELECT advertiser.ads <= least(:few, domains.ads - advertiser.ads)
-FROM domain_advertisers advertiser JOIN domains USING (domain)
-WHERE domain = :domain AND advertiser_id = :advertiser
-""")
-
-# The day by which a scan has passed :most ads, from a running total of the daily counters.
-# :is_first means sorted by first showing, and a :direction of -1 goes back in time. Only whole days
-# count, so that the result is always inside the range.
-_SELECT_HORIZON = text(f"""
-SELECT day FROM (
-    SELECT day, sum(sum(CASE WHEN :is_first THEN started ELSE ended END))
-        OVER (ORDER BY (day - date 'epoch') * :direction) AS passed
-    FROM ad_days
-    WHERE domain = :domain AND advertiser_id = :advertiser
-        AND day > {archive_day_sql("CAST(:since AS timestamptz)")}
-        AND day < {archive_day_sql("CAST(:until AS timestamptz)")}
-    GROUP BY day
-) days
-WHERE passed > :most ORDER BY passed, (day - date 'epoch') * :direction LIMIT 1
-""")  # noqa: S608 -- our own text
-
-_SELECT_AD_PER_DOMAIN = planned_once(f"""
-SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS} FROM (
-    SELECT * FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative
-    ORDER BY domain LIMIT :count
-) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{JOIN_CONTENT_SQL}
-ORDER BY kept.domain
-""")  # noqa: S608 -- our own names
 
 
 @dataclass(frozen=True, slots=True)
@@ -220,6 +116,24 @@ class _DateRange:
     """This bound is exclusive."""
     until: datetime | None
     with_undated: bool
+
+
+@dataclass(frozen=True, slots=True)
+class _Scan:
+    """What a listing reads of each ad format, and where it starts."""
+
+    ads: Template
+    """A query for the filtered ads of `wanted.format`. It ends in a WHERE clause."""
+    column: Template
+    """The date by which the ads are sorted."""
+    date_range: _DateRange
+    count: int
+    is_dated: bool
+    """False after an undated token, which only undated ads follow."""
+    shown: datetime | str
+    """The date at which to start, which may be "infinity" or "-infinity"."""
+    key: Template
+    """The advertiser ID and creative ID at which to start among the ads of that date."""
 
 
 def read_page_token(text: str | None, sort: AdSort) -> PageToken | None:
@@ -253,14 +167,14 @@ def list_ads(
     before = None if query.after else read_page_token(query.before, query.sort)
     if before is not None:
         until = None if collect else find_horizon(before, is_backwards=False)
-        rows = read(_SELECT_NEWER_ADS, before, date_range=_date_range(query, until=until))
+        rows = read(_newer_ads_sql, before, date_range=_date_range(query, until=until))
         if len(rows) > limit:
             page_rows = rows[1:]
             return _build_page(page_rows, query.sort, newer=page_rows[0], older=page_rows[-1])
         # Less than a page is left before the token: return the whole first page.
     after = read_page_token(query.after, query.sort)
     since = None if collect else find_horizon(after, is_backwards=True)
-    rows = read(_SELECT_OLDER_ADS, after, date_range=_date_range(query, since=since))
+    rows = read(_older_ads_sql, after, date_range=_date_range(query, since=since))
     page_rows = rows[:limit]
     page = _build_page(
         page_rows,
@@ -280,7 +194,7 @@ def newest_ads(
     """Return up to `count` ads in the query's order, going back from `before` if given."""
     start = None if before is None else PageToken(query.sort, before, "", "")
     collect = _is_small_advertiser(connection, query, MAX_COLLECTED_ADS)
-    rows = _read_rows(connection, query, _SELECT_OLDER_ADS, start, collect=collect, count=count)
+    rows = _read_rows(connection, query, _older_ads_sql, start, collect=collect, count=count)
     return stored_ads(rows)
 
 
@@ -289,9 +203,9 @@ def unread_or_young_ads(
 ) -> Sequence[StoredAd]:
     """Filter `newest_ads` to ads whose content is unread or that began since `young_from`."""
     collect = _is_small_advertiser(connection, query, MAX_COLLECTED_ADS)
-    statement = _SELECT_OLDER_ADS.replace("{with_content}", "{with_content}" + _UNREAD_OR_YOUNG_SQL)
+    where = t"WHERE coalesce(state, 'waiting') = 'waiting' OR first_shown >= {young_from}"
     rows = _read_rows(
-        connection, query, statement, None, collect=collect, count=count, young_from=young_from
+        connection, query, _older_ads_sql, None, collect=collect, count=count, where=where
     )
     return stored_ads(rows)
 
@@ -300,8 +214,15 @@ def read_ad_records(
     connection: Connection, advertiser_id: str, creative_id: str
 ) -> Sequence[StoredAd]:
     """Return an ad, once for each domain that it leads to. Raises: NotFound."""
-    parameters = {"advertiser": advertiser_id, "creative": creative_id, "count": _MAX_DOMAINS}
-    rows = connection.execute(_SELECT_AD_PER_DOMAIN, parameters).all()
+    query = t"""
+        SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS} FROM (
+            SELECT * FROM ads WHERE advertiser_id = {advertiser_id} AND creative_id = {creative_id}
+            ORDER BY domain LIMIT {_MAX_DOMAINS}
+        ) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        {JOIN_CONTENT_SQL}
+        ORDER BY kept.domain
+    """
+    rows = run_sql(connection, query, plan_once=True).all()
     if not rows:
         raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
     return tuple(map(stored_ad, rows))
@@ -344,89 +265,163 @@ def _find_horizon(
         since, until = date_range.since, token_date or date_range.until
     else:
         since, until = token_date, date_range.until
-    parameters = {
-        "domain": query.domain.name,
-        "advertiser": query.advertiser_id or "",
-        "is_first": by_first_shown,
-        "since": since or "-infinity",
-        "until": until or "infinity",
-        "direction": -1 if is_backwards else 1,
-        "most": max_ads,
-    }
-    day: date | None = connection.scalar(_SELECT_HORIZON, parameters)
+    since_day = archive_day_sql(t"CAST({since or '-infinity'} AS timestamptz)")
+    until_day = archive_day_sql(t"CAST({until or 'infinity'} AS timestamptz)")
+    advertiser_id = query.advertiser_id or ""
+    direction = -1 if is_backwards else 1
+    # The day comes from a running total of the daily counters. Only whole days count, so that the
+    # result is always inside the range.
+    statement = t"""
+        SELECT day FROM (
+            SELECT day, sum(sum(CASE WHEN {by_first_shown} THEN started ELSE ended END))
+                OVER (ORDER BY (day - date 'epoch') * {direction}) AS passed
+            FROM ad_days
+            WHERE domain = {query.domain.name} AND advertiser_id = {advertiser_id}
+                AND day > {since_day} AND day < {until_day}
+            GROUP BY day
+        ) days
+        WHERE passed > {max_ads} ORDER BY passed, (day - date 'epoch') * {direction} LIMIT 1
+    """
+    day: date | None = run_sql(connection, statement).scalar()
     if day is None:
         return None
     return start_of(day) - _MICROSECOND if is_backwards else end_of(day)
 
 
-def _read_rows(
+def _read_rows(  # noqa: PLR0913 - keywords with defaults
     connection: Connection,
     query: AdQuery,
-    statement: str,
+    scan_sql: Callable[[_Scan], Template],
     token: PageToken | None,
     *,
     collect: bool,
     count: int,
     date_range: _DateRange | None = None,
-    **extra_parameters: object,
+    where: Template = t"",
 ) -> Sequence[Row[Any]]:
-    """Fill in and run a listing statement. `collect` gathers the advertiser's ads first."""
-    date_range = date_range or _date_range(query)
-    until = date_range.until or "infinity"
+    """Return the ads that `scan_sql` finds from a token on, newest first, with their content.
+
+    `collect` gathers the advertiser's ads first. `where` filters the `count` ads that were found.
+    """
+    with_clause, source = _source_sql(query, collect=collect)
+    scan = _plan_scan(query, source, token, date_range or _date_range(query), count=count)
     formats = sorted(FORMATS_BY_CODE) if query.format is None else [FORMAT_CODES[query.format]]
-    parameters = {
-        "domain": query.domain.name,
-        "advertiser": query.advertiser_id,
-        "formats": formats,
-        "count": count,
-        **extra_parameters,
-        # Without a token, all ads qualify. After an undated token, only undated ads do.
-        "dated": token is None or token.shown is not None,
-        "shown": until if token is None else token.shown or "-infinity",
-        "since": date_range.since or "-infinity",
-        "until": until,
-        "with_undated": date_range.with_undated,
-        "platform": query.platform,
-        **query.period.values,
-        "after": token.advertiser_id if token else "",
-        "creative": token.creative_id if token else "",
-    }
-    if query.bounds.listing:
-        parameters |= query.bounds.listing.values
-    sql = _listing_sql(statement, query, collect=collect)
-    return connection.execute(_cached_text(sql), parameters).all()
+    statement = t"""
+        {with_clause}
+        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS} FROM (
+            SELECT found.* FROM unnest(CAST({formats} AS smallint[])) AS wanted (format)
+            {scan_sql(scan)}
+        ) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        {JOIN_CONTENT_SQL}
+        {where}
+        ORDER BY {scan.column} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
+    """
+    return run_sql(connection, statement).all()
 
 
-def _listing_sql(statement: str, query: AdQuery, *, collect: bool) -> str:
-    with_clause = ""
+def _source_sql(query: AdQuery, *, collect: bool) -> tuple[Template, Template]:
+    """Return a WITH clause, which may be empty, and the table in which to look for the ads."""
     if query.platform:
-        with_clause = _PLATFORM_ADS_SQL
+        collected = t"""
+            SELECT ad.* FROM ad_content content CROSS JOIN LATERAL (
+                SELECT * FROM ads
+                WHERE domain = {query.domain.name} AND advertiser_id = content.advertiser_id
+                    AND creative_id = content.creative_id
+                OFFSET 0
+            ) ad
+            WHERE content.domain = {query.domain.name}
+                AND CAST({query.platform} AS text) = ANY(platforms)
+        """
     elif collect:
-        with_clause = _ADVERTISER_ADS_SQL
-    conditions = ["true" if query.advertiser_id is None else "advertiser_id = :advertiser"]
+        collected = t"""
+            SELECT * FROM ads
+            WHERE domain = {query.domain.name} AND advertiser_id = {query.advertiser_id}
+        """
+    else:
+        return t"", t"ads"
+    return t"WITH collected AS MATERIALIZED ({collected})", t"collected"
+
+
+def _plan_scan(
+    query: AdQuery, source: Template, token: PageToken | None, date_range: _DateRange, *, count: int
+) -> _Scan:
+    conditions = [t"domain = {query.domain.name} AND format = wanted.format"]
+    if query.advertiser_id is None:
+        conditions.append(t"true")
+    else:
+        conditions.append(t"advertiser_id = {query.advertiser_id}")
     if query.bounds.listing:
-        conditions.append(IS_LISTED)
+        conditions.append(is_listed_sql(query.bounds.listing))
     if query.period:
-        conditions.append(IN_PERIOD_SQL)
-    return with_clause + statement.format(
-        source="collected" if with_clause else "ads",
-        conditions=" AND ".join(conditions),
-        shown=query.sort.value,
-        content=CONTENT_COLUMNS,
-        with_content=JOIN_CONTENT_SQL,
+        conditions.append(in_period_sql(query.period))
+
+    if token is None:  # All ads qualify.
+        shown, advertiser_id, creative_id = date_range.until or "infinity", "", ""
+    else:
+        shown = token.shown or "-infinity"
+        advertiser_id, creative_id = token.advertiser_id, token.creative_id
+    return _Scan(
+        ads=t"SELECT * FROM {source} WHERE {join_sql(t' AND ', conditions)}",
+        column=_SORT_COLUMNS[query.sort],
+        date_range=date_range,
+        count=count,
+        is_dated=token is None or token.shown is not None,
+        shown=shown,
+        key=t"({advertiser_id}, {creative_id})",
     )
+
+
+def _older_ads_sql(scan: _Scan) -> Template:
+    """Return the join and sorting by which `_read_rows` finds the ads after the page token."""
+    column, since = scan.column, scan.date_range.since or "-infinity"
+    return t"""
+        CROSS JOIN LATERAL (
+            (
+                {scan.ads} AND {column} > {since} AND {column} <= {scan.shown}
+                    AND ({column} < {scan.shown} OR (advertiser_id, creative_id) > {scan.key})
+                ORDER BY {column} DESC NULLS LAST, advertiser_id, creative_id LIMIT {scan.count}
+            ) UNION ALL (
+                -- Undated ads come last. After a dated token, they are read from their start.
+                {scan.ads} AND {scan.date_range.with_undated} AND {column} IS NULL
+                    AND ({scan.is_dated} OR (advertiser_id, creative_id) > {scan.key})
+                ORDER BY advertiser_id, creative_id LIMIT {scan.count}
+            )
+        ) found
+        ORDER BY {column} DESC NULLS LAST, advertiser_id, creative_id LIMIT {scan.count}
+    """
+
+
+def _newer_ads_sql(scan: _Scan) -> Template:
+    """Return the join and sorting for the ads that directly precede the page token."""
+    column, until = scan.column, scan.date_range.until or "infinity"
+    return t"""
+        CROSS JOIN LATERAL (
+            (
+                {scan.ads} AND NOT {scan.is_dated} AND {column} IS NULL
+                    AND (advertiser_id, creative_id) < {scan.key}
+                ORDER BY advertiser_id DESC, creative_id DESC LIMIT {scan.count}
+            ) UNION ALL (
+                {scan.ads} AND {column} >= {scan.shown} AND {column} <= {until}
+                    AND ({column} > {scan.shown} OR (advertiser_id, creative_id) < {scan.key})
+                ORDER BY {column} NULLS FIRST, advertiser_id DESC, creative_id DESC
+                LIMIT {scan.count}
+            )
+        ) found
+        ORDER BY {column} NULLS FIRST, advertiser_id DESC, creative_id DESC LIMIT {scan.count}
+    """
 
 
 def _is_small_advertiser(connection: Connection, query: AdQuery, max_collected: int) -> bool:
     """Return whether the query's advertiser has at most `max_collected` ads, and no majority."""
     if query.advertiser_id is None:
         return False
-    parameters = {
-        "domain": query.domain.name,
-        "advertiser": query.advertiser_id,
-        "few": max_collected,
-    }
-    return connection.scalar(_SELECT_IS_SMALL_ADVERTISER, parameters) is not False
+    # If an advertiser has most of the domain's ads, scanning the domain's index is faster.
+    statement = t"""
+        SELECT advertiser.ads <= least({max_collected}, domains.ads - advertiser.ads)
+        FROM domain_advertisers advertiser JOIN domains USING (domain)
+        WHERE domain = {query.domain.name} AND advertiser_id = {query.advertiser_id}
+    """
+    return run_sql(connection, statement, plan_once=True).scalar() is not False
 
 
 def _build_page(

@@ -6,24 +6,22 @@ automatically. `extent` says when a domain is partial.
 
 from dataclasses import replace
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.extent import IS_PARTIAL_SQL
 from ppcfetch.checks.billing.price import CheckPrice, read_price
 from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.domains.domain_name import DomainName
-
-# Only a full check ends `stays_short`. The domain's usual next check fills any other gap.
-_SELECT_NEEDS_FULL_CHECK = text(f"""
-SELECT stays_short FROM domains WHERE domain = :domain AND {IS_PARTIAL_SQL}
-""")  # noqa: S608 -- our own text
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def read_completing_depth(
     connection: Connection, domain: DomainName, usual: CheckDepth
 ) -> CheckDepth | None:
     """Return how far back a check must read to complete a domain; None if it is not partial."""
-    needs_full_check = connection.scalar(_SELECT_NEEDS_FULL_CHECK, {"domain": domain.name})
+    # Only a full check ends `stays_short`. The domain's usual next check fills any other gap.
+    query = t"SELECT stays_short FROM domains WHERE domain = {domain.name} AND {IS_PARTIAL_SQL}"
+    needs_full_check = run_sql(connection, query).scalar()
     return None if needs_full_check is None else replace(usual, full=needs_full_check)
 
 

@@ -10,57 +10,17 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import date
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.catalogue.absence import describe_absence, read_absences
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS, AsOf, Shown, read_figures
-from ppcfetch.catalogue.period import IN_PERIOD_SQL, MAX_SCANNED_ADS
-from ppcfetch.catalogue.read_ads import FROM_CONTENT_SQL, ad_filter_sql, format_codes
+from ppcfetch.catalogue.period import MAX_SCANNED_ADS, in_period_sql
+from ppcfetch.catalogue.read_ads import ad_filter_sql, format_codes, from_content_sql
 from ppcfetch.catalogue.views import DomainQuery, PlacementAbsence
 from ppcfetch.catalogue.words import describe_gaps
-
-# Per format: the ads that started by the period's end, minus those that ended before its start.
-# This is exact, because no ad both starts after a period and ends before it.
-_COUNT_IN_PERIOD = text("""
-SELECT format, CAST(
-    coalesce(sum(started) FILTER (WHERE day <= :last), 0)
-        - coalesce(sum(ended) FILTER (WHERE day < :first AND day > '-infinity'), 0)
-AS bigint) AS ads
-FROM ad_days WHERE domain = :domain AND advertiser_id = :advertiser
-GROUP BY format
-""")
-
-# Per format: the ads in the period, among a limited number of scanned ads.
-_SCAN_FOR_PERIOD = f"""
-SELECT format, count(*) FILTER (WHERE {IN_PERIOD_SQL}) AS ads, count(*) AS looked_at
-FROM (SELECT * FROM ads WHERE domain = :domain AND {{conditions}} LIMIT {MAX_SCANNED_ADS + 1}) ads
-GROUP BY format
-"""  # noqa: S608 -- our own text
-
-# Ads without a first date (`started`), plus ads without a last date (`ended`), minus ads that lack
-# both. The CASE skips that last count unless both kinds exist. An empty :advertiser means all.
-_COUNT_UNDATED = text("""
-SELECT CAST(CASE WHEN sum(started) > 0 AND sum(ended) > 0
-    THEN sum(started) + sum(ended) - (
-        SELECT count(*) FROM ads
-        WHERE domain = :domain AND format = ANY(CAST(:formats AS smallint[]))
-            AND last_shown IS NULL AND first_shown IS NULL AND :advertiser IN ('', advertiser_id)
-    )
-    ELSE coalesce(sum(started) + sum(ended), 0)
-END AS bigint)
-FROM ad_days
-WHERE domain = :domain AND advertiser_id = :advertiser AND day = '-infinity'
-    AND format = ANY(CAST(:formats AS smallint[]))
-""")
-
-# The answer for an ad is `known` if it was seen on the platform, or searched for (`looked_up`).
-_COUNT_ON_PLATFORM = f"""
-SELECT count(*) FILTER (WHERE CAST(:platform AS text) = ANY(platforms)) AS matching,
-    count(*) AS known
-FROM {FROM_CONTENT_SQL} AND CAST(:platform AS text) = ANY(platforms || looked_up)
-"""  # noqa: S608 -- our own text
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,9 +58,14 @@ def read_coverage(connection: Connection, query: DomainQuery, as_of: AsOf) -> Co
     undated = count_undated(connection, query)
     if query.platform is None:
         return Coverage(ad_count, ad_count, None, undated, is_cut)
-    conditions, parameters = ad_filter_sql(query, as_of)
-    statement = text(_COUNT_ON_PLATFORM.format(conditions=conditions))
-    row = connection.execute(statement, {**parameters, "platform": query.platform}).one()
+    # The answer for an ad is `known` if it was seen on the platform, or searched for (`looked_up`).
+    statement = t"""
+        SELECT count(*) FILTER (WHERE CAST({query.platform} AS text) = ANY(platforms)) AS matching,
+            count(*) AS known
+        FROM {from_content_sql(query, as_of)}
+            AND CAST({query.platform} AS text) = ANY(platforms || looked_up)
+    """
+    row = run_sql(connection, statement).one()
     absences = read_absences(connection, query, as_of)
     return Coverage(row.matching, max(ad_count, row.known), row.known, undated, is_cut, absences)
 
@@ -112,29 +77,65 @@ def count_by_format(
 
     Return the counts by format, and whether counting stopped at the scan limit.
     """
+    advertiser_id = query.advertiser_id or ALL_ADVERTISERS
     # The time filters are a date range (`period`), a category (`shown`) and a past day (`on`).
     if not query.period:
-        figures = read_figures(connection, query.domain, as_of, _counter_key(query)["advertiser"])
+        figures = read_figures(connection, query.domain, as_of, advertiser_id)
         return {ad_format: counts.of(query.shown) for ad_format, counts in figures.items()}, False
     if query.shown is Shown.ALL and query.on is None:
-        days = {"first": query.period.first or date.min, "last": query.period.last or date.max}
-        rows = connection.execute(_COUNT_IN_PERIOD, {**_counter_key(query), **days}).all()
+        first, last = query.period.first or date.min, query.period.last or date.max
+        # Per format: the ads that started by the period's end, minus those that ended before its
+        # start. This is exact, because no ad both starts after a period and ends before it.
+        statement = t"""
+            SELECT format, CAST(
+                coalesce(sum(started) FILTER (WHERE day <= {last}), 0)
+                    - coalesce(sum(ended) FILTER (WHERE day < {first} AND day > '-infinity'), 0)
+            AS bigint) AS ads
+            FROM ad_days WHERE domain = {query.domain.name} AND advertiser_id = {advertiser_id}
+            GROUP BY format
+        """
+        rows = run_sql(connection, statement).all()
         is_cut = False
     else:
         # The daily counters cannot combine a period with another time filter, so scan the ads.
         without_period = DomainQuery(query.domain, query.shown, advertiser_id=query.advertiser_id)
-        conditions, parameters = ad_filter_sql(without_period, as_of)
-        statement = text(_SCAN_FOR_PERIOD.format(conditions=conditions))
-        rows = connection.execute(statement, {**parameters, **query.period.values}).all()
+        # Per format: the ads in the period, among a limited number of scanned ads.
+        statement = t"""
+            SELECT format, count(*) FILTER (WHERE {in_period_sql(query.period)}) AS ads,
+                count(*) AS looked_at
+            FROM (
+                SELECT * FROM ads
+                WHERE domain = {query.domain.name} AND {ad_filter_sql(without_period, as_of)}
+                LIMIT {MAX_SCANNED_ADS + 1:literal}
+            ) ads
+            GROUP BY format
+        """
+        rows = run_sql(connection, statement).all()
         is_cut = sum(row.looked_at for row in rows) > MAX_SCANNED_ADS
     return {FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN): row.ads for row in rows}, is_cut
 
 
 def count_undated(connection: Connection, query: DomainQuery) -> int:
     """Count the ads of the query's format and advertiser that lack a date; 0 without a period."""
-    parameters = {**_counter_key(query), "formats": format_codes(query.format)}
-    return connection.execute(_COUNT_UNDATED, parameters).scalar_one() if query.period else 0
-
-
-def _counter_key(query: DomainQuery) -> dict[str, str]:
-    return {"domain": query.domain.name, "advertiser": query.advertiser_id or ALL_ADVERTISERS}
+    if not query.period:
+        return 0
+    advertiser_id = query.advertiser_id or ALL_ADVERTISERS
+    formats = format_codes(query.format)
+    # Ads without a first date (`started`), plus ads without a last date (`ended`), minus ads that
+    # lack both. The CASE skips that last count unless both kinds exist. An empty ID means all.
+    statement = t"""
+        SELECT CAST(CASE WHEN sum(started) > 0 AND sum(ended) > 0
+            THEN sum(started) + sum(ended) - (
+                SELECT count(*) FROM ads
+                WHERE domain = {query.domain.name} AND format = ANY(CAST({formats} AS smallint[]))
+                    AND last_shown IS NULL AND first_shown IS NULL
+                    AND {advertiser_id} IN ('', advertiser_id)
+            )
+            ELSE coalesce(sum(started) + sum(ended), 0)
+        END AS bigint)
+        FROM ad_days
+        WHERE domain = {query.domain.name} AND advertiser_id = {advertiser_id} AND day = '-infinity'
+            AND format = ANY(CAST({formats} AS smallint[]))
+    """
+    count: int = run_sql(connection, statement).scalar_one()
+    return count

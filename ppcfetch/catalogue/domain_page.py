@@ -9,7 +9,7 @@ from dataclasses import replace
 from datetime import date, timedelta
 from itertools import islice
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.catalogue.absence import read_absences
@@ -29,6 +29,7 @@ from ppcfetch.catalogue.same_wording import read_repeats
 from ppcfetch.catalogue.views import AdQuery, AdSort, DomainPage, DomainQuery
 from ppcfetch.days import archive_day, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.rule import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER
 
@@ -37,28 +38,6 @@ MAX_NEWEST_ADS = 60
 
 _MAX_BUSIEST_ADVERTISERS = 10
 """This many of the advertisers with the most running ads are also always listed."""
-
-# Active advertisers (shown after :quiet) that any user marked as third parties, except :listed.
-_SELECT_MARKED_AS_OTHER = text(f"""
-SELECT advertiser_id FROM domain_advertisers
-WHERE domain = :domain AND last_shown > :quiet AND advertiser_id <> ALL(:listed)
-    AND advertiser_id = ANY(ARRAY(
-        SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = :domain
-    ))
-ORDER BY last_shown DESC, advertiser_id LIMIT :count
-""")  # noqa: S608 -- our own text
-
-_SELECT_ACTIVE_ADVERTISERS = text("""
-SELECT advertiser_id FROM domain_advertisers WHERE domain = :domain AND last_shown > :quiet
-ORDER BY last_shown DESC, advertiser_id
-""")
-
-_SELECT_LARGEST_ADVERTISERS = text("""
-SELECT payer.advertiser_id, advertisers.name, payer.ads
-FROM domain_advertisers payer LEFT JOIN advertisers USING (advertiser_id)
-WHERE payer.domain = :domain
-ORDER BY payer.ads DESC, payer.advertiser_id LIMIT :count
-""")
 
 
 def fill_domain_page(
@@ -128,13 +107,18 @@ def read_extra_third_parties(
     owner nor a partner) for the user whose ID is `viewer`.
     """
     as_of = page.as_of or as_of_page(page)
-    parameters = {
-        "domain": page.domain.name,
-        "quiet": end_of(as_of.quiet),
-        "listed": [advertiser.advertiser_id for advertiser in page.payers],
-        "count": MAX_PAGE_ADVERTISERS,
-    }
-    ids = connection.scalars(_SELECT_MARKED_AS_OTHER, parameters).all()
+    listed_ids = [advertiser.advertiser_id for advertiser in page.payers]
+    # The other active advertisers that any user marked as third parties.
+    query = t"""
+        SELECT advertiser_id FROM domain_advertisers
+        WHERE domain = {page.domain.name} AND last_shown > {end_of(as_of.quiet)}
+            AND advertiser_id <> ALL({listed_ids})
+            AND advertiser_id = ANY(ARRAY(
+                SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = {page.domain.name}
+            ))
+        ORDER BY last_shown DESC, advertiser_id LIMIT {MAX_PAGE_ADVERTISERS}
+    """
+    ids = run_sql(connection, query).scalars().all()
     if not ids:
         return []
     advertisers = read_domain_advertisers(
@@ -149,8 +133,12 @@ def read_extra_third_parties(
 
 def read_recent_payer_ids(connection: Connection, domain: DomainName, as_of: AsOf) -> Sequence[str]:
     """Return the IDs of all advertisers of the last 30 days, most recently shown first."""
-    parameters = {"domain": domain.name, "quiet": end_of(as_of.quiet)}
-    return connection.scalars(_SELECT_ACTIVE_ADVERTISERS, parameters).all()
+    query = t"""
+        SELECT advertiser_id FROM domain_advertisers
+        WHERE domain = {domain.name} AND last_shown > {end_of(as_of.quiet)}
+        ORDER BY last_shown DESC, advertiser_id
+    """
+    return run_sql(connection, query).scalars().all()
 
 
 def as_of_page(page: DomainPage, on: date | None = None) -> AsOf:
@@ -169,5 +157,11 @@ def largest_advertisers(
     connection: Connection, domain: DomainName, count: int
 ) -> Sequence[tuple[str, str | None, int]]:
     """Return id, name and number of ads of a domain's advertisers, the largest first."""
-    rows = connection.execute(_SELECT_LARGEST_ADVERTISERS, {"domain": domain.name, "count": count})
+    query = t"""
+        SELECT payer.advertiser_id, advertisers.name, payer.ads
+        FROM domain_advertisers payer LEFT JOIN advertisers USING (advertiser_id)
+        WHERE payer.domain = {domain.name}
+        ORDER BY payer.ads DESC, payer.advertiser_id LIMIT {count}
+    """
+    rows = run_sql(connection, query)
     return [(row.advertiser_id, row.name, row.ads) for row in rows]

@@ -14,7 +14,6 @@ from typing import Any
 
 from sqlalchemy import Engine
 
-from ppcfetch.ad_volume.running import ListedAdsFilter
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES
 from ppcfetch.catalogue.figures import Bounds
@@ -25,6 +24,7 @@ from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.driver import driver, extended_timeout
 from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.infrastructure.database.spool import spooled
+from ppcfetch.infrastructure.database.sql import fragment_text
 
 LINES_PER_BATCH = 100
 """Lines are joined in batches of this size. Larger batches are slower."""
@@ -92,10 +92,12 @@ _FORMULA_PATTERN = r"(?:^|(?<=;))(?=[=+@\t\r-])"
 """Matches where a spreadsheet would start a formula. An apostrophe inserted there prevents that.
 
 It also matches after a semicolon, which begins a new cell in locales with a decimal comma."""
-_DOMAIN_SQL = "coalesce(%(domain)s::text, ads.domain)"
+_DOMAIN = t"coalesce(%(domain)s::text, ads.domain)"
 """The ad's domain. It is constant in a single-domain export, which avoids work for each row."""
+# This module's SQL is plain text, because `_use_aliases` has to rewrite it.
+_DOMAIN_SQL = fragment_text(_DOMAIN)
 # False for an ad that is stored under its advertiser's ID instead of a domain.
-_IS_DOMAIN = is_domain_sql(_DOMAIN_SQL)
+_IS_DOMAIN = fragment_text(is_domain_sql(_DOMAIN))
 
 
 def _escape_sql(source: str) -> str:
@@ -344,8 +346,12 @@ def _export_cursor(
         "ads": None if selection.ads is None else list(selection.ads),
         "platform": selection.platform,
         "site": selection.site,
-        **selection.period.values,
-        **(listing.values if listing else dict.fromkeys(ListedAdsFilter().values)),
+        "period_start": selection.period.start,
+        "period_end": selection.period.end,
+        "checks": listing and list(listing.checks),
+        "reaches": listing and list(listing.reaches),
+        "vanished": listing and list(listing.vanished),
+        "began_before": listing and listing.began_before,
     }
     with (
         snapshot(engine) as connection,

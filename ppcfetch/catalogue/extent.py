@@ -15,7 +15,7 @@ from enum import StrEnum
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.ad_volume.store import read_each_activity
@@ -29,6 +29,7 @@ from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.formatting import _, number
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 class PartialReason(StrEnum):
@@ -61,37 +62,37 @@ _REMEDIES = {
     PartialReason.INTERRUPTED: _("Running ads are counted as of the last complete check."),
 }
 
-REASON_SQL = f"""
+REASON_SQL = t"""
 CASE
     WHEN domains.checked_at IS NULL THEN
-        CASE WHEN domains.ads > 0 OR domains.total_lower > 0 THEN '{PartialReason.UNFINISHED}' END
+        CASE WHEN domains.ads > 0 OR domains.total_lower > 0 THEN {PartialReason.UNFINISHED} END
     WHEN domains.stays_short THEN
         CASE WHEN domains.may_be_cut_since IS NULL
-            THEN '{PartialReason.SHORT_LIST}' ELSE '{PartialReason.MAY_BE_CUT}' END
+            THEN {PartialReason.SHORT_LIST} ELSE {PartialReason.MAY_BE_CUT} END
     WHEN domains.gap_after IS NOT NULL THEN
         CASE WHEN (
             -- The gap is that of the last complete check, unless its loss of ads is unconfirmed.
             SELECT broke_off FROM fetches
             WHERE domain = domains.domain AND state = 'done' AND NOT is_doubted
             ORDER BY id DESC LIMIT 1
-        ) THEN '{PartialReason.SHORT_LIST}' ELSE '{PartialReason.DELAYED}' END
+        ) THEN {PartialReason.SHORT_LIST} ELSE {PartialReason.DELAYED} END
     -- Comparing the times spares most domains the look-up of their checks.
     WHEN domains.attempted_at > domains.checked_at THEN (
-        SELECT '{PartialReason.INTERRUPTED}' FROM fetches
+        SELECT {PartialReason.INTERRUPTED} FROM fetches
         WHERE domain = domains.domain AND id > domains.complete_fetch_id
             AND state IN ('partial', 'cancelled') AND (pages > 0 OR needs_consent)
         LIMIT 1
     )
 END
-"""  # noqa: S608 -- our own names
+"""
 """`Extent.reason` for a row of `domains`."""
-IS_PARTIAL_SQL = f"{REASON_SQL} IS NOT NULL"
+IS_PARTIAL_SQL = t"{REASON_SQL} IS NOT NULL"
 """`Extent.is_partial` for a row of `domains`."""
 IS_LOWER_BOUND_SQL = HAS_GAP_SQL
 """`Extent.is_lower_bound` for a row of `domains` that has a complete check."""
-MAY_LACK_RUNNING_ADS_SQL = "(domains.gap_after IS NOT NULL)"
+MAY_LACK_RUNNING_ADS_SQL = t"(domains.gap_after IS NOT NULL)"
 """`Extent.may_lack_running_ads` for a row of `domains` that has a complete check."""
-JOIN_COUNT_SQL = """
+JOIN_COUNT_SQL = t"""
 LEFT JOIN (
     SELECT domain AS counted_domain, fetch_id AS counted_check, checked_on AS counted_on,
         running_ads,
@@ -101,24 +102,15 @@ LEFT JOIN (
 ) latest_count ON counted_domain = domains.domain
 """
 """Joins the latest count of running ads to a row of `domains`."""
-EXTENT_COLUMNS = f"""
+EXTENT_COLUMNS = t"""
 {REASON_SQL} AS partial_reason, {MAY_LACK_RUNNING_ADS_SQL} AS has_recent_gap,
 domains.total_lower, domains.total_upper, running_ads, counted_on, is_count_minimum,
 CASE WHEN counted_check <> domains.complete_fetch_id THEN coalesce(
     (SELECT checked_at FROM complete_checks WHERE id = counted_check),
-    {start_of_sql("counted_on")} -- Retention has deleted the check.
+    {start_of_sql(t"counted_on")} -- Retention has deleted the check.
 ) END AS counted_at
-"""  # noqa: S608 -- our own text
+"""
 """What `extent_of` needs from a row of `domains` with `JOIN_COUNT_SQL`."""
-
-_SELECT_EXTENTS = text(f"""
-SELECT domain, {EXTENT_COLUMNS} FROM domains {JOIN_COUNT_SQL}
-WHERE domain = ANY(CAST(:targets AS text[]))
-""")  # noqa: S608 -- our own text
-_SELECT_PARTIAL_DOMAINS = text(f"""
-SELECT domain, {EXTENT_COLUMNS} FROM domains {JOIN_COUNT_SQL}
-WHERE {is_domain_sql("domain")} AND {IS_PARTIAL_SQL} ORDER BY domain
-""")  # noqa: S608 -- our own text
 
 
 class RunningCount(msgspec.Struct, frozen=True):
@@ -290,7 +282,11 @@ def read_extents(
 ) -> Mapping[DomainName, Extent]:
     """Return the extent of each target, also of those that nobody has looked up."""
     names = [target.name for target in targets]
-    rows = connection.execute(_SELECT_EXTENTS, {"targets": names}).all() if names else ()
+    query = t"""
+        SELECT domain, {EXTENT_COLUMNS} FROM domains {JOIN_COUNT_SQL}
+        WHERE domain = ANY(CAST({names} AS text[]))
+    """
+    rows = run_sql(connection, query).all() if names else ()
     extents = extents_of(connection, rows)
     return {target: extents.get(target.name, Extent()) for target in targets}
 
@@ -302,7 +298,11 @@ def read_extent(connection: Connection, target: DomainName) -> Extent:
 
 def read_partial_domains(connection: Connection) -> Mapping[DomainName, Extent]:
     """Return all domains of which only a part of the ads is stored, in alphabetical order."""
-    extents = extents_of(connection, connection.execute(_SELECT_PARTIAL_DOMAINS).all())
+    query = t"""
+        SELECT domain, {EXTENT_COLUMNS} FROM domains {JOIN_COUNT_SQL}
+        WHERE {is_domain_sql(t"domain")} AND {IS_PARTIAL_SQL} ORDER BY domain
+    """
+    extents = extents_of(connection, run_sql(connection, query).all())
     return {DomainName(name): extent for name, extent in extents.items()}
 
 

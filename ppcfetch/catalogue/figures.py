@@ -19,56 +19,22 @@ from dataclasses import dataclass, field, replace
 from datetime import date, datetime, timedelta
 from enum import StrEnum
 from functools import cached_property
+from string.templatelib import Template
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.running import ListedAdsFilter, RunningAds
 from ppcfetch.archive.ad import Ad, AdFormat
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD, archive_day, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MONTHS = 13
 """Monthly counts cover twelve whole months and the current one."""
 
 ALL_ADVERTISERS = ""
 """The counters of all advertisers together are stored under this ID."""
-
-TOTAL_ADS_SQL = "coalesce(sum(started) FILTER (WHERE day <= :until), 0)"
-"""SQL for `Figures.held`. It needs the `ad_days` rows of all days."""
-# The parameters are cut-off days. Counting back from the reference day, :recent is normally 7 days
-# earlier, :quiet 30 and :quieter 37. Ads that started after :until are ignored; they also ended
-# after :quiet, so they can simply be subtracted from `active`.
-RECENT_COUNTS_SQL = """
-CAST(coalesce(sum(ended) FILTER (WHERE day > :quiet), 0)
-    - coalesce(sum(started) FILTER (WHERE day > :until), 0) AS bigint) AS active,
-CAST(coalesce(sum(started) FILTER (WHERE day > :recent AND day <= :until), 0) AS bigint) AS new,
-CAST(coalesce(sum(ended) FILTER (WHERE day > :quieter AND day <= :quiet), 0) AS bigint) AS quiet
-"""
-"""SQL for the active, new and quiet counts. It needs only the `ad_days` rows of recent days."""
-
-_SELECT_FIGURES = text(f"""
-SELECT format, CAST({TOTAL_ADS_SQL} AS bigint) AS held, {RECENT_COUNTS_SQL}, CAST(
-    coalesce(sum(started) FILTER (WHERE day > :week_ago AND day <= :recent), 0) AS bigint
-) AS new_before_takedown
-FROM ad_days
-WHERE domain = :domain AND advertiser_id = :advertiser
-GROUP BY format ORDER BY format
-""")  # noqa: S608 -- our own names
-
-_SELECT_AS_OF = planned_once("""
-SELECT coalesce((SELECT checked_at FROM domains WHERE domain = :domain), clock_timestamp()) AS at,
-    (SELECT max(day) FROM takedowns WHERE domain = :domain) AS taken_down_on,
-    (SELECT max(day) FROM removals WHERE domain = :domain) AS removed_on
-""")
-
-_COUNT_BY_MONTH = text("""
-SELECT CAST(date_trunc('month', day) AS date) AS month, CAST(sum(started) AS bigint) AS ads
-FROM ad_days
-WHERE domain = :domain AND advertiser_id = '' AND day BETWEEN :first AND :until
-GROUP BY 1
-""")
 
 
 class Shown(StrEnum):
@@ -233,12 +199,6 @@ class AsOf:
         """Return whether an ad that was first shown at this time counts as new."""
         return first_shown is not None and archive_day(first_shown) > self.recent
 
-    @property
-    def values(self) -> dict[str, date]:
-        """The SQL parameters of `RECENT_COUNTS_SQL`."""
-        names = ("until", "recent", "quiet", "quieter")
-        return {name: getattr(self, name) for name in names}
-
 
 _EARLIER_CATEGORIES = (Shown.EARLIER, Shown.ALL)
 _QUIET_CATEGORIES = (Shown.QUIET, *_EARLIER_CATEGORIES)
@@ -246,9 +206,47 @@ _ACTIVE_CATEGORIES = (Shown.ACTIVE, Shown.ALL)
 _NEW_CATEGORIES = (Shown.NEW, *_ACTIVE_CATEGORIES)
 
 
+@dataclass(frozen=True, slots=True)
+class Cutoffs:
+    """The cut-off days of an `AsOf`. Each is a date, or SQL that gives one."""
+
+    until: date | Template
+    recent: date | Template
+    quiet: date | Template
+    quieter: date | Template
+
+
+def total_ads_sql(until: date) -> Template:
+    """Return SQL for `Figures.held`. It needs the `ad_days` rows of all days."""
+    return t"coalesce(sum(started) FILTER (WHERE day <= {until}), 0)"
+
+
+def recent_counts_sql(cutoffs: AsOf | Cutoffs) -> Template:
+    """Return SQL for the active, new and quiet counts. It needs only recent rows of `ad_days`."""
+    # Counting back from the reference day, `recent` is normally 7 days earlier, `quiet` 30 and
+    # `quieter` 37. Ads that started after `until` are ignored; they also ended after `quiet`, so
+    # they can simply be subtracted from `active`.
+    until, recent, quiet, quieter = cutoffs.until, cutoffs.recent, cutoffs.quiet, cutoffs.quieter
+    return t"""
+        CAST(coalesce(sum(ended) FILTER (WHERE day > {quiet}), 0)
+            - coalesce(sum(started) FILTER (WHERE day > {until}), 0) AS bigint) AS active,
+        CAST(coalesce(sum(started) FILTER (WHERE day > {recent} AND day <= {until}), 0) AS bigint)
+            AS new,
+        CAST(coalesce(sum(ended) FILTER (WHERE day > {quieter} AND day <= {quiet}), 0) AS bigint)
+            AS quiet
+    """
+
+
 def read_as_of(connection: Connection, domain: DomainName) -> AsOf:
     """Return the `AsOf` of a domain's last complete check, or of today if there is none."""
-    row = connection.execute(_SELECT_AS_OF, {"domain": domain.name}).one()
+    query = t"""
+        SELECT coalesce(
+                (SELECT checked_at FROM domains WHERE domain = {domain.name}), clock_timestamp()
+            ) AS at,
+            (SELECT max(day) FROM takedowns WHERE domain = {domain.name}) AS taken_down_on,
+            (SELECT max(day) FROM removals WHERE domain = {domain.name}) AS removed_on
+    """
+    row = run_sql(connection, query, plan_once=True).one()
     return AsOf(archive_day(row.at), taken_down_on=row.taken_down_on, removed_on=row.removed_on)
 
 
@@ -256,10 +254,19 @@ def read_figures(
     connection: Connection, domain: DomainName, as_of: AsOf, advertiser_id: str = ALL_ADVERTISERS
 ) -> Mapping[AdFormat, Figures]:
     """Return the figures of a domain, or of one of its advertisers, by format."""
-    parameters = {"domain": domain.name, "advertiser": advertiser_id, **as_of.values}
-    parameters["week_ago"] = as_of.day - RECENT_PERIOD
+    week_ago, recent = as_of.day - RECENT_PERIOD, as_of.recent
+    query = t"""
+        SELECT format, CAST({total_ads_sql(as_of.until)} AS bigint) AS held,
+            {recent_counts_sql(as_of)},
+            CAST(
+                coalesce(sum(started) FILTER (WHERE day > {week_ago} AND day <= {recent}), 0)
+            AS bigint) AS new_before_takedown
+        FROM ad_days
+        WHERE domain = {domain.name} AND advertiser_id = {advertiser_id}
+        GROUP BY format ORDER BY format
+    """
     by_format: dict[AdFormat, Figures] = {}
-    for row in connection.execute(_SELECT_FIGURES, parameters):
+    for row in run_sql(connection, query):
         ad_format = FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN)
         figures = Figures(row.held, row.active, row.new, row.quiet, row.new_before_takedown)
         by_format[ad_format] = by_format.get(ad_format, Figures()) + figures
@@ -275,6 +282,12 @@ def read_months(connection: Connection, domain: DomainName, as_of: AsOf) -> Mapp
     months = [as_of.day.replace(day=1)]
     while len(months) < MONTHS:
         months.append((months[-1] - timedelta(days=1)).replace(day=1))
-    parameters = {"domain": domain.name, "first": months[-1], "until": as_of.until}
-    ads_by_month = {row.month: row.ads for row in connection.execute(_COUNT_BY_MONTH, parameters)}
+    query = t"""
+        SELECT CAST(date_trunc('month', day) AS date) AS month, CAST(sum(started) AS bigint) AS ads
+        FROM ad_days
+        WHERE domain = {domain.name} AND advertiser_id = ''
+            AND day BETWEEN {months[-1]} AND {as_of.until}
+        GROUP BY 1
+    """
+    ads_by_month = {row.month: row.ads for row in run_sql(connection, query)}
     return {month: ads_by_month.get(month, 0) for month in reversed(months)}

@@ -8,7 +8,7 @@ from dataclasses import dataclass, fields
 from datetime import date, datetime
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import (
     EXTENT_COLUMNS,
@@ -22,49 +22,10 @@ from ppcfetch.catalogue.figures_by_domain import ACTIVE_AFTER, read_figures_by_d
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.infrastructure.database.sql import run_sql
 
 OVERVIEW_BATCH_SIZE = 500
 """This many domains are read per query."""
-
-# One row per requested domain, in the given order. `range` has its dates and active advertisers.
-# The advertiser is taken from the last check's `summary`, or else is the one with the most ads.
-_SELECT_OVERVIEW_ROWS = text(f"""
-SELECT requested.domain, domains.checked_at, domains.ads,
-    domains.advertisers, {EXTENT_COLUMNS},
-    {archive_day_sql("range.first_shown")} AS first_shown,
-    {archive_day_sql("range.last_shown")} AS last_shown,
-    range.active,
-    coalesce(advertisers.name, summary.advertiser_id, largest.advertiser) AS advertiser
-FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS requested (domain, position_in_list)
-LEFT JOIN domains ON domains.domain = requested.domain
-{JOIN_COUNT_SQL}
-LEFT JOIN domain_summaries summary
-    ON summary.domain = requested.domain AND summary.fetch_id = domains.complete_fetch_id
-LEFT JOIN advertisers ON advertisers.advertiser_id = summary.advertiser_id
-LEFT JOIN LATERAL (
-    SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
-        count(*) FILTER (
-            WHERE {archive_day_sql("last_shown")} > {ACTIVE_AFTER}
-        ) AS active
-    FROM domain_advertisers WHERE domain = requested.domain
-) range ON true
-LEFT JOIN LATERAL (
-    SELECT coalesce(name, advertiser_id) AS advertiser
-    FROM domain_advertisers LEFT JOIN advertisers USING (advertiser_id)
-    WHERE domain = requested.domain AND ads > 0 ORDER BY ads DESC, advertiser_id LIMIT 1
-) largest ON true
-ORDER BY requested.position_in_list
-""")  # noqa: S608 -- our own text
-
-_SELECT_CHECKED_ADVERTISERS = text(f"""
-SELECT domain FROM domains WHERE ads > 0 AND NOT ({is_domain_sql("domain")}) ORDER BY domain
-""")  # noqa: S608 -- our own text
-
-_SELECT_CHECKED_DOMAINS = text(f"""
-SELECT domain FROM domains
-WHERE domain > :after AND checked_at IS NOT NULL AND {is_domain_sql("domain")}
-ORDER BY domain LIMIT :count
-""")  # noqa: S608 -- our own names
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,14 +64,47 @@ def read_domain_overviews(
 ) -> Sequence[DomainOverview]:
     """Return a row for each domain in the same order, also for those never checked."""
     figures = read_figures_by_domain(connection, domains)
-    rows = connection.execute(
-        _SELECT_OVERVIEW_ROWS, {"domains": [domain.name for domain in domains]}
-    ).all()
+    rows = _read_overview_rows(connection, [domain.name for domain in domains])
     extents = extents_of(connection, rows)
     return [
         _build_overview(domain, row, figures.get(domain, Figures()), extents[domain.name])
         for domain, row in zip(domains, rows, strict=True)
     ]
+
+
+def _read_overview_rows(connection: Connection, domains: list[str]) -> Sequence[Row[Any]]:
+    """Return one row per domain, in the given order."""
+    # `range` has the domain's dates and active advertisers. The advertiser is taken from the last
+    # check's `summary`, or else is the one with the most ads.
+    query = t"""
+        SELECT requested.domain, domains.checked_at, domains.ads,
+            domains.advertisers, {EXTENT_COLUMNS},
+            {archive_day_sql(t"range.first_shown")} AS first_shown,
+            {archive_day_sql(t"range.last_shown")} AS last_shown,
+            range.active,
+            coalesce(advertisers.name, summary.advertiser_id, largest.advertiser) AS advertiser
+        FROM unnest(CAST({domains} AS text[])) WITH ORDINALITY
+            AS requested (domain, position_in_list)
+        LEFT JOIN domains ON domains.domain = requested.domain
+        {JOIN_COUNT_SQL}
+        LEFT JOIN domain_summaries summary
+            ON summary.domain = requested.domain AND summary.fetch_id = domains.complete_fetch_id
+        LEFT JOIN advertisers ON advertisers.advertiser_id = summary.advertiser_id
+        LEFT JOIN LATERAL (
+            SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
+                count(*) FILTER (
+                    WHERE {archive_day_sql(t"last_shown")} > {ACTIVE_AFTER}
+                ) AS active
+            FROM domain_advertisers WHERE domain = requested.domain
+        ) range ON true
+        LEFT JOIN LATERAL (
+            SELECT coalesce(name, advertiser_id) AS advertiser
+            FROM domain_advertisers LEFT JOIN advertisers USING (advertiser_id)
+            WHERE domain = requested.domain AND ads > 0 ORDER BY ads DESC, advertiser_id LIMIT 1
+        ) largest ON true
+        ORDER BY requested.position_in_list
+    """
+    return run_sql(connection, query).all()
 
 
 def _build_overview(
@@ -137,12 +131,18 @@ def _build_overview(
 
 def checked_domains(connection: Connection, after: str = "") -> Sequence[DomainName]:
     """Return the next batch of domains that have a complete check, in alphabetical order."""
-    names = connection.scalars(
-        _SELECT_CHECKED_DOMAINS, {"after": after, "count": OVERVIEW_BATCH_SIZE}
-    )
-    return list(map(DomainName, names))
+    query = t"""
+        SELECT domain FROM domains
+        WHERE domain > {after} AND checked_at IS NOT NULL AND {is_domain_sql(t"domain")}
+        ORDER BY domain LIMIT {OVERVIEW_BATCH_SIZE}
+    """
+    return list(map(DomainName, run_sql(connection, query).scalars()))
 
 
 def read_checked_advertisers(connection: Connection) -> Sequence[str]:
     """Return the IDs of the advertisers that were checked by themselves, and have stored ads."""
-    return connection.scalars(_SELECT_CHECKED_ADVERTISERS).all()
+    query = t"""
+        SELECT domain FROM domains WHERE ads > 0 AND NOT ({is_domain_sql(t"domain")})
+        ORDER BY domain
+    """
+    return run_sql(connection, query).scalars().all()

@@ -4,6 +4,7 @@ import re
 from contextlib import suppress
 from dataclasses import dataclass
 from datetime import date, datetime
+from string.templatelib import Template
 
 from ppcfetch.archive.ad import Ad
 from ppcfetch.days import archive_day, end_of, start_of
@@ -17,12 +18,6 @@ MAX_SCANNED_ADS = 20_000
 """A page scans about this many ads at most when no counter or index can answer its filters.
 
 A period alone is counted exactly; combined with a filter such as "active", it needs a scan."""
-
-IN_PERIOD_SQL = """
-(last_shown < CAST(:period_start AS timestamptz)) IS NOT TRUE
-    AND (first_shown > CAST(:period_end AS timestamptz)) IS NOT TRUE
-"""
-"""The SQL version of `Period.has` for a row of `ads`. Bind `Period.values`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,10 +66,13 @@ class Period:
         """Its last instant."""
         return end_of(self.last or date.max)
 
-    @property
-    def values(self) -> dict[str, datetime | None]:
-        """The SQL parameters of `IN_PERIOD_SQL`."""
-        return {"period_start": self.start, "period_end": self.end}
+
+def in_period_sql(period: Period) -> Template:
+    """Return the SQL version of `Period.has` for a row of `ads`."""
+    return t"""
+        (last_shown < CAST({period.start} AS timestamptz)) IS NOT TRUE
+            AND (first_shown > CAST({period.end} AS timestamptz)) IS NOT TRUE
+    """
 
 
 def parse_day(typed: str | None) -> date | None:

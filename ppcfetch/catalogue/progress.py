@@ -6,8 +6,9 @@ advertiser's page works the same way, with the advertiser's ID in place of the d
 
 from dataclasses import replace
 from datetime import datetime, timedelta
+from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.backlog import read_backlog
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, JOIN_COUNT_SQL, extent_of
@@ -23,42 +24,10 @@ from ppcfetch.checks.lifecycle.postgres.checks import (
     total_of,
 )
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 
 _MAX_LISTED_CHECKS = 10
-
-# Returns exactly one row. For an unknown domain, it has the time and a null `domain`.
-_SELECT_DOMAIN = planned_once(f"""
-WITH pending_jobs AS NOT MATERIALIZED (
-    SELECT kind, pool, task FROM jobs
-    WHERE subject = :domain AND state IN ('queued', 'running')
-        AND kind <> 'walk'  -- Leaves out the jobs of checks, to match a partial index.
-)
-SELECT clock.now, domains.domain, domains.ads, domains.advertisers,
-    domains.checked_at, domains.attempted_at, domains.complete_fetch_id AS complete_check_id,
-    -- For `extent_of` (are all ads stored, or a part?) and `total_of` (the archive's own count).
-    {EXTENT_COLUMNS},
-    -- The page's links depend on which domains are unlisted (hidden from search engines), so its
-    -- revision includes a checksum of them.
-    concat({REVISION_SQL}, (SELECT sum(hashtextextended(domain, 0)) FROM unlisted_domains))
-        AS revision,
-    EXISTS (SELECT FROM unlisted_domains WHERE domain = :domain) AS is_unlisted,
-    -- The pool of workers that downloads the previews (the ads' texts and pictures), if any.
-    (SELECT pool FROM pending_jobs WHERE kind = 'previews' LIMIT 1) AS previews_pool,
-    -- Whether a user waits for a job that looks up where the ads ran.
-    EXISTS (SELECT FROM pending_jobs WHERE kind = 'countries' AND task -> 'person' IS NOT NULL)
-        AS is_looking_up,
-    (
-        -- When the active check was given priority. If the scheduler has resumed the check since,
-        -- which resets `asked_at`, that priority has ended.
-        SELECT promoted_at FROM fetches
-        WHERE domain = :domain AND state = 'active' AND promoted_at >= asked_at
-    ) AS promoted_at
-FROM (SELECT clock_timestamp() AS now) clock
-LEFT JOIN domains ON domain = :domain
-{JOIN_COUNT_SQL}  -- The latest count of running ads, which is part of the extent.
-""")  # noqa: S608 -- our own text
 
 
 def read_progress(connection: Connection, domain: DomainName, lease: timedelta) -> DomainPage:
@@ -66,7 +35,7 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
 
     `lease` is how long a worker may go without a heartbeat before it counts as gone.
     """
-    row = connection.execute(_SELECT_DOMAIN, {"domain": domain.name}).one()
+    row = _read_domain_row(connection, domain)
     advertiser = None
     if domain.advertiser_id:
         advertiser = read_profiles(connection, [domain.name]).get(domain.name)
@@ -99,11 +68,6 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
     )
 
 
-_COUNT_READ_PREVIEWS = planned_once(
-    "SELECT count(*) FROM ad_content WHERE domain = :domain AND state <> 'waiting'"
-)
-
-
 def read_progress_with_preview_count(
     connection: Connection, domain: DomainName, lease: timedelta
 ) -> DomainPage:
@@ -111,18 +75,54 @@ def read_progress_with_preview_count(
     page = read_progress(connection, domain, lease)
     if not page.known:
         return page
-    read_count = connection.scalar(_COUNT_READ_PREVIEWS, {"domain": domain.name})
+    query = t"SELECT count(*) FROM ad_content WHERE domain = {domain.name} AND state <> 'waiting'"
+    read_count = run_sql(connection, query, plan_once=True).scalar_one()
     return replace(page, previews=replace(page.previews, read=read_count))
 
 
-# The table `fetches` has one row for each check.
-_SELECT_LATEST_CHECKS = planned_once(f"""
-SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = :domain ORDER BY id DESC LIMIT :count
-""")  # noqa: S608 -- our own names
+def _read_domain_row(connection: Connection, domain: DomainName) -> Row[Any]:
+    """Return the row of a domain's progress. An unknown domain has the time and a null `domain`."""
+    query = t"""
+        WITH pending_jobs AS NOT MATERIALIZED (
+            SELECT kind, pool, task FROM jobs
+            WHERE subject = {domain.name} AND state IN ('queued', 'running')
+                AND kind <> 'walk'  -- Leaves out the jobs of checks, to match a partial index.
+        )
+        SELECT clock.now, domains.domain, domains.ads, domains.advertisers, domains.checked_at,
+            domains.attempted_at, domains.complete_fetch_id AS complete_check_id,
+            -- For `extent_of` (are all ads stored, or a part?) and `total_of` (the archive's own
+            -- count).
+            {EXTENT_COLUMNS},
+            -- The page's links depend on which domains are unlisted (hidden from search engines),
+            -- so its revision includes a checksum of them.
+            concat({REVISION_SQL}, (SELECT sum(hashtextextended(domain, 0)) FROM unlisted_domains))
+                AS revision,
+            EXISTS (SELECT FROM unlisted_domains WHERE domain = {domain.name}) AS is_unlisted,
+            -- The pool of workers that downloads the previews (ads' texts and pictures), if any.
+            (SELECT pool FROM pending_jobs WHERE kind = 'previews' LIMIT 1) AS previews_pool,
+            -- Whether a user waits for a job that looks up where the ads ran.
+            EXISTS (
+                SELECT FROM pending_jobs WHERE kind = 'countries' AND task -> 'person' IS NOT NULL
+            ) AS is_looking_up,
+            (
+                -- When the active check was given priority. If the scheduler has resumed the check
+                -- since, which resets `asked_at`, that priority has ended.
+                SELECT promoted_at FROM fetches
+                WHERE domain = {domain.name} AND state = 'active' AND promoted_at >= asked_at
+            ) AS promoted_at
+        FROM (SELECT clock_timestamp() AS now) clock
+        LEFT JOIN domains ON domain = {domain.name}
+        {JOIN_COUNT_SQL}  -- The latest count of running ads, which is part of the extent.
+    """
+    return run_sql(connection, query, plan_once=True).one()
 
 
 def _read_latest_checks(connection: Connection, domain: DomainName, now: datetime) -> list[Check]:
-    parameters = {"domain": domain.name, "count": _MAX_LISTED_CHECKS}
-    checks = map(check_from_row, connection.execute(_SELECT_LATEST_CHECKS, parameters))
+    # The table `fetches` has one row for each check.
+    query = t"""
+        SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = {domain.name}
+        ORDER BY id DESC LIMIT {_MAX_LISTED_CHECKS}
+    """
+    checks = map(check_from_row, run_sql(connection, query, plan_once=True))
     # Sort by end time: a retried check has an older ID, but is the one that users want to see.
     return sorted(checks, key=lambda check: check.finished_at or now, reverse=True)

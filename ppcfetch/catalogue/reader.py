@@ -8,7 +8,7 @@ from dataclasses import replace
 from datetime import timedelta
 from typing import Concatenate, overload
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.catalogue.ads import list_ads
 from ppcfetch.catalogue.coverage import Coverage, read_coverage
@@ -33,43 +33,10 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.snapshot import snapshot
+from ppcfetch.infrastructure.database.sql import run_sql
 
 SUMMARY_ADVERTISERS = 100
 
-_DOMAINS_SQL = f"domains WHERE {is_domain_sql('domain')}"
-# One row with the numbers of domains, advertisers and ads. Small tables are counted. For large ones
-# the planner's estimate is good enough; in a partitioned table only the partitions have one.
-_SELECT_TOTALS = text(f"""
-WITH estimated AS MATERIALIZED (
-    SELECT
-        (SELECT reltuples FROM pg_class WHERE oid = CAST('domains' AS regclass)) AS domains,
-        (SELECT reltuples FROM pg_class WHERE oid = CAST('advertisers' AS regclass)) AS advertisers,
-        (
-            SELECT sum(greatest(reltuples, 0)) FROM pg_class
-            WHERE relkind = 'r' AND (oid = CAST('ads' AS regclass) OR oid IN (
-                SELECT inhrelid FROM pg_inherits WHERE inhparent = CAST('ads' AS regclass)
-            ))
-        ) AS ads
-)
-SELECT
-    CASE WHEN domains < :small
-        THEN (SELECT count(*) FROM {_DOMAINS_SQL}) ELSE domains END AS domains,
-    CASE WHEN advertisers < :small
-        THEN (SELECT count(*) FROM advertisers) ELSE advertisers END AS advertisers,
-    CASE WHEN domains < :small
-        THEN (SELECT coalesce(sum(ads), 0) FROM {_DOMAINS_SQL}) ELSE ads END AS ads
-FROM estimated
-""")  # noqa: S608 -- our own names
-
-# Only pictures in use are served. Hiding an advertiser's name detaches a picture from its ads
-# immediately, but the picture itself is deleted later.
-_SELECT_PICTURE = text("""
-SELECT body FROM pictures WHERE hash = :hash AND (
-    EXISTS (SELECT FROM ad_content WHERE picture = pictures.hash OFFSET 0)
-    OR EXISTS (SELECT FROM earlier_pictures WHERE picture = pictures.hash OFFSET 0)
-    OR EXISTS (SELECT FROM report_pictures WHERE picture = pictures.hash OFFSET 0)
-)
-""")
 
 _EXACT_COUNT_LIMIT = 50_000
 """Tables with fewer rows are counted exactly."""
@@ -170,8 +137,17 @@ class Catalogue:
 
     def picture(self, digest: bytes) -> bytes:
         """Return the picture of an ad as WebP. Raises: NotFound."""
+        # Only pictures in use are served. Hiding an advertiser's name detaches a picture from its
+        # ads immediately, but the picture itself is deleted later.
+        query = t"""
+            SELECT body FROM pictures WHERE hash = {digest} AND (
+                EXISTS (SELECT FROM ad_content WHERE picture = pictures.hash OFFSET 0)
+                OR EXISTS (SELECT FROM earlier_pictures WHERE picture = pictures.hash OFFSET 0)
+                OR EXISTS (SELECT FROM report_pictures WHERE picture = pictures.hash OFFSET 0)
+            )
+        """
         with snapshot(self._engine) as connection:
-            body: bytes | None = connection.scalar(_SELECT_PICTURE, {"hash": digest})
+            body: bytes | None = run_sql(connection, query).scalar()
         if body is None:
             raise NotFound("there is no such picture")
         return body
@@ -191,11 +167,7 @@ class Catalogue:
 
     def counts(self) -> CatalogueTotals:
         """Return how much is stored altogether. Large numbers are estimates."""
-        with snapshot(self._engine) as connection:
-            row = connection.execute(_SELECT_TOTALS, {"small": _EXACT_COUNT_LIMIT}).one()
-        return CatalogueTotals(
-            domains=int(row.domains), advertisers=int(row.advertisers), ads=int(row.ads)
-        )
+        return self.read(_read_totals)
 
     def summary(self, domain: DomainName) -> DomainSummary:
         """Return the domain's number of ads and its largest advertisers. Raises: NotFound."""
@@ -203,6 +175,38 @@ class Catalogue:
             page = _require_known(read_progress_with_preview_count(connection, domain, self._lease))
             largest = largest_advertisers(connection, domain, SUMMARY_ADVERTISERS)
         return DomainSummary(page.ads, largest)
+
+
+def _read_totals(connection: Connection) -> CatalogueTotals:
+    domains = t"domains WHERE {is_domain_sql(t'domain')}"
+    # Small tables are counted. For large ones the planner's estimate is good enough; in a
+    # partitioned table only the partitions have one.
+    query = t"""
+        WITH estimated AS MATERIALIZED (
+            SELECT
+                (SELECT reltuples FROM pg_class WHERE oid = CAST('domains' AS regclass)) AS domains,
+                (SELECT reltuples FROM pg_class WHERE oid = CAST('advertisers' AS regclass))
+                    AS advertisers,
+                (
+                    SELECT sum(greatest(reltuples, 0)) FROM pg_class
+                    WHERE relkind = 'r' AND (oid = CAST('ads' AS regclass) OR oid IN (
+                        SELECT inhrelid FROM pg_inherits WHERE inhparent = CAST('ads' AS regclass)
+                    ))
+                ) AS ads
+        )
+        SELECT
+            CASE WHEN domains < {_EXACT_COUNT_LIMIT}
+                THEN (SELECT count(*) FROM {domains}) ELSE domains END AS domains,
+            CASE WHEN advertisers < {_EXACT_COUNT_LIMIT}
+                THEN (SELECT count(*) FROM advertisers) ELSE advertisers END AS advertisers,
+            CASE WHEN domains < {_EXACT_COUNT_LIMIT}
+                THEN (SELECT coalesce(sum(ads), 0) FROM {domains}) ELSE ads END AS ads
+        FROM estimated
+    """
+    row = run_sql(connection, query).one()
+    return CatalogueTotals(
+        domains=int(row.domains), advertisers=int(row.advertisers), ads=int(row.ads)
+    )
 
 
 def _require_known(page: DomainPage) -> DomainPage:

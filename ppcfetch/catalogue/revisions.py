@@ -4,26 +4,26 @@ from collections.abc import Mapping, Sequence
 
 from sqlalchemy import Connection
 
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.store import verdicts_version_sql
 
 # The revision of a row of `domains`.
-REVISION_SQL = f"""concat(
+REVISION_SQL = t"""concat(
     -- PostgreSQL's row version. Storing a page of ads updates the domain's row, and so changes it.
     domains.xmin, ' ',
     -- Tells a domain apart from an earlier row of the same name, which was deleted.
     domains.created_at, ' ',
     -- The number and times of the operators' verdicts on the domain's advertisers.
-    {verdicts_version_sql("domains.domain")},
+    {verdicts_version_sql(t"domains.domain")},
     -- On any other change, a trigger stores a new unique `mark`. The domain '' means all domains.
     ARRAY(SELECT mark FROM revisions WHERE domain IN (domains.domain, '') ORDER BY domain, mark)
-)"""  # noqa: S608 -- our own text
-
-_SELECT_REVISIONS = planned_once(f"""
-SELECT domain, {REVISION_SQL} FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
-""")  # noqa: S608 -- our own text
+)"""
 
 
 def read_revisions(connection: Connection, domains: Sequence[str]) -> Mapping[str, str]:
     """Map each of these domains to its revision. Domains that are not stored are left out."""
-    return dict(connection.execute(_SELECT_REVISIONS, {"domains": list(domains)}).all())
+    query = t"""
+        SELECT domain, {REVISION_SQL} FROM domains
+        WHERE domain = ANY(CAST({list(domains)} AS text[]))
+    """
+    return dict(run_sql(connection, query, plan_once=True).all())

@@ -13,7 +13,7 @@ from sqlalchemy import Connection
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ad
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import wordings
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.text.folding import wording_key
 
 MAX_SIMILAR_ADS = 10
@@ -23,7 +23,7 @@ MAX_SIMILAR_ADS = 10
 # `wording` is an ad's normalised headline and description, numbers masked, and `asked.key` such a
 # headline alone. The lengths 40 and 100 are those of the index `ad_content_by_wording`, whose
 # expressions these must repeat exactly.
-_CANDIDATES_SQL = """
+_CANDIDATES_SQL = t"""
 SELECT old.* FROM ad_content worded
 CROSS JOIN LATERAL (
     SELECT * FROM ads
@@ -44,25 +44,6 @@ WHERE worded.domain = asked.domain AND worded.wording IS NOT NULL
     AND (asked.after IS NULL OR old.last_shown > asked.after)
 """
 
-# For each query: one older ad with the same headline, or else the candidates closest in length.
-_SELECT_OLDER_ADS = planned_once(f"""
-SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
-FROM unnest(
-    CAST(:domains AS text[]), CAST(:headlines AS text[]), CAST(:keys AS text[]),
-    CAST(:digits AS text[]), CAST(:known AS bigint[]), CAST(:before AS timestamptz[]),
-    CAST(:after AS timestamptz[])
-) AS asked (domain, headline, key, digits, known, before, after)
-CROSS JOIN LATERAL (
-    WITH same AS MATERIALIZED ({_CANDIDATES_SQL} AND worded.headline = asked.headline LIMIT 1)
-    SELECT * FROM same UNION ALL (
-        {_CANDIDATES_SQL} AND NOT EXISTS (SELECT FROM same)
-        ORDER BY abs(coalesce(length(worded.headline), 0) - coalesce(length(asked.headline), 0))
-        LIMIT {MAX_SIMILAR_ADS}
-    )
-) kept
-LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{JOIN_CONTENT_SQL}
-""")  # noqa: S608 -- our own text
 
 _NON_DIGITS_PATTERN = re.compile("[^0-9]+")
 
@@ -85,20 +66,36 @@ def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) ->
     if not queries:
         return ()
     contents = [query.ad.content for query in queries]
-    parameters = {
-        "domains": [query.ad.domain.name for query in queries],
-        "headlines": [content.words.headline for content in contents],
-        "keys": [
-            wording_key(content.words.headline, None) or content.wording for content in contents
-        ],
-        "digits": [
-            _NON_DIGITS_PATTERN.sub("", content.words.headline or "")[:40] for content in contents
-        ],
-        "known": [query.known for query in queries],
-        "before": [query.before for query in queries],
-        "after": [query.after for query in queries],
-    }
-    return [stored_ad(row) for row in connection.execute(_SELECT_OLDER_ADS, parameters)]
+    domains = [query.ad.domain.name for query in queries]
+    headlines = [content.words.headline for content in contents]
+    keys = [wording_key(content.words.headline, None) or content.wording for content in contents]
+    digits = [_NON_DIGITS_PATTERN.sub("", headline or "")[:40] for headline in headlines]
+    known = [query.known for query in queries]
+    before = [query.before for query in queries]
+    after = [query.after for query in queries]
+    # For each query: one older ad with the same headline, or else the candidates closest in length.
+    statement = t"""
+        SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
+        FROM unnest(
+            CAST({domains} AS text[]), CAST({headlines} AS text[]), CAST({keys} AS text[]),
+            CAST({digits} AS text[]), CAST({known} AS bigint[]), CAST({before} AS timestamptz[]),
+            CAST({after} AS timestamptz[])
+        ) AS asked (domain, headline, key, digits, known, before, after)
+        CROSS JOIN LATERAL (
+            WITH same AS MATERIALIZED (
+                {_CANDIDATES_SQL} AND worded.headline = asked.headline LIMIT 1
+            )
+            SELECT * FROM same UNION ALL (
+                {_CANDIDATES_SQL} AND NOT EXISTS (SELECT FROM same)
+                ORDER BY
+                    abs(coalesce(length(worded.headline), 0) - coalesce(length(asked.headline), 0))
+                LIMIT {MAX_SIMILAR_ADS:literal}
+            )
+        ) kept
+        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        {JOIN_CONTENT_SQL}
+    """
+    return [stored_ad(row) for row in run_sql(connection, statement, plan_once=True)]
 
 
 def read_repeats(

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from datetime import date
 
 from babel.lists import format_list
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.thresholds import FORMAT_UNUSED
 from ppcfetch.catalogue.extent import REASON_SQL, Extent, PartialReason
@@ -18,25 +18,13 @@ from ppcfetch.checks.lifecycle.gaps import HAS_GAP_SQL, WAS_EXACT_SQL
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, isolate_bidi, number
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_WITHHELD_NAMES = 5
 """One sentence names this many domains, and counts the others."""
 
-MAY_WITHHOLD_NEWS_SQL = f"(domains.checked_at IS NULL OR {HAS_GAP_SQL})"
+MAY_WITHHOLD_NEWS_SQL = t"(domains.checked_at IS NULL OR {HAS_GAP_SQL})"
 """A cheap pre-filter on a row of `domains`, for callers that have thousands of domains."""
-
-# One row per group of domains that share a sentence, with the fields of `WithheldNews`.
-_SELECT_GROUPS = text(f"""
-SELECT coalesce({REASON_SQL}, '{PartialReason.UNFINISHED}') AS reason,
-    {WAS_EXACT_SQL} AS compares_offers, array_agg(name ORDER BY name) AS domains
-FROM unnest(CAST(:domains AS text[])) AS name LEFT JOIN domains ON domain = name
-WHERE checked_at IS NULL OR NOT {WAS_EXACT_SQL}
-    -- Running ads may have been missed in the period.
-    OR {archive_day_sql("gap_after")} <= :last_day
-    -- Older ads may be missing from the longest span with which a day of the period is compared.
-    OR {archive_day_sql("gap_before")} + {FORMAT_UNUSED} > :first_day
-GROUP BY 1, 2 ORDER BY 2, 1
-""")  # noqa: S608 -- our own text
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,10 +53,22 @@ def read_withheld_news(
     """Return those of the domains whose news of a period may be missing, grouped by reason."""
     if not domains:
         return ()
-    parameters = {"domains": list(domains), "first_day": first_day, "last_day": last_day}
+    # One row per group of domains that share a sentence, with the fields of `WithheldNews`.
+    query = t"""
+        SELECT coalesce({REASON_SQL}, {PartialReason.UNFINISHED}) AS reason,
+            {WAS_EXACT_SQL} AS compares_offers, array_agg(name ORDER BY name) AS domains
+        FROM unnest(CAST({list(domains)} AS text[])) AS name LEFT JOIN domains ON domain = name
+        WHERE checked_at IS NULL OR NOT {WAS_EXACT_SQL}
+            -- Running ads may have been missed in the period.
+            OR {archive_day_sql(t"gap_after")} <= {last_day}
+            -- Older ads may be missing from the longest span with which a day of the period is
+            -- compared.
+            OR {archive_day_sql(t"gap_before")} + {FORMAT_UNUSED:literal} > {first_day}
+        GROUP BY 1, 2 ORDER BY 2, 1
+    """
     return [
         WithheldNews(PartialReason(row.reason), row.compares_offers, row.domains)
-        for row in connection.execute(_SELECT_GROUPS, parameters)
+        for row in run_sql(connection, query)
     ]
 
 

@@ -11,6 +11,7 @@ the copies' content equal.
 import re
 from contextlib import suppress
 from functools import lru_cache
+from string.templatelib import Template
 
 from ppcfetch.domains.domain_name import MAX_LENGTH, DomainName
 from ppcfetch.domains.link_wrappers import innermost_link
@@ -55,19 +56,19 @@ def _candidate_id(text: str) -> str | None:
     return match and (match[1] or match[2] or "")
 
 
-def is_domain_sql(column: str) -> str:
+def is_domain_sql(column: Template) -> Template:
     """Return the condition that a column holds a domain, for queries across all targets."""
-    return f"NOT starts_with({column}, 'AR')"
+    return t"NOT starts_with({column}, 'AR')"
 
 
-def ads_once_sql(alias: str) -> str:
+def ads_once_sql(alias: Template) -> Template:
     """Return an SQL aggregate that counts one advertiser's ads without duplicates.
 
     `alias` names the table `domain_advertisers`. A check of the advertiser finds the same ads as
     the checks of its domains, so the larger count is used instead of the sum.
     """
-    by_domain = f"sum({alias}.ads) FILTER (WHERE {is_domain_sql(f'{alias}.domain')})"
-    return f"CAST(greatest({by_domain}, max({alias}.ads), 0) AS bigint)"
+    by_domain = t"sum({alias}.ads) FILTER (WHERE {is_domain_sql(t'{alias}.domain')})"
+    return t"CAST(greatest({by_domain}, max({alias}.ads), 0) AS bigint)"
 
 
 @lru_cache(maxsize=4096)

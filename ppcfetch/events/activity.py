@@ -12,7 +12,7 @@ import time
 from datetime import date, timedelta
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.ad_volume.activity import Activity, Completeness
 from ppcfetch.ad_volume.counting import count_by_day
@@ -23,6 +23,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.events.day_queue import QueuedDays, process_day_queue, take_step
 from ppcfetch.events.volume_changes import CountedCheck, write_volume_changes
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
 
 COUNTING_RULES = 2
@@ -31,54 +32,6 @@ COUNTING_RULES = 2
 _TASK = "activity"
 MAX_INLINE_ADS = 10_000
 """A domain with at most this many ads can be counted while a user waits."""
-
-# Whether the domain is small and a user is waiting for its check (a row of `fetches`). Nobody waits
-# for a scheduled check or an import, unless it was promoted to run sooner. A first import is the
-# exception: the user watches the new domain list fill up, with no earlier count to show.
-_SELECT_IS_AWAITED = text("""
-SELECT ads <= :small AND (
-    (promoted_at >= asked_at) IS true OR reason NOT IN ('schedule', 'import')
-    OR reason = 'import' AND NOT EXISTS (SELECT FROM domain_activity WHERE domain = :domain)
-)
-FROM domains JOIN fetches ON fetches.id = complete_fetch_id WHERE domains.domain = :domain
-""")
-
-# Queues only a few domains, so that checks which end meanwhile come first. Skips domains that are
-# being checked: a silent recount could find a launch in the ads saved so far and never report it.
-_QUEUE_OUTDATED = text(f"""
-INSERT INTO event_queue (domain, task, first_day, last_day)
-SELECT domain, '{_TASK}', checked_on, checked_on FROM domain_activity counted
-WHERE rules < {COUNTING_RULES}
-    AND NOT EXISTS (SELECT FROM event_queue WHERE domain = counted.domain AND task = '{_TASK}')
-    AND NOT EXISTS (SELECT FROM fetches WHERE domain = counted.domain AND state = 'active')
-LIMIT 5
-ON CONFLICT (domain, task) DO NOTHING
-""")
-
-_RECORD_RULES_VERSION = text(
-    f"UPDATE domain_activity SET rules = {COUNTING_RULES} WHERE domain = :domain"
-)
-
-# The domain's last complete, trusted check, with the domain's gaps and its previous count.
-_SELECT_LAST_CHECK = text(f"""
-SELECT checks.id, checks.checked_at, checks.finished_at, stays_short, gap_before, gap_after, (
-        SELECT min(day) FROM events
-        WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
-    ) AS tracked_from,
-    (counted.rules < {COUNTING_RULES}) IS true AS has_earlier_rules,
-    {WAS_EXACT_SQL} AS was_exact, stays_short AND may_be_cut_since IS NOT NULL AS may_be_cut,
-    -- Whether a full check has ended since the previous count.
-    (walked_in > counted.fetch_id) IS true AS follows_full_check,
-    -- The whole, full check before the latest one.
-    (
-        SELECT coalesce(max(id), 0) FROM fetches
-        WHERE domain = :domain AND id < walked_in AND kind = 'full' AND state = 'done'
-            AND NOT (broke_off OR has_recent_gap OR is_doubted)
-    ) AS previous_whole_id
-FROM complete_checks checks JOIN domains USING (domain)
-LEFT JOIN domain_activity counted USING (domain)
-WHERE domain = :domain AND NOT is_doubted ORDER BY checks.id DESC LIMIT 1
-""")
 
 
 def count_queued(engine: Engine, length: timedelta) -> int:
@@ -91,15 +44,46 @@ def count_queued(engine: Engine, length: timedelta) -> int:
     # If nothing was counted yet, try the outdated domains even after the deadline.
     while (remaining := deadline - time.monotonic()) > 0 or not counted:
         with translate_db_errors(), engine.begin() as connection:
-            if not connection.execute(_QUEUE_OUTDATED).rowcount:
+            if not _queue_outdated(connection):
                 break
         counted += process_day_queue(engine, _TASK, timedelta(seconds=remaining), _record_queued)
     return counted
 
 
+def _queue_outdated(connection: Connection) -> int:
+    """Queue a few domains with outdated rules, so that checks which end meanwhile come first.
+
+    Return how many. Domains that are being checked are skipped: a silent recount could find a
+    launch in the ads saved so far and never report it.
+    """
+    query = t"""
+        INSERT INTO event_queue (domain, task, first_day, last_day)
+        SELECT domain, {_TASK:literal}, checked_on, checked_on FROM domain_activity counted
+        WHERE rules < {COUNTING_RULES:literal}
+            AND NOT EXISTS (
+                SELECT FROM event_queue WHERE domain = counted.domain AND task = {_TASK:literal}
+            )
+            AND NOT EXISTS (SELECT FROM fetches WHERE domain = counted.domain AND state = 'active')
+        LIMIT 5
+        ON CONFLICT (domain, task) DO NOTHING
+    """
+    return run_sql(connection, query).rowcount
+
+
 def count_if_awaited(connection: Connection, domain: str) -> None:
     """Record a small domain's activity immediately if a user is waiting for its check."""
-    if connection.scalar(_SELECT_IS_AWAITED, {"domain": domain, "small": MAX_INLINE_ADS}):
+    # Whether the domain is small and a user is waiting for its check (a row of `fetches`). Nobody
+    # waits for a scheduled check or an import, unless it was promoted to run sooner. A first import
+    # is the exception: the user watches the new domain list fill up, with no earlier count to show.
+    query = t"""
+        SELECT ads <= {MAX_INLINE_ADS} AND (
+            (promoted_at >= asked_at) IS true OR reason NOT IN ('schedule', 'import')
+            OR reason = 'import'
+                AND NOT EXISTS (SELECT FROM domain_activity WHERE domain = {domain})
+        )
+        FROM domains JOIN fetches ON fetches.id = complete_fetch_id WHERE domains.domain = {domain}
+    """
+    if run_sql(connection, query).scalar():
         take_step(connection, {"task": _TASK, "domain": domain}, _record_queued)
 
 
@@ -108,10 +92,37 @@ def record_activity(connection: Connection, domain: str, news_from: date | None 
 
     `news_from` is the first day that no earlier check has covered; if None, nobody is notified.
     """
-    row = connection.execute(_SELECT_LAST_CHECK, {"domain": domain}).one_or_none()
+    row = _read_last_check(connection, domain)
     if row is not None:
         _count_and_store(connection, domain, row, news_from)
-    connection.execute(_RECORD_RULES_VERSION, {"domain": domain})
+    query = t"UPDATE domain_activity SET rules = {COUNTING_RULES:literal} WHERE domain = {domain}"
+    run_sql(connection, query)
+
+
+def _read_last_check(connection: Connection, domain: str) -> Row[Any] | None:
+    """Return a domain's last complete, trusted check, with its gaps and its previous count."""
+    query = t"""
+        SELECT checks.id, checks.checked_at, checks.finished_at, stays_short, gap_before, gap_after,
+            (
+                SELECT min(day) FROM events
+                WHERE domain = {domain} AND kind = {Kind.TRACKING_BEGAN} AND advertiser_id IS NULL
+            ) AS tracked_from,
+            (counted.rules < {COUNTING_RULES:literal}) IS true AS has_earlier_rules,
+            {WAS_EXACT_SQL} AS was_exact,
+            stays_short AND may_be_cut_since IS NOT NULL AS may_be_cut,
+            -- Whether a full check has ended since the previous count.
+            (walked_in > counted.fetch_id) IS true AS follows_full_check,
+            -- The whole, full check before the latest one.
+            (
+                SELECT coalesce(max(id), 0) FROM fetches
+                WHERE domain = {domain} AND id < walked_in AND kind = 'full' AND state = 'done'
+                    AND NOT (broke_off OR has_recent_gap OR is_doubted)
+            ) AS previous_whole_id
+        FROM complete_checks checks JOIN domains USING (domain)
+        LEFT JOIN domain_activity counted USING (domain)
+        WHERE domain = {domain} AND NOT is_doubted ORDER BY checks.id DESC LIMIT 1
+    """
+    return run_sql(connection, query).one_or_none()
 
 
 def _count_and_store(

@@ -32,6 +32,7 @@ from ppcfetch.days import (
 from ppcfetch.events.day_queue import MERGE_DAYS_SQL
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
+from ppcfetch.infrastructure.database.sql import fragment_text
 from ppcfetch.news_kinds import Kind
 
 BACKFILL_PERIOD = timedelta(days=365)
@@ -40,6 +41,7 @@ PHRASE_END_AGE = timedelta(days=7)
 """A phrase has ended when no ad has shown it for this long."""
 
 _DAY = timedelta(days=1)
+_MERGE_DAYS = fragment_text(MERGE_DAYS_SQL)
 
 # One row about the domain's earlier checks. `previous` is the last complete one without a recent
 # gap. `fetches` has one row per check.
@@ -98,7 +100,8 @@ SELECT count(*) AS ads
 FROM takedowns JOIN owner_accounts USING (domain)
 JOIN domain_advertisers USING (domain, advertiser_id) JOIN ads USING (domain, advertiser_id)
 WHERE domain = %(domain)s AND ads_left IS NULL AND last_fetch_id >= takedowns.fetch_id
-    AND {archive_day_sql("ads.first_shown")} >= takedowns.day - {RECENT_PERIOD.days}
+    AND {fragment_text(archive_day_sql(t"ads.first_shown"))}
+        >= takedowns.day - {RECENT_PERIOD.days}
     AND first_fetch_id > (
         SELECT coalesce(max(id), 0) FROM complete_checks
         WHERE domain = %(domain)s AND id < takedowns.fetch_id AND NOT is_doubted
@@ -202,7 +205,7 @@ ORDER BY advertiser_id
 _INSERT_NEW_AD_EVENTS = f"""
 WITH found AS (
     DELETE FROM pending_ads WHERE domain = %(domain)s
-    RETURNING *, {archive_day_sql("first_shown")} AS day
+    RETURNING *, {fragment_text(archive_day_sql(t"first_shown"))} AS day
 )
 INSERT INTO events
     (domain, kind, fetch_id, known_at, advertiser_id, day, ads, creative_ids, is_news, only_warns)
@@ -218,18 +221,18 @@ RETURNING ads
 
 _QUEUE_BACKFILL = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day)
-VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {MERGE_DAYS_SQL}
+VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {_MERGE_DAYS}
 """.encode()
 
 _QUEUE_ACTIVITY = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
-VALUES (%(domain)s, 'activity', %(today)s, %(today)s, %(news_from)s) {MERGE_DAYS_SQL}
+VALUES (%(domain)s, 'activity', %(today)s, %(today)s, %(news_from)s) {_MERGE_DAYS}
 """.encode()
 
 _QUEUE_PHRASE_ENDINGS = f"""
 INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
 SELECT %(domain)s, 'endings', %(next_day)s, %(today)s, %(next_day)s
-WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {MERGE_DAYS_SQL}
+WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {_MERGE_DAYS}
 """.encode()
 
 

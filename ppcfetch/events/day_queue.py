@@ -9,23 +9,23 @@ import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from enum import Enum, auto
+from string.templatelib import Template
 from typing import Self
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 
-BACKOFF = """
+BACKOFF = t"""
 clock_timestamp()
     + least(greatest(clock_timestamp() - queued_at, interval '0') / 10, interval '1 day')
 """
 """SQL for a row's next retry: after a tenth of its time in the queue, but at most a day."""
-IS_DUE = "(retry_at IS NULL OR retry_at <= :until OR retry_at > clock_timestamp() + interval '1d')"
-"""SQL for whether a row is due. A retry over a day ahead means that the clock was set back."""
 
-MERGE_DAYS_SQL = """
+MERGE_DAYS_SQL = t"""
 ON CONFLICT (domain, task) DO UPDATE SET
     first_day = least(event_queue.first_day, excluded.first_day),
     last_day = greatest(event_queue.last_day, excluded.last_day),
@@ -33,30 +33,6 @@ ON CONFLICT (domain, task) DO UPDATE SET
     retry_at = NULL
 """
 """The clause that makes an `INSERT INTO event_queue` widen an existing row's date range."""
-
-_SELECT_NOW = text("SELECT clock_timestamp()")
-
-_TAKE_NEXT_DOMAIN = text(f"""
-UPDATE event_queue SET retry_at = {BACKOFF}
-WHERE task = :task AND domain = (
-    SELECT domain FROM event_queue WHERE task = :task AND {IS_DUE}
-    ORDER BY retry_at NULLS FIRST, queued_at LIMIT 1 FOR UPDATE SKIP LOCKED
-)
-RETURNING domain
-""")
-
-_LOCK_ROW = text("""
-SELECT domain, first_day, last_day, news_from FROM event_queue
-WHERE task = :task AND domain = :domain FOR UPDATE SKIP LOCKED
-""")
-
-# Also moves the row to the back of the queue, so that a large domain does not delay the others.
-_SHORTEN_RANGE = text("""
-UPDATE event_queue SET last_day = :last_day, retry_at = NULL, queued_at = clock_timestamp()
-WHERE task = :task AND domain = :domain
-""")
-
-_DELETE_ROW = text("DELETE FROM event_queue WHERE task = :task AND domain = :domain")
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,11 +95,11 @@ def process_day_queue(engine: Engine, task: str, length: timedelta, step: Step) 
     step_count = 0
     with translate_db_errors(), DeferredErrors() as failures, engine.connect() as connection:
         with connection.begin():
-            parameters = {"task": task, "until": connection.scalar(_SELECT_NOW)}
+            until = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
         while True:
             # Commit the retry time separately, so that a failing domain does not stay first.
             with connection.begin():
-                domain = connection.scalar(_TAKE_NEXT_DOMAIN, parameters)
+                domain = _take_next_domain(connection, task, until)
             if domain is None:
                 return step_count
             with failures.kept(), connection.begin():
@@ -132,21 +108,59 @@ def process_day_queue(engine: Engine, task: str, length: timedelta, step: Step) 
                 return step_count
 
 
+def is_due_sql(until: datetime) -> Template:
+    """Return the condition that a row is due by `until`.
+
+    A retry over a day ahead means that the clock was set back.
+    """
+    return t"""(
+        retry_at IS NULL OR retry_at <= {until} OR retry_at > clock_timestamp() + interval '1d'
+    )"""
+
+
+def _take_next_domain(connection: Connection, task: str, until: datetime) -> str | None:
+    """Set the retry time of a task's next due row, and return its domain."""
+    query = t"""
+        UPDATE event_queue SET retry_at = {BACKOFF}
+        WHERE task = {task} AND domain = (
+            SELECT domain FROM event_queue WHERE task = {task} AND {is_due_sql(until)}
+            ORDER BY retry_at NULLS FIRST, queued_at LIMIT 1 FOR UPDATE SKIP LOCKED
+        )
+        RETURNING domain
+    """
+    return run_sql(connection, query).scalar()
+
+
 def take_step(connection: Connection, key: dict[str, str], step: Step) -> bool:
     """Run `step` on the row with `key` (task and domain); return whether it made progress.
 
     A row that another worker has locked is skipped.
     """
-    row = connection.execute(_LOCK_ROW, key).one_or_none()
+    task, domain = key["task"], key["domain"]
+    query = t"""
+        SELECT domain, first_day, last_day, news_from FROM event_queue
+        WHERE task = {task} AND domain = {domain} FOR UPDATE SKIP LOCKED
+    """
+    row = run_sql(connection, query).one_or_none()
     if row is None:
         return False
     result = step(connection, QueuedDays(*row))
     if result is Progress.WAITING:
         return False
     if result is Progress.UNFINISHED:
-        connection.execute(_SHORTEN_RANGE, {**key, "last_day": row.first_day})
+        _shorten_range(connection, task, domain, row.first_day)
     elif isinstance(result, date) and result > row.first_day:
-        connection.execute(_SHORTEN_RANGE, {**key, "last_day": result - timedelta(days=1)})
+        _shorten_range(connection, task, domain, result - timedelta(days=1))
     else:
-        connection.execute(_DELETE_ROW, key)
+        query = t"DELETE FROM event_queue WHERE task = {task} AND domain = {domain}"
+        run_sql(connection, query)
     return True
+
+
+def _shorten_range(connection: Connection, task: str, domain: str, last_day: date) -> None:
+    # Also moves the row to the back of the queue, so that a large domain does not delay the others.
+    query = t"""
+        UPDATE event_queue SET last_day = {last_day}, retry_at = NULL, queued_at = clock_timestamp()
+        WHERE task = {task} AND domain = {domain}
+    """
+    run_sql(connection, query)

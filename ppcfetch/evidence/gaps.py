@@ -8,62 +8,18 @@ from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_content.request import (
-    FAILED_DETAILS_SQL,
     MAX_DETAILS_ADS,
     MAX_OPENED_ADS,
-    PENDING_DETAILS_SQL,
     ContentRequests,
+    failed_details_sql,
+    pending_details_sql,
 )
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
-
-_SELECT_MAX_AD_COUNT = text(
-    "SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = :advertiser"
-)
-
-# One row, whose columns are fields of `EvidenceGaps`.
-_SELECT_GAPS = text(f"""
-WITH per_ad AS MATERIALIZED (
-    -- One row per ad, merged over the domains that it is stored under.
-    SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
-        bool_and(coalesce(is_unread, true)) AS is_unread,
-        bool_or(asked_at IS NOT NULL) AS content_requested,
-        creative_id NOT IN (
-            SELECT creative_id FROM ad_details WHERE advertiser_id = :advertiser
-        ) AS lacks_countries,
-        creative_id IN ({PENDING_DETAILS_SQL}) AS countries_requested,
-        creative_id IN ({FAILED_DETAILS_SQL}) AS countries_failed
-    FROM ads LEFT JOIN LATERAL (
-        -- A look (perceptual hash) without a picture means that the picture was pruned.
-        SELECT asked_at, state = 'waiting'
-            OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
-        FROM ad_content
-        WHERE domain = ads.domain AND advertiser_id = :advertiser AND creative_id = ads.creative_id
-        OFFSET 0 -- Forces one lookup per ad.
-    ) content ON true
-    WHERE advertiser_id = :advertiser
-        AND (CAST(:chosen AS text[]) IS NULL OR creative_id = ANY(CAST(:chosen AS text[])))
-    GROUP BY creative_id
-)
-SELECT count(*) FILTER (WHERE is_unread) AS unread,
-    count(*) FILTER (WHERE lacks_countries) AS without_countries,
-    count(*) FILTER (WHERE content_requested OR (countries_requested AND lacks_countries))
-        AS under_way,
-    ARRAY(
-        SELECT ARRAY[domain, creative_id] FROM per_ad WHERE is_unread AND NOT content_requested
-        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
-    ) AS next_unread,
-    ARRAY(
-        SELECT creative_id FROM per_ad
-        WHERE lacks_countries AND NOT countries_requested AND NOT countries_failed
-        ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS}
-    ) AS next_countries,
-    count(*) FILTER (WHERE lacks_countries AND countries_failed) AS failed
-FROM per_ad
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,15 +43,59 @@ class EvidenceGaps:
 def min_ad_count(connection: Connection, advertiser_id: str) -> int:
     """Return a lower bound for an advertiser's number of ads, without scanning the ads."""
     storable_id = advertiser_id.replace("\0", "")  # PostgreSQL refuses NUL.
-    return connection.scalar(_SELECT_MAX_AD_COUNT, {"advertiser": storable_id}) or 0
+    query = t"SELECT max(ads) FROM domain_advertisers WHERE advertiser_id = {storable_id}"
+    return run_sql(connection, query).scalar() or 0
 
 
 def read_gaps(
     connection: Connection, advertiser_id: str, ads: Sequence[str] | None = None
 ) -> EvidenceGaps:
     """Return the gaps in all of an advertiser's ads, or only in the creative IDs `ads`."""
-    parameters = {"advertiser": advertiser_id, "chosen": None if ads is None else list(ads)}
-    row = connection.execute(_SELECT_GAPS, parameters).one()
+    chosen = None if ads is None else list(ads)
+    # One row, whose columns are fields of `EvidenceGaps`.
+    query = t"""
+        WITH per_ad AS MATERIALIZED (
+            -- One row per ad, merged over the domains that it is stored under.
+            SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
+                bool_and(coalesce(is_unread, true)) AS is_unread,
+                bool_or(asked_at IS NOT NULL) AS content_requested,
+                creative_id NOT IN (
+                    SELECT creative_id FROM ad_details WHERE advertiser_id = {advertiser_id}
+                ) AS lacks_countries,
+                creative_id IN ({pending_details_sql(advertiser_id)}) AS countries_requested,
+                creative_id IN ({failed_details_sql(advertiser_id)}) AS countries_failed
+            FROM ads LEFT JOIN LATERAL (
+                -- A look (perceptual hash) without a picture means that the picture was pruned.
+                SELECT asked_at, state = 'waiting'
+                    OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
+                FROM ad_content
+                WHERE domain = ads.domain AND advertiser_id = {advertiser_id}
+                    AND creative_id = ads.creative_id
+                OFFSET 0 -- Forces one lookup per ad.
+            ) content ON true
+            WHERE advertiser_id = {advertiser_id}
+                AND (CAST({chosen} AS text[]) IS NULL
+                    OR creative_id = ANY(CAST({chosen} AS text[])))
+            GROUP BY creative_id
+        )
+        SELECT count(*) FILTER (WHERE is_unread) AS unread,
+            count(*) FILTER (WHERE lacks_countries) AS without_countries,
+            count(*) FILTER (WHERE content_requested OR (countries_requested AND lacks_countries))
+                AS under_way,
+            ARRAY(
+                SELECT ARRAY[domain, creative_id] FROM per_ad
+                WHERE is_unread AND NOT content_requested
+                ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS:literal}
+            ) AS next_unread,
+            ARRAY(
+                SELECT creative_id FROM per_ad
+                WHERE lacks_countries AND NOT countries_requested AND NOT countries_failed
+                ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS:literal}
+            ) AS next_countries,
+            count(*) FILTER (WHERE lacks_countries AND countries_failed) AS failed
+        FROM per_ad
+    """
+    row = run_sql(connection, query).one()
     return EvidenceGaps(advertiser_id, **row._asdict())
 
 

@@ -15,34 +15,36 @@ before its text is read.
 
 from dataclasses import dataclass
 from enum import StrEnum
+from string.templatelib import Template
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.brand_alerts.findings import LOOK_ALIKE_ADVERTISERS_SQL
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.user_data import LIST_OWNERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT_PICTURES = 10_000
-_MARKS_SQL = f"{MARKED_OTHER} UNION ALL {LOOK_ALIKE_ADVERTISERS_SQL}"
+_MARKS_SQL = t"{MARKED_OTHER} UNION ALL {LOOK_ALIKE_ADVERTISERS_SQL}"
 
 # Ads saved by a deleted user count towards the quota of the list's owner.
-_SAVED_ADS_SQL = f"""
+_SAVED_ADS_SQL = t"""
 SELECT coalesce(saved_ads.user_id, owners.user_id) AS set_by, saved_at, domain, advertiser_id,
     creative_id
 FROM saved_ads JOIN ({LIST_OWNERS}) owners USING (list_id)
 """
 
 _REPORT_PICTURES_SQL = (
-    "SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
+    t"SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
 )
 
 
-def _pins_sql(user_filter: str) -> str:
+def _pins_sql(user_filter: Template) -> Template:
     """Return a query with a row per pin of a picture; `is_kept` says whether it fits the quota.
 
     `user_filter` is a SQL condition on `set_by`, the ID of the user who pinned the picture.
     """
-    return f"""
+    return t"""
     WITH marks AS (
         -- The advertisers that each user has marked.
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
@@ -81,7 +83,7 @@ def _pins_sql(user_filter: str) -> str:
         FROM ({_REPORT_PICTURES_SQL}) linked WHERE {user_filter}
     )
     SELECT set_by, by_operator, advertiser_id, saved_id, picture,
-        by_operator OR row_number() OVER quota_order <= {MAX_KEPT_PICTURES} AS is_kept
+        by_operator OR row_number() OVER quota_order <= {MAX_KEPT_PICTURES:literal} AS is_kept
     FROM pins JOIN pictures ON hash = picture
     WINDOW quota_order AS (  -- Marks come first, then the earliest pin, then the oldest picture.
         PARTITION BY set_by, by_operator
@@ -91,37 +93,9 @@ def _pins_sql(user_filter: str) -> str:
 
 
 KEPT_PICTURES = (
-    f"SELECT DISTINCT advertiser_id, picture FROM ({_pins_sql('true')}) pinned WHERE is_kept"
+    t"SELECT DISTINCT advertiser_id, picture FROM ({_pins_sql(t'true')}) pinned WHERE is_kept"
 )
 """A query of all kept pictures, under any domain, including those that an ad has replaced."""
-
-# Returns no row unless the user or an operator has marked the advertiser.
-_SELECT_ADVERTISER_OVER_LIMIT = text(f"""
-SELECT NOT bool_or(by_operator) AND EXISTS (
-    SELECT FROM ({_pins_sql("set_by = :user")}) pinned
-    WHERE advertiser_id = :advertiser AND saved_id IS NULL AND NOT is_kept
-) AS is_over_limit
-FROM ({_MARKS_SQL}) marked WHERE advertiser_id = :advertiser AND (set_by = :user OR by_operator)
-HAVING count(*) > 0
-""")
-
-_SELECT_AD_OVER_LIMIT = text(f"""
-SELECT bool_or(NOT is_kept) FROM ({_pins_sql("set_by = :user")}) pinned
-WHERE advertiser_id = :advertiser AND saved_id = :creative
-""")
-
-# One row: the total size of all kept pictures, and the advertiser with the largest part of it.
-_SELECT_KEPT_SPACE = text(f"""
-SELECT CAST(sum(sum(bytes)) OVER () AS bigint) AS bytes, advertiser_id FROM (
-    SELECT min(advertiser_id) AS advertiser_id, min(octet_length(body)) AS bytes
-    FROM ({KEPT_PICTURES}) kept JOIN pictures ON hash = picture GROUP BY hash
-) sized
-GROUP BY advertiser_id ORDER BY sum(bytes) DESC LIMIT 1
-""")
-
-_SELECT_MARKED_DOMAIN = text(f"""
-SELECT min(domain) FROM ({_MARKS_SQL}) marked WHERE advertiser_id = :advertiser
-""")
 
 
 class PictureRetention(StrEnum):
@@ -143,7 +117,15 @@ class KeptSpace:
 
 def read_kept_space(connection: Connection) -> KeptSpace | None:
     """Return the storage used by kept pictures, or None if there are none."""
-    row = connection.execute(_SELECT_KEPT_SPACE).one_or_none()
+    # One row: the total size of all kept pictures, and the advertiser with the largest part of it.
+    query = t"""
+        SELECT CAST(sum(sum(bytes)) OVER () AS bigint) AS bytes, advertiser_id FROM (
+            SELECT min(advertiser_id) AS advertiser_id, min(octet_length(body)) AS bytes
+            FROM ({KEPT_PICTURES}) kept JOIN pictures ON hash = picture GROUP BY hash
+        ) sized
+        GROUP BY advertiser_id ORDER BY sum(bytes) DESC LIMIT 1
+    """
+    row = run_sql(connection, query).one_or_none()
     return None if row is None else KeptSpace(*row)
 
 
@@ -151,9 +133,17 @@ def read_picture_retention(
     connection: Connection, advertiser_id: str, user_id: int
 ) -> PictureRetention:
     """Return whether the user's or an operator's mark protects an advertiser's pictures."""
-    row = connection.execute(
-        _SELECT_ADVERTISER_OVER_LIMIT, {"advertiser": advertiser_id, "user": user_id}
-    ).first()
+    # Returns no row unless the user or an operator has marked the advertiser.
+    query = t"""
+        SELECT NOT bool_or(by_operator) AND EXISTS (
+            SELECT FROM ({_pins_sql(t"set_by = {user_id}")}) pinned
+            WHERE advertiser_id = {advertiser_id} AND saved_id IS NULL AND NOT is_kept
+        ) AS is_over_limit
+        FROM ({_MARKS_SQL}) marked
+        WHERE advertiser_id = {advertiser_id} AND (set_by = {user_id} OR by_operator)
+        HAVING count(*) > 0
+    """
+    row = run_sql(connection, query).first()
     if row is None:
         return PictureRetention.UNMARKED
     return PictureRetention.OVER_LIMIT if row.is_over_limit else PictureRetention.KEPT
@@ -163,11 +153,15 @@ def is_over_limit(
     connection: Connection, advertiser_id: str, creative_id: str, user_id: int
 ) -> bool:
     """Return whether a picture of the user's saved ad falls outside the user's quota."""
-    parameters = {"advertiser": advertiser_id, "creative": creative_id, "user": user_id}
-    return bool(connection.scalar(_SELECT_AD_OVER_LIMIT, parameters))
+    query = t"""
+        SELECT bool_or(NOT is_kept) FROM ({_pins_sql(t"set_by = {user_id}")}) pinned
+        WHERE advertiser_id = {advertiser_id} AND saved_id = {creative_id}
+    """
+    return bool(run_sql(connection, query).scalar())
 
 
 def read_marked_domain(connection: Connection, advertiser_id: str) -> str | None:
     """Return a domain for which an advertiser is marked "somebody else", if there is one."""
-    domain: str | None = connection.scalar(_SELECT_MARKED_DOMAIN, {"advertiser": advertiser_id})
+    query = t"SELECT min(domain) FROM ({_MARKS_SQL}) marked WHERE advertiser_id = {advertiser_id}"
+    domain: str | None = run_sql(connection, query).scalar()
     return domain

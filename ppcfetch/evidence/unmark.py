@@ -7,25 +7,14 @@ advertises, as "somebody else" (neither the brand's owner nor a partner). See `k
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.brand_alerts.findings import LOOK_ALIKE_ADVERTISERS_SQL
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.audit import OperatorAction
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.store import audit_removed_mark, remove_marks
-
-_UNMARK_LOOK_ALIKES = text(f"""
-UPDATE brand_findings finding SET review = NULL
-FROM brand_alerts owner
-WHERE owner.id = finding.alert_id AND finding.review = 'other'
-    AND finding.target IN (SELECT domain FROM domain_advertisers WHERE advertiser_id = :advertiser)
-    AND (owner.domain, owner.user_id) IN (
-        SELECT domain, set_by FROM ({LOOK_ALIKE_ADVERTISERS_SQL}) keeping
-        WHERE advertiser_id = :advertiser
-    )
-RETURNING owner.domain, finding.target, owner.user_id
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +35,20 @@ def release_pictures(engine: Engine, advertiser_id: str, action: OperatorAction)
     with translate_db_errors(), engine.begin() as connection:
         # Remove verdicts first: a domain's mark only applies to advertisers without a verdict.
         verdicts = remove_marks(connection, advertiser_id, action)
-        rows = connection.execute(_UNMARK_LOOK_ALIKES, {"advertiser": advertiser_id}).all()
+        statement = t"""
+            UPDATE brand_findings finding SET review = NULL
+            FROM brand_alerts owner
+            WHERE owner.id = finding.alert_id AND finding.review = 'other'
+                AND finding.target IN (
+                    SELECT domain FROM domain_advertisers WHERE advertiser_id = {advertiser_id}
+                )
+                AND (owner.domain, owner.user_id) IN (
+                    SELECT domain, set_by FROM ({LOOK_ALIKE_ADVERTISERS_SQL}) keeping
+                    WHERE advertiser_id = {advertiser_id}
+                )
+            RETURNING owner.domain, finding.target, owner.user_id
+        """
+        rows = run_sql(connection, statement).all()
         for row in rows:
             audit_removed_mark(connection, action, (row.domain, row.target), row.user_id)
     if not verdicts and not rows:

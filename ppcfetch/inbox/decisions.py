@@ -17,7 +17,7 @@ from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_
 from ppcfetch.catalogue.payers import PayingAdvertiser, other_domains_sql
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.rule import Verdict, suggest_verdict
 
 REVIEW_PAGE_SIZE = 25
@@ -25,43 +25,6 @@ MAX_QUESTIONS = 30
 """The maximum number of domains in a row. Further domains appear once these are decided."""
 AD_CANDIDATES = 20
 """The number of candidates from which a row's example ad is chosen."""
-
-_SELECT_ADVERTISED_DOMAINS = planned_once(f"""
-SELECT advertiser_id, {other_domains_sql("wanted")} AS domains
-FROM (SELECT unnest(CAST(:ids AS text[])) AS advertiser_id, '' AS domain) wanted
-""")
-
-# One example ad per requested (domain, advertiser, creative ID), numbered from 1 in `row_index`.
-_SELECT_EXAMPLE_ADS = planned_once(f"""
-SELECT wanted.row_index, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
-FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:creatives AS text[]))
-    WITH ORDINALITY AS wanted (domain, id, creative, row_index)
-CROSS JOIN LATERAL (
-    SELECT candidate.* FROM (
-        (  -- The best example is the requested creative.
-            SELECT domain, creative_id, 0 AS priority FROM ad_content
-            WHERE advertiser_id = wanted.id AND creative_id = wanted.creative LIMIT {AD_CANDIDATES}
-        ) UNION ALL (  -- Next is an ad for the domain with text, then one with a picture.
-            SELECT domain, creative_id, CASE WHEN wording IS NULL THEN 2 ELSE 1 END FROM ad_content
-            WHERE domain = wanted.domain AND advertiser_id = wanted.id
-                AND (wording IS NOT NULL OR picture IS NOT NULL)
-            LIMIT {AD_CANDIDATES}
-        ) UNION ALL (  -- Failing that, any ad for the domain.
-            SELECT domain, creative_id, 3 FROM ads
-            WHERE domain = wanted.domain AND advertiser_id = wanted.id LIMIT 1
-        )
-    ) ranked
-    CROSS JOIN LATERAL (
-        SELECT * FROM ads
-        WHERE domain = ranked.domain AND advertiser_id = wanted.id
-            AND creative_id = ranked.creative_id
-        OFFSET 0  -- Forces one lookup per candidate.
-    ) candidate
-    ORDER BY priority, last_shown DESC NULLS LAST, candidate.creative_id LIMIT 1
-) kept
-LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{JOIN_CONTENT_SQL}
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -174,19 +137,62 @@ def with_example_ads(connection: Connection, rows: Sequence[Decision]) -> Sequen
     """Return the rows with an example ad and the company's other domains filled in."""
     if not rows:
         return rows
-    domains, advertiser_ids, creatives = zip(*map(_example_ad_key, rows), strict=True)
-    parameters = {"domains": [*domains], "ids": [*advertiser_ids], "creatives": [*creatives]}
-    ads = {
-        row.row_index: stored_ad(row) for row in connection.execute(_SELECT_EXAMPLE_ADS, parameters)
-    }
+    domains, advertiser_ids, creatives = map(list, zip(*map(_example_ad_key, rows), strict=True))
+    ads = _read_example_ads(connection, domains, advertiser_ids, creatives)
+    query = t"""
+        SELECT advertiser_id, {other_domains_sql(t"wanted")} AS domains
+        FROM (SELECT unnest(CAST({advertiser_ids} AS text[])) AS advertiser_id, '' AS domain) wanted
+    """
     advertised = {
-        row.advertiser_id: row.domains
-        for row in connection.execute(_SELECT_ADVERTISED_DOMAINS, {"ids": [*advertiser_ids]})
+        row.advertiser_id: row.domains for row in run_sql(connection, query, plan_once=True)
     }
     return [
         replace(row, ad=ads.get(index), elsewhere=_other_domains(row, advertised[advertiser]))
         for index, (row, advertiser) in enumerate(zip(rows, advertiser_ids, strict=True), 1)
     ]
+
+
+def _read_example_ads(
+    connection: Connection,
+    domains: list[str],
+    advertiser_ids: list[str],
+    creatives: list[str | None],
+) -> dict[int, StoredAd]:
+    """Return one example ad per requested (domain, advertiser, creative ID), numbered from 1."""
+    query = t"""
+        SELECT wanted.row_index, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
+        FROM unnest(CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]),
+            CAST({creatives} AS text[]))
+            WITH ORDINALITY AS wanted (domain, id, creative, row_index)
+        CROSS JOIN LATERAL (
+            SELECT candidate.* FROM (
+                (  -- The best example is the requested creative.
+                    SELECT domain, creative_id, 0 AS priority FROM ad_content
+                    WHERE advertiser_id = wanted.id AND creative_id = wanted.creative
+                    LIMIT {AD_CANDIDATES:literal}
+                ) UNION ALL (  -- Next is an ad for the domain with text, then one with a picture.
+                    SELECT domain, creative_id, CASE WHEN wording IS NULL THEN 2 ELSE 1 END
+                    FROM ad_content
+                    WHERE domain = wanted.domain AND advertiser_id = wanted.id
+                        AND (wording IS NOT NULL OR picture IS NOT NULL)
+                    LIMIT {AD_CANDIDATES:literal}
+                ) UNION ALL (  -- Failing that, any ad for the domain.
+                    SELECT domain, creative_id, 3 FROM ads
+                    WHERE domain = wanted.domain AND advertiser_id = wanted.id LIMIT 1
+                )
+            ) ranked
+            CROSS JOIN LATERAL (
+                SELECT * FROM ads
+                WHERE domain = ranked.domain AND advertiser_id = wanted.id
+                    AND creative_id = ranked.creative_id
+                OFFSET 0  -- Forces one lookup per candidate.
+            ) candidate
+            ORDER BY priority, last_shown DESC NULLS LAST, candidate.creative_id LIMIT 1
+        ) kept
+        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        {JOIN_CONTENT_SQL}
+    """
+    return {row.row_index: stored_ad(row) for row in run_sql(connection, query, plan_once=True)}
 
 
 def _urgency_rank(question: ReviewQuestion) -> int:

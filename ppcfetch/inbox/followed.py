@@ -7,13 +7,14 @@ and is stored in the table `fetches`.
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.withheld_news import MAY_WITHHOLD_NEWS_SQL
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import followed_domains_sql
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.domain_status import MAY_BE_FAILING
 
 MAX_FAILED_NAMES = 10
@@ -21,54 +22,6 @@ MAX_FAILED_NAMES = 10
 MAX_UNCHECKED_NAMES = 20
 """The maximum number of outdated domains that the inbox lists by name."""
 _MAX_NEXT_DUE = 100
-
-# One row with the fields of `FollowedDomains`.
-_SELECT_CHECK_STATUS = planned_once(f"""
-WITH followed AS MATERIALIZED (
-    -- One row per domain, with the time of its last complete or else partial check.
-    SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at, early_count,
-        {MAY_BE_FAILING} AS may_be_failing, {MAY_WITHHOLD_NEWS_SQL} AS may_withhold_news
-    FROM ({followed_domains_sql(":viewer")}) own LEFT JOIN domains USING (domain)
-), totals AS MATERIALIZED (
-    SELECT coalesce(string_agg(domain, ' '), '') AS domains,
-        min(coalesce(checked_at, 'epoch')) AS oldest,
-        count(*) FILTER (WHERE checked_at > :since) AS checked,
-        array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= :outdated) AS unchecked,
-        array_agg(domain) FILTER (WHERE may_be_failing) AS suspected,  -- Narrows down `failed`.
-        array_agg(domain) FILTER (WHERE may_withhold_news) AS may_withhold_news,
-        array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)  -- Most running ads first.
-            FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
-    FROM followed
-), failed AS MATERIALIZED (
-    -- The latest incomplete check of each domain, if no complete check came after it.
-    SELECT domains.domain, id, finished_at, error
-    FROM (SELECT unnest(suspected) AS domain FROM totals) domains CROSS JOIN LATERAL (
-        SELECT * FROM incomplete_checks
-        WHERE domain = domains.domain AND id > (
-            SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = domains.domain
-        )
-        ORDER BY id DESC LIMIT 1
-    ) latest
-)
-SELECT domains, checked, partly_read, may_withhold_news, now() - oldest AS longest_unchecked,
-    ARRAY(
-        (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_MAX_NEXT_DUE})
-        UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
-    ) AS next_due,
-    coalesce(cardinality(unchecked), 0) AS unchecked,
-    ARRAY(SELECT unnest(unchecked) ORDER BY 1 LIMIT {MAX_UNCHECKED_NAMES}) AS unchecked_names,
-    (SELECT count(*) FROM failed) AS failed,
-    ARRAY(
-        SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed
-        ORDER BY finished_at DESC, domain LIMIT {MAX_FAILED_NAMES}
-    ) AS failures
-FROM totals
-""")
-
-_SELECT_DOMAINS = planned_once(f"""
-SELECT coalesce(string_agg(domain, ' '), '')
-FROM ({followed_domains_sql(":viewer", "CAST(:list AS bigint)")}) followed
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,8 +68,7 @@ def read_followed_domains(
 
     A domain checked after `outdated` is too fresh to check again, so it never counts as unchecked.
     """
-    parameters = {"viewer": user_id, "since": since, "outdated": min(since, outdated or since)}
-    row = connection.execute(_SELECT_CHECK_STATUS, parameters).one()
+    row = _read_check_status(connection, user_id, since, min(since, outdated or since))
     return FollowedDomains(
         domains=row.domains.split(),
         checked=row.checked,
@@ -136,7 +88,64 @@ def read_followed_domains(
 
 def read_domains(connection: Connection, user_id: int, list_id: int | None = None) -> Sequence[str]:
     """Return the domains of a list that the user may see, or by default all followed domains."""
-    names: str = connection.execute(
-        _SELECT_DOMAINS, {"viewer": user_id, "list": list_id}
-    ).scalar_one()
+    query = t"""
+        SELECT coalesce(string_agg(domain, ' '), '')
+        FROM ({followed_domains_sql(user_id, t"CAST({list_id} AS bigint)")}) followed
+    """
+    names: str = run_sql(connection, query, plan_once=True).scalar_one()
     return names.split()
+
+
+def _read_check_status(
+    connection: Connection, user_id: int, since: datetime, outdated: datetime
+) -> Row[Any]:
+    """Return one row with the fields of `FollowedDomains`."""
+    query = t"""
+        WITH followed AS MATERIALIZED (
+            -- One row per domain, with the time of its last complete or else partial check.
+            SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at,
+                early_count,
+                {MAY_BE_FAILING} AS may_be_failing, {MAY_WITHHOLD_NEWS_SQL} AS may_withhold_news
+            FROM ({followed_domains_sql(user_id)}) own LEFT JOIN domains USING (domain)
+        ), totals AS MATERIALIZED (
+            SELECT coalesce(string_agg(domain, ' '), '') AS domains,
+                min(coalesce(checked_at, 'epoch')) AS oldest,
+                count(*) FILTER (WHERE checked_at > {since}) AS checked,
+                array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= {outdated})
+                    AS unchecked,
+                -- Narrows down `failed`.
+                array_agg(domain) FILTER (WHERE may_be_failing) AS suspected,
+                array_agg(domain) FILTER (WHERE may_withhold_news) AS may_withhold_news,
+                -- Most running ads first.
+                array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)
+                    FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
+            FROM followed
+        ), failed AS MATERIALIZED (
+            -- The latest incomplete check of each domain, if no complete check came after it.
+            SELECT domains.domain, id, finished_at, error
+            FROM (SELECT unnest(suspected) AS domain FROM totals) domains CROSS JOIN LATERAL (
+                SELECT * FROM incomplete_checks
+                WHERE domain = domains.domain AND id > (
+                    SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = domains.domain
+                )
+                ORDER BY id DESC LIMIT 1
+            ) latest
+        )
+        SELECT domains, checked, partly_read, may_withhold_news,
+            now() - oldest AS longest_unchecked,
+            ARRAY(
+                (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST
+                    LIMIT {_MAX_NEXT_DUE:literal})
+                UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
+            ) AS next_due,
+            coalesce(cardinality(unchecked), 0) AS unchecked,
+            ARRAY(SELECT unnest(unchecked) ORDER BY 1 LIMIT {MAX_UNCHECKED_NAMES:literal})
+                AS unchecked_names,
+            (SELECT count(*) FROM failed) AS failed,
+            ARRAY(
+                SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed
+                ORDER BY finished_at DESC, domain LIMIT {MAX_FAILED_NAMES:literal}
+            ) AS failures
+        FROM totals
+    """
+    return run_sql(connection, query, plan_once=True).one()

@@ -6,55 +6,18 @@ user's automatic checks). It ends when no remaining requester can take it over. 
 
 from collections.abc import Iterator, Sequence
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.checks.lifecycle.postgres.ends import JOB_HOOKS
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
 from ppcfetch.checks.lifecycle.postgres.shared_checks import leave_checks, lock_shared_checks
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.postgres.kinds import cancel
 
 BATCH = 500
 """At most this many checks are cancelled in one transaction."""
-
-_SELECT_LIST_CHECKS = text("""
-SELECT id FROM fetches
-WHERE state = 'active' AND domain IN (SELECT domain FROM list_domains WHERE list_id = :list)
-ORDER BY id
-""")
-
-# The active checks that the user started, or that one of `:requesters` has requested. A job names
-# one requester (in `promoted_from` if a visit promoted it), and the others in `wanted_by`.
-_SELECT_USER_CHECKS = text("""
-SELECT id FROM fetches
-WHERE state = 'active'
-    AND (CAST(:domains AS text[]) IS NULL OR domain = ANY(CAST(:domains AS text[])))
-    AND (asked_by = :user OR (
-        SELECT coalesce(promoted_from, requester) = ANY(CAST(:requesters AS text[]))
-            OR (task -> 'wanted_by') ?| CAST(:requesters AS text[])
-        FROM jobs WHERE jobs.id = fetches.job_id
-    ))
-ORDER BY id
-""")
-
-# The checks of domains that the user no longer lists or watches.
-_SELECT_ORPHANS = text(f"""
-SELECT id FROM fetches
-WHERE id = ANY(CAST(:ids AS bigint[]))
-    AND NOT EXISTS (
-        SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
-        WHERE wanted.domain = fetches.domain AND user_id = :user AND NOT :is_leaving
-    )
-    AND NOT EXISTS (
-        SELECT FROM list_domains JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
-        WHERE list_domains.domain = fetches.domain AND disabled_at IS NULL AND CASE
-            WHEN EXISTS (SELECT FROM users WHERE id = :user AND disabled_at IS NULL)
-                -- Of an account that is leaving, only the lists that others may inherit count.
-                THEN user_id = :user AND (for_team OR shared OR NOT :is_leaving)
-            ELSE for_team OR shared END  -- Others may have inherited such a list from the account.
-    )
-""")
 
 
 def list_requester(user_id: int) -> str:
@@ -67,8 +30,14 @@ def cancel_list(engine: Engine, list_id: int, user_id: int) -> int:
 
     A check continues if another requester wants it too, and can take it over.
     """
+    list_checks = t"""
+        SELECT id FROM fetches
+        WHERE state = 'active'
+            AND domain IN (SELECT domain FROM list_domains WHERE list_id = {list_id})
+        ORDER BY id
+    """
     with translate_db_errors(), engine.begin() as connection:
-        check_ids = connection.scalars(_SELECT_LIST_CHECKS, {"list": list_id}).all()
+        check_ids = run_sql(connection, list_checks).scalars().all()
     cancelled = 0
     for batch in _batches(check_ids):
         with translate_db_errors(), engine.begin() as connection:
@@ -88,16 +57,60 @@ def cancel_orphans(
     """
     requesters = [list_requester(user_id), f"schedule:{user_id}"]
     with translate_db_errors(), engine.begin() as connection:
-        params = {"user": user_id, "requesters": requesters, "domains": domains}
-        check_ids = connection.scalars(_SELECT_USER_CHECKS, params).all()
+        check_ids = _read_user_checks(connection, user_id, requesters, domains)
     cancelled = 0
     for batch in _batches(check_ids):
         with translate_db_errors(), engine.begin() as connection:
             lock_requests(connection, batch)
-            params = {"ids": batch, "user": user_id, "is_leaving": is_leaving}
-            orphans = connection.scalars(_SELECT_ORPHANS, params).all()
+            orphans = _read_orphans(connection, batch, user_id, is_leaving=is_leaving)
             cancelled += _withdraw(connection, orphans, requesters)
     return cancelled
+
+
+def _read_user_checks(
+    connection: Connection, user_id: int, requesters: Sequence[str], domains: Sequence[str] | None
+) -> Sequence[int]:
+    """Return the active checks that the user started, or that one of `requesters` has requested."""
+    # A job names one requester (in `promoted_from` if a visit promoted it), and the others in
+    # `wanted_by`.
+    query = t"""
+        SELECT id FROM fetches
+        WHERE state = 'active'
+            AND (CAST({domains} AS text[]) IS NULL OR domain = ANY(CAST({domains} AS text[])))
+            AND (asked_by = {user_id} OR (
+                SELECT coalesce(promoted_from, requester) = ANY(CAST({requesters} AS text[]))
+                    OR (task -> 'wanted_by') ?| CAST({requesters} AS text[])
+                FROM jobs WHERE jobs.id = fetches.job_id
+            ))
+        ORDER BY id
+    """
+    return run_sql(connection, query).scalars().all()
+
+
+def _read_orphans(
+    connection: Connection, check_ids: Sequence[int], user_id: int, *, is_leaving: bool
+) -> Sequence[int]:
+    """Return those of the checks whose domains the user no longer lists or watches."""
+    query = t"""
+        SELECT id FROM fetches
+        WHERE id = ANY(CAST({check_ids} AS bigint[]))
+            AND NOT EXISTS (
+                SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
+                WHERE wanted.domain = fetches.domain AND user_id = {user_id} AND NOT {is_leaving}
+            )
+            AND NOT EXISTS (
+                SELECT FROM list_domains
+                JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
+                WHERE list_domains.domain = fetches.domain AND disabled_at IS NULL AND CASE
+                    WHEN EXISTS (SELECT FROM users WHERE id = {user_id} AND disabled_at IS NULL)
+                        -- Of an account that is leaving, only the lists that others may inherit
+                        -- count.
+                        THEN user_id = {user_id} AND (for_team OR shared OR NOT {is_leaving})
+                    -- Others may have inherited such a list from the account.
+                    ELSE for_team OR shared END
+            )
+    """
+    return run_sql(connection, query).scalars().all()
 
 
 def _batches(check_ids: Sequence[int]) -> Iterator[Sequence[int]]:

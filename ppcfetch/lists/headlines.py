@@ -7,12 +7,13 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.withheld_news import MAY_WITHHOLD_NEWS_SQL, describe_withheld_news
 from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.rows import ListedDomain
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import group_events
@@ -31,18 +32,6 @@ from ppcfetch.news_kinds import Kind
 
 _COPY_CHANGES_PER_DOMAIN = 5
 """Only this many of a domain's biggest copy changes are candidates for its headline."""
-
-_SELECT_TAKEN_DOWN = text("""
-SELECT domain FROM takedowns JOIN list_domains USING (domain)
-WHERE list_id = :list ORDER BY day DESC, domain
-""")
-
-_SELECT_MAY_WITHHOLD_NEWS = text(f"""
-SELECT ARRAY(
-    SELECT domain FROM list_domains LEFT JOIN domains USING (domain)
-    WHERE list_id = :list AND {MAY_WITHHOLD_NEWS_SQL}
-)
-""")
 
 
 def read_headlines(
@@ -103,12 +92,22 @@ def _read_candidates(
 
 def read_taken_down(connection: Connection, list_id: int) -> Sequence[DomainName]:
     """Return a list's domains whose ads were taken down and have not returned, the latest first."""
-    return [DomainName(name) for name in connection.scalars(_SELECT_TAKEN_DOWN, {"list": list_id})]
+    query = t"""
+        SELECT domain FROM takedowns JOIN list_domains USING (domain)
+        WHERE list_id = {list_id} ORDER BY day DESC, domain
+    """
+    return [DomainName(name) for name in run_sql(connection, query).scalars()]
 
 
 def describe_withheld_news_of_list(
     connection: Connection, list_id: int, first_day: date, last_day: date
 ) -> Sequence[str]:
     """Say which of a list's domains may have news in a period that cannot be reported."""
-    domains = connection.scalar(_SELECT_MAY_WITHHOLD_NEWS, {"list": list_id})
+    query = t"""
+        SELECT ARRAY(
+            SELECT domain FROM list_domains LEFT JOIN domains USING (domain)
+            WHERE list_id = {list_id} AND {MAY_WITHHOLD_NEWS_SQL}
+        )
+    """
+    domains = run_sql(connection, query).scalar_one()
     return describe_withheld_news(connection, domains, first_day, last_day)

@@ -8,22 +8,23 @@ rival. The domains of a watched list are checked for new ads regularly, and appe
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, exc, text
+from sqlalchemy import Connection, Engine, Row, exc
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import editable_lists_sql, visible_lists_sql
 from ppcfetch.formatting import _, number
-from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.lists.cancelling import cancel_list, cancel_orphans
 from ppcfetch.lists.editing import log_edit, require_editor, require_owner
 from ppcfetch.lists.losses import refusing_losses
-from ppcfetch.lists.rivalries import SHOW_MENTIONS
-from ppcfetch.lists.roles import SET_WATCH_ROLE, Role
+from ppcfetch.lists.rivalries import set_shows_mentions
+from ppcfetch.lists.roles import Role, set_watch_role
 from ppcfetch.lists.team import is_member, keeping_team_verdicts, revoke_team_access
 
 MAX_DOMAINS = 10_000
@@ -35,132 +36,6 @@ MAX_SHOWN = 500
 MAX_NAME_LENGTH = 100
 _MAX_NAMED = 10
 """An audit log entry or a message names at most this many domains."""
-
-_VISIBLE_SQL = f"({visible_lists_sql(':user')}) lists"
-_EDITABLE_SQL = f"SELECT id FROM ({editable_lists_sql(':user')}) edited"
-# The user ID under which a watch is stored. A team shares one watch, stored under the list's owner.
-_WATCHER_SQL = (
-    f"CASE WHEN lists.for_team AND lists.id IN ({_EDITABLE_SQL}) THEN lists.user_id ELSE :user END"
-)
-
-# One row per list that `:user` may see, with the fields of `UserDomainList`.
-_LISTS_SQL = f"""
-SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
-    lists.created_at, counted.domains, counted.running, counted.rivals, lists.for_team,
-    lists.id IN ({_EDITABLE_SQL}) AS can_edit,
-    EXISTS (
-        SELECT FROM list_watches WHERE list_id = lists.id AND user_id IN (:user, {_WATCHER_SQL})
-    ) AS watched
-FROM {_VISIBLE_SQL}
-CROSS JOIN LATERAL (
-    SELECT count(*) AS domains, count(fetches.id) AS running,
-        count(*) FILTER (WHERE is_rival) AS rivals
-    FROM list_domains
-    LEFT JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
-    WHERE list_id = lists.id
-) counted
-"""
-# A disabled account's shared list is offered only to its team, and to those who follow it.
-_SELECT_LISTS = text(f"""
-SELECT * FROM ({_LISTS_SQL}) lists
-WHERE can_edit OR watched
-    OR EXISTS (SELECT FROM users WHERE users.id = lists.user_id AND disabled_at IS NULL)
-    OR EXISTS (SELECT FROM subscriptions WHERE list_id = lists.id AND user_id = :user)
-ORDER BY lists.user_id = :user DESC, can_edit DESC, lists.created_at DESC, lists.id DESC
-LIMIT :count
-""")
-_SELECT_LIST = planned_once(f"{_LISTS_SQL} WHERE lists.id = :list")
-
-_INSERT_LIST = text("""
-INSERT INTO lists (user_id, name)
-SELECT :user, :name WHERE (SELECT count(*) FROM lists WHERE user_id = :user) < :most
-ON CONFLICT (user_id, name) DO NOTHING
-RETURNING id
-""")
-_SELECT_BY_NAME = text("SELECT id FROM lists WHERE user_id = :user AND name = :name")
-_SELECT_BY_DOMAIN = text("""
-SELECT id, user_id FROM lists JOIN list_domains ON list_id = id WHERE domain = :domain
-""")
-_IS_UNUSED = text("""
-SELECT NOT EXISTS (
-    SELECT FROM list_domains WHERE list_id = :list
-    UNION ALL SELECT FROM saved_ads WHERE list_id = :list
-    UNION ALL SELECT FROM offer_links WHERE list_id = :list
-    UNION ALL SELECT FROM subscriptions WHERE list_id = :list
-)
-""")
-
-_UPDATE_LIST = text("""
-UPDATE lists SET name = :name, shared = :shared, refresh_every = :refresh_every,
-    scheduled_at = CASE WHEN refresh_every IS DISTINCT FROM CAST(:refresh_every AS interval)
-        THEN now() ELSE scheduled_at END
-WHERE id = :list
-""")
-# The reports are deleted, not hidden: sharing the list again must not revive their links.
-_DELETE_NON_EDITOR_REPORTS = text(f"""
-DELETE FROM reports
-WHERE list_id = :list
-    AND list_id NOT IN (SELECT id FROM ({editable_lists_sql("reports.user_id")}) edited)
-""")
-_SET_FOR_TEAM = text("UPDATE lists SET for_team = :for_team WHERE id = :list")
-_SELECT_DOMAINS = text("SELECT domain FROM list_domains WHERE list_id = :list")
-_DELETE_LIST = text("DELETE FROM lists WHERE id = :list")
-_COUNT_OWN_LISTS = text("SELECT count(*) FROM lists WHERE user_id = :user")
-
-_ADD_DOMAINS = text("""
-INSERT INTO list_domains (list_id, domain, is_rival)
-SELECT :list, domain, domain IN (SELECT unnest(CAST(:rivals AS text[])))
-FROM unnest(CAST(:domains AS text[])) AS added (domain) ORDER BY domain
-ON CONFLICT DO NOTHING
-""")
-_SET_ROLE = text("""
-UPDATE list_domains SET is_rival = :is_rival
-WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
-""")
-# Unticks domains under "Rivals to name" in everybody's report forms. A domain that becomes a client
-# must not stay in the reports to other clients, even if it was removed and added again.
-_UNTICK_IN_REPORTS = text("""
-UPDATE report_choices
-SET rivals = ARRAY(SELECT unnest(rivals) EXCEPT SELECT unnest(CAST(:domains AS text[])))
-WHERE list_id = :list AND rivals && CAST(:domains AS text[])
-""")
-_SELECT_RIVALS_AMONG = text("""
-SELECT domain FROM list_domains
-WHERE list_id = :list AND is_rival AND domain = ANY(CAST(:domains AS text[]))
-""")
-_ATTACH_ALERT = text("""
-INSERT INTO list_alerts (list_id, alert_id)
-SELECT list_id, id FROM brand_alerts JOIN list_domains USING (domain)
-WHERE list_id = :list AND user_id = :user AND domain = ANY(CAST(:domains AS text[]))
-ON CONFLICT DO NOTHING
-""")
-# Detaches the brand alerts of `:user` for these domains, or everybody's if `:user` is NULL.
-_DETACH_ALERTS = text("""
-DELETE FROM list_alerts USING brand_alerts
-WHERE list_id = :list AND id = alert_id AND domain = ANY(CAST(:domains AS text[]))
-    AND user_id = coalesce(CAST(:user AS bigint), user_id)
-""")
-_REMOVE_DOMAINS = text("""
-DELETE FROM list_domains WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
-""")
-# Client reports go on hiding these domains: see `reports.hidden_domains`.
-_RECORD_REMOVALS = text("""
-INSERT INTO removed_list_domains (list_id, domain)
-SELECT list_id, domain FROM list_domains
-WHERE list_id = :list AND domain = ANY(CAST(:domains AS text[]))
-ON CONFLICT DO NOTHING
-""")
-_COUNT_DOMAINS = text("SELECT count(*) FROM list_domains WHERE list_id = :list")
-
-_WATCH = text(f"""
-INSERT INTO list_watches (user_id, list_id)
-SELECT {_WATCHER_SQL}, id FROM {_VISIBLE_SQL} WHERE id = :list
-ON CONFLICT DO NOTHING
-""")
-_UNWATCH = text(f"""
-DELETE FROM list_watches
-WHERE list_id = :list AND user_id IN (:user, (SELECT {_WATCHER_SQL} FROM lists WHERE id = :list))
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -219,15 +94,27 @@ class Lists:
 
     def visible_to(self, user_id: int) -> Sequence[UserDomainList]:
         """Return a user's own lists, the team's and then the shared ones, newest first."""
-        params = {"user": user_id, "count": MAX_SHOWN}
+        # A disabled account's shared list is offered only to its team, and to those who follow it.
+        query = t"""
+            SELECT * FROM ({_lists_sql(user_id)}) lists
+            WHERE can_edit OR watched
+                OR EXISTS (SELECT FROM users WHERE users.id = lists.user_id AND disabled_at IS NULL)
+                OR EXISTS (
+                    SELECT FROM subscriptions WHERE list_id = lists.id AND user_id = {user_id}
+                )
+            ORDER BY lists.user_id = {user_id} DESC, can_edit DESC,
+                lists.created_at DESC, lists.id DESC
+            LIMIT {MAX_SHOWN}
+        """
         with translate_db_errors(), self._reading.begin() as connection:
-            rows = connection.execute(_SELECT_LISTS, params)
+            rows = run_sql(connection, query)
             return [UserDomainList(**row._asdict()) for row in rows]
 
     def get(self, list_id: int, user_id: int) -> UserDomainList:
         """Return a list that the user may see."""
+        query = t"{_lists_sql(user_id)} WHERE lists.id = {list_id}"
         with translate_db_errors(), self._reading.begin() as connection:
-            row = connection.execute(_SELECT_LIST, {"list": list_id, "user": user_id}).one_or_none()
+            row = run_sql(connection, query, plan_once=True).one_or_none()
         if row is None:
             raise NotFound(f"there is no list {list_id}")
         return UserDomainList(**row._asdict())
@@ -235,21 +122,30 @@ class Lists:
     def named(self, user_id: int, name: str) -> int | None:
         """Return the ID of the user's own list with this name, or None."""
         with translate_db_errors(), self._reading.begin() as connection:
-            list_id: int | None = connection.scalar(
-                _SELECT_BY_NAME, {"user": user_id, "name": _clean_name(name)}
-            )
-        return list_id
+            return _find_own_list(connection, user_id, _clean_name(name))
 
     def containing(self, domain: DomainName) -> list[tuple[int, int]]:
         """Return the ID and the owner of each list that has a domain."""
+        query = t"""
+            SELECT id, user_id FROM lists JOIN list_domains ON list_id = id
+            WHERE domain = {domain.name}
+        """
         with translate_db_errors(), self._reading.begin() as connection:
-            rows = connection.execute(_SELECT_BY_DOMAIN, {"domain": domain.name})
+            rows = run_sql(connection, query)
             return [(row.id, row.user_id) for row in rows]
 
     def is_unused(self, list_id: int) -> bool:
         """Return whether a list has no domain, saved ad, secret URL or subscription."""
+        query = t"""
+            SELECT NOT EXISTS (
+                SELECT FROM list_domains WHERE list_id = {list_id}
+                UNION ALL SELECT FROM saved_ads WHERE list_id = {list_id}
+                UNION ALL SELECT FROM offer_links WHERE list_id = {list_id}
+                UNION ALL SELECT FROM subscriptions WHERE list_id = {list_id}
+            )
+        """
         with translate_db_errors(), self._writing.begin() as connection:
-            return bool(connection.scalar(_IS_UNUSED, {"list": list_id}))
+            return bool(run_sql(connection, query).scalar())
 
     def create(
         self,
@@ -259,12 +155,19 @@ class Lists:
         rivals: Sequence[DomainName] = (),
     ) -> int:
         """Create a list and return its ID. Raises: NotAllowedNow, which says why it is refused."""
-        params = {"user": user_id, "name": _clean_name(name), "most": MAX_LISTS}
+        clean_name = _clean_name(name)
+        insert = t"""
+            INSERT INTO lists (user_id, name)
+            SELECT {user_id}, {clean_name}
+            WHERE (SELECT count(*) FROM lists WHERE user_id = {user_id}) < {MAX_LISTS}
+            ON CONFLICT (user_id, name) DO NOTHING
+            RETURNING id
+        """
         with translate_db_errors(), self._writing.begin() as connection:
             lock_user_limits(connection, user_id)  # Locks the user, so that `MAX_LISTS` holds.
-            list_id: int | None = connection.scalar(_INSERT_LIST, params)
+            list_id: int | None = run_sql(connection, insert).scalar()
             if list_id is None:
-                if connection.scalar(_SELECT_BY_NAME, params) is not None:
+                if _find_own_list(connection, user_id, clean_name) is not None:
                     raise _name_taken(name)
                 raise _too_many_lists()
             _add_domains(connection, list_id, domains, rivals)
@@ -292,7 +195,7 @@ class Lists:
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
                 _update_list(connection, list_id, user_id, before, changes=settings)
                 if not shared:
-                    connection.execute(_DELETE_NON_EDITOR_REPORTS, {"list": list_id})
+                    _delete_non_editor_reports(connection, list_id)
 
     def edit(self, list_id: int, user_id: int, edit: ListEdit, *, accepts_losses: bool) -> None:
         """Make all of the changes or none. UnacceptedLosses names the losses of all of them."""
@@ -328,7 +231,7 @@ class Lists:
                 refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
                 keeping_team_verdicts(connection, list_id),
             ):
-                connection.execute(_SET_FOR_TEAM, {"list": list_id, "for_team": for_team})
+                run_sql(connection, t"UPDATE lists SET for_team = {for_team} WHERE id = {list_id}")
                 if not for_team:
                     revoke_team_access(connection, list_id)
             log_edit(connection, list_id, user_id, "opened it to the team")
@@ -346,8 +249,8 @@ class Lists:
         with translate_db_errors(), self._writing.begin() as connection:
             if list_id is not None:
                 require_editor(connection, list_id, user_id)
-                names.update(connection.scalars(_SELECT_DOMAINS, {"list": list_id}))
-            elif connection.scalar(_COUNT_OWN_LISTS, {"user": user_id}) >= MAX_LISTS:
+                names.update(_read_domains(connection, list_id))
+            elif _count_own_lists(connection, user_id) >= MAX_LISTS:
                 raise _too_many_lists()
         if len(names) > MAX_DOMAINS:
             raise _too_many_domains()
@@ -356,13 +259,13 @@ class Lists:
         """Delete a list, and cancel the checks that only it needed. Stored ads stay."""
         with translate_db_errors(), self._writing.begin() as connection:
             require_owner(connection, list_id, user_id)
-            names = connection.scalars(_SELECT_DOMAINS, {"list": list_id}).all()
+            names = _read_domains(connection, list_id)
             log_edit(connection, list_id, user_id, "deleted it")
             with (
                 refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
                 keeping_team_verdicts(connection, list_id),
             ):
-                connection.execute(_DELETE_LIST, {"list": list_id})
+                run_sql(connection, t"DELETE FROM lists WHERE id = {list_id}")
         cancel_orphans(self._writing, user_id, names)
 
     def add(
@@ -385,39 +288,49 @@ class Lists:
     ) -> int:
         """Make domains clients or rivals; return how many of them are in the list."""
         names = [domain.name for domain in domains]
-        params = {"list": list_id, "domains": names, "is_rival": role is Role.RIVAL}
+        is_rival = role is Role.RIVAL
         with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
             if role is Role.CLIENT:
-                new_clients = connection.scalars(_SELECT_RIVALS_AMONG, params).all()
-                connection.execute(_UNTICK_IN_REPORTS, params | {"domains": new_clients})
-            if updated := connection.execute(_SET_ROLE, params).rowcount:
+                rivals = t"""
+                    SELECT domain FROM list_domains
+                    WHERE list_id = {list_id} AND is_rival AND domain = ANY(CAST({names} AS text[]))
+                """
+                new_clients = run_sql(connection, rivals).scalars().all()
+                _untick_in_reports(connection, list_id, new_clients)
+            update = t"""
+                UPDATE list_domains SET is_rival = {is_rival}
+                WHERE list_id = {list_id} AND domain = ANY(CAST({names} AS text[]))
+            """
+            if updated := run_sql(connection, update).rowcount:
                 description = f"set the role of {format_domains(domains)} to {role}"
                 log_edit(connection, list_id, user_id, description)
         return updated
 
     def set_role_everywhere(self, user_id: int, domain: DomainName, role: Role) -> None:
         """Set a domain's role in the user's own watch. Despite the name, no list is changed."""
-        params = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
         with translate_db_errors(), self._writing.begin() as connection:
-            connection.execute(SET_WATCH_ROLE, params)
+            set_watch_role(connection, user_id, domain, role)
 
     def show_mentions(self, list_id: int, user_id: int, *, shows: bool) -> None:
         """Set whether a list's editors are notified when a rival's ad names a client."""
         with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
-            connection.execute(SHOW_MENTIONS, {"list": list_id, "shows": shows})
+            set_shows_mentions(connection, list_id, shows=shows)
             log_edit(connection, list_id, user_id, f"turned mentions {'on' if shows else 'off'}")
 
     def set_attached(
         self, list_id: int, user_id: int, domain: DomainName, *, is_attached: bool
     ) -> None:
         """Set whether the list's editors see the user's brand alert for one of its domains."""
-        params = {"list": list_id, "user": user_id, "domains": [domain.name]}
+        names = [domain.name]
         with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
-            statement = _ATTACH_ALERT if is_attached else _DETACH_ALERTS
-            if connection.execute(statement, params).rowcount:
+            if is_attached:
+                changed = _attach_alerts(connection, list_id, user_id, names)
+            else:
+                changed = _detach_alerts(connection, list_id, user_id, names)
+            if changed:
                 verb = "attached" if is_attached else "detached"
                 log_edit(connection, list_id, user_id, f"{verb} the alert for {domain.name}")
 
@@ -490,6 +403,107 @@ def format_domains(domains: Sequence[DomainName]) -> str:
     return f"{names} and {len(domains) - _MAX_NAMED} more" if domains[_MAX_NAMED:] else names
 
 
+def _lists_sql(user_id: int) -> Template:
+    """Return a query with the fields of `UserDomainList` for each list that a user may see."""
+    return t"""
+        SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
+            lists.created_at, counted.domains, counted.running, counted.rivals, lists.for_team,
+            lists.id IN ({_editable_ids_sql(user_id)}) AS can_edit,
+            EXISTS (
+                SELECT FROM list_watches
+                WHERE list_id = lists.id AND user_id IN ({user_id}, {_watcher_sql(user_id)})
+            ) AS watched
+        FROM ({visible_lists_sql(user_id)}) lists
+        CROSS JOIN LATERAL (
+            SELECT count(*) AS domains, count(fetches.id) AS running,
+                count(*) FILTER (WHERE is_rival) AS rivals
+            FROM list_domains
+            LEFT JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
+            WHERE list_id = lists.id
+        ) counted
+    """
+
+
+def _editable_ids_sql(user_id: int) -> Template:
+    return t"SELECT id FROM ({editable_lists_sql(user_id)}) edited"
+
+
+def _watcher_sql(user_id: int) -> Template:
+    """Return SQL for the user ID under which a user's watch of a row of `lists` is stored.
+
+    A team shares one watch, stored under the list's owner.
+    """
+    return t"""
+        CASE WHEN lists.for_team AND lists.id IN ({_editable_ids_sql(user_id)})
+            THEN lists.user_id ELSE {user_id} END
+    """
+
+
+def _find_own_list(connection: Connection, user_id: int, name: str) -> int | None:
+    query = t"SELECT id FROM lists WHERE user_id = {user_id} AND name = {name}"
+    list_id: int | None = run_sql(connection, query).scalar()
+    return list_id
+
+
+def _count_own_lists(connection: Connection, user_id: int) -> int:
+    query = t"SELECT count(*) FROM lists WHERE user_id = {user_id}"
+    count: int = run_sql(connection, query).scalar_one()
+    return count
+
+
+def _read_domains(connection: Connection, list_id: int) -> Sequence[str]:
+    query = t"SELECT domain FROM list_domains WHERE list_id = {list_id}"
+    return run_sql(connection, query).scalars().all()
+
+
+def _delete_non_editor_reports(connection: Connection, list_id: int) -> None:
+    # The reports are deleted, not hidden: sharing the list again must not revive their links.
+    delete = t"""
+        DELETE FROM reports
+        WHERE list_id = {list_id}
+            AND list_id NOT IN (SELECT id FROM ({editable_lists_sql(t"reports.user_id")}) edited)
+    """
+    run_sql(connection, delete)
+
+
+def _untick_in_reports(connection: Connection, list_id: int, domains: Sequence[str]) -> None:
+    """Untick domains under "Rivals to name" in everybody's report forms.
+
+    A domain that becomes a client must not stay in the reports to other clients, even if it was
+    removed and added again.
+    """
+    untick = t"""
+        UPDATE report_choices
+        SET rivals = ARRAY(SELECT unnest(rivals) EXCEPT SELECT unnest(CAST({domains} AS text[])))
+        WHERE list_id = {list_id} AND rivals && CAST({domains} AS text[])
+    """
+    run_sql(connection, untick)
+
+
+def _attach_alerts(connection: Connection, list_id: int, user_id: int, domains: list[str]) -> int:
+    """Attach a user's brand alerts for these domains to a list; return how many are new there."""
+    attach = t"""
+        INSERT INTO list_alerts (list_id, alert_id)
+        SELECT list_id, id FROM brand_alerts JOIN list_domains USING (domain)
+        WHERE list_id = {list_id} AND user_id = {user_id}
+            AND domain = ANY(CAST({domains} AS text[]))
+        ON CONFLICT DO NOTHING
+    """
+    return run_sql(connection, attach).rowcount
+
+
+def _detach_alerts(
+    connection: Connection, list_id: int, user_id: int | None, domains: list[str]
+) -> int:
+    """Detach a user's brand alerts for these domains, or with None everybody's; return how many."""
+    detach = t"""
+        DELETE FROM list_alerts USING brand_alerts
+        WHERE list_id = {list_id} AND id = alert_id AND domain = ANY(CAST({domains} AS text[]))
+            AND user_id = coalesce(CAST({user_id} AS bigint), user_id)
+    """
+    return run_sql(connection, detach).rowcount
+
+
 def _update_list(
     connection: Connection,
     list_id: int,
@@ -501,8 +515,17 @@ def _update_list(
     """Change a list's name, sharing or check interval. `before` is the row of `require_editor`."""
     old_values = {key: getattr(before, key) for key in ("name", "shared", "refresh_every")}
     new_values = {**old_values, **changes, "name": _clean_name(changes["name"])}
+    refresh_every = new_values["refresh_every"]
+    update = t"""
+        UPDATE lists SET name = {new_values["name"]}, shared = {new_values["shared"]},
+            refresh_every = {refresh_every},
+            scheduled_at = CASE
+                WHEN refresh_every IS DISTINCT FROM CAST({refresh_every} AS interval)
+                THEN now() ELSE scheduled_at END
+        WHERE id = {list_id}
+    """
     try:
-        connection.execute(_UPDATE_LIST, {"list": list_id, **new_values})
+        run_sql(connection, update)
     except exc.IntegrityError:
         if before.user_id == user_id:
             raise _name_taken(new_values["name"]) from None
@@ -514,8 +537,21 @@ def _update_list(
 
 
 def _set_watched(connection: Connection, list_id: int, user_id: int, *, is_watched: bool) -> None:
-    statement = _WATCH if is_watched else _UNWATCH
-    has_changed = connection.execute(statement, {"list": list_id, "user": user_id}).rowcount
+    if is_watched:
+        statement = t"""
+            INSERT INTO list_watches (user_id, list_id)
+            SELECT {_watcher_sql(user_id)}, id
+            FROM ({visible_lists_sql(user_id)}) lists WHERE id = {list_id}
+            ON CONFLICT DO NOTHING
+        """
+    else:
+        statement = t"""
+            DELETE FROM list_watches
+            WHERE list_id = {list_id} AND user_id IN (
+                {user_id}, (SELECT {_watcher_sql(user_id)} FROM lists WHERE id = {list_id})
+            )
+        """
+    has_changed = run_sql(connection, statement).rowcount
     if has_changed and is_member(connection, user_id):
         change = "watched it" if is_watched else "stopped watching it"
         log_edit(connection, list_id, user_id, change)
@@ -525,12 +561,22 @@ def _remove_domains(
     connection: Connection, list_id: int, user_id: int, domains: Sequence[DomainName]
 ) -> int:
     """Remove domains, and return how many were there. Call `cancel_orphans` after the commit."""
-    params = {"list": list_id, "domains": [domain.name for domain in domains], "user": None}
-    connection.execute(_DETACH_ALERTS, params)
-    connection.execute(_UNTICK_IN_REPORTS, params)
-    connection.execute(_RECORD_REMOVALS, params)
+    names = [domain.name for domain in domains]
+    _detach_alerts(connection, list_id, None, names)
+    _untick_in_reports(connection, list_id, names)
+    # Client reports go on hiding these domains: see `reports.hidden_domains`.
+    record_removals = t"""
+        INSERT INTO removed_list_domains (list_id, domain)
+        SELECT list_id, domain FROM list_domains
+        WHERE list_id = {list_id} AND domain = ANY(CAST({names} AS text[]))
+        ON CONFLICT DO NOTHING
+    """
+    run_sql(connection, record_removals)
+    remove = t"""
+        DELETE FROM list_domains WHERE list_id = {list_id} AND domain = ANY(CAST({names} AS text[]))
+    """
     with keeping_team_verdicts(connection, list_id):
-        removed = connection.execute(_REMOVE_DOMAINS, params).rowcount
+        removed = run_sql(connection, remove).rowcount
     if removed:
         log_edit(connection, list_id, user_id, f"removed {format_domains(domains)}")
     return removed
@@ -555,12 +601,16 @@ def _add_domains(
     domains: Sequence[DomainName],
     rivals: Sequence[DomainName],
 ) -> int:
-    params = {
-        "list": list_id,
-        "domains": [domain.name for domain in (*domains, *rivals)],
-        "rivals": [rival.name for rival in rivals],
-    }
-    added = connection.execute(_ADD_DOMAINS, params).rowcount
-    if connection.scalar(_COUNT_DOMAINS, params) > MAX_DOMAINS:
+    names = [domain.name for domain in (*domains, *rivals)]
+    rival_names = [rival.name for rival in rivals]
+    insert = t"""
+        INSERT INTO list_domains (list_id, domain, is_rival)
+        SELECT {list_id}, domain, domain IN (SELECT unnest(CAST({rival_names} AS text[])))
+        FROM unnest(CAST({names} AS text[])) AS added (domain) ORDER BY domain
+        ON CONFLICT DO NOTHING
+    """
+    added = run_sql(connection, insert).rowcount
+    count = t"SELECT count(*) FROM list_domains WHERE list_id = {list_id}"
+    if run_sql(connection, count).scalar_one() > MAX_DOMAINS:
         raise _too_many_domains()
     return added

@@ -7,115 +7,26 @@ it, and rolls back if something is gone. No rule about what a change deletes is 
 """
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.followed import visible_lists_sql
 from ppcfetch.formatting import plural
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.store import overruled_verdicts_sql
 from ppcfetch.verdicts.team import is_in_team
 
 # The checks in progress that have bought several pages, with the ID of the user who pays, as text.
 # A cancelled check keeps its ads, but the next check has to start from the first page.
-_PAID_CHECKS_SQL = """
+_PAID_CHECKS_SQL = t"""
 SELECT fetches.id, domain, coalesce(payer, CAST(asked_by AS text)) AS payer
 FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active' AND searches > 1
 """
-
-_SELECT_PAID_CHECK = text(f"""
-SELECT id FROM ({_PAID_CHECKS_SQL}) paid WHERE domain = :domain AND payer = CAST(:user AS text)
-""")
-
-# One row per thing that depends on the list. `key` tells the things of one kind apart.
-_SELECT_DEPENDENTS = text(f"""
-SELECT kind, key FROM (
-    SELECT 'link' AS kind, CAST(id AS text) AS key, user_id FROM reports WHERE list_id = :list
-    UNION ALL
-    -- A link that loses a rival gets another key. A legacy link without `rivals` names them all.
-    SELECT 'rivals in link', concat(id, ':', (
-        SELECT count(*) FROM list_domains
-        WHERE list_id = :list AND coalesce(domain = ANY(rivals), true)
-            AND (added_at <= created_at) IS NOT false
-    )), user_id
-    FROM reports WHERE list_id = :list
-    UNION ALL
-    SELECT 'draft', concat_ws(':', user_id, client, first_day, last_day), user_id
-    FROM report_drafts WHERE list_id = :list
-    UNION ALL
-    SELECT 'choices', concat(user_id, ':', client), user_id
-    FROM report_choices WHERE list_id = :list
-    UNION ALL
-    SELECT 'preset', domain, :user FROM report_presets
-    WHERE list_id = :list AND (name <> '' OR pins <> '{{}}')
-    UNION ALL
-    SELECT 'saved ad', CAST(id AS text), :user FROM saved_ads WHERE list_id = :list
-    UNION ALL
-    SELECT 'spreadsheet', CAST(user_id AS text), user_id FROM offer_links WHERE list_id = :list
-    UNION ALL
-    SELECT 'subscription', CAST(id AS text), user_id FROM subscriptions WHERE list_id = :list
-    UNION ALL
-    -- Other users who get the list's news: by their own watch, or because it is checked for them.
-    SELECT 'follower', CAST(users.id AS text), users.id FROM users, lists
-    WHERE lists.id = :list AND users.id <> :user AND disabled_at IS NULL AND (
-        EXISTS (SELECT FROM list_watches WHERE list_id = :list AND user_id = users.id)
-        OR for_team AND {is_in_team("users.id")} AND (refresh_every IS NOT NULL OR EXISTS (
-            SELECT FROM list_watches WHERE list_id = :list AND user_id = lists.user_id
-        ))
-    )
-    UNION ALL
-    -- The team's verdicts that overrule a public one of the list's owner, who can keep no copy.
-    SELECT 'verdict', concat(domain, ':', advertiser_id), :user
-    FROM lists CROSS JOIN LATERAL ({overruled_verdicts_sql("lists.user_id")}) overruled
-    WHERE lists.id = :list
-    UNION ALL
-    SELECT 'check', CAST(paid.id AS text), :user
-    FROM lists JOIN list_domains ON list_id = lists.id JOIN ({_PAID_CHECKS_SQL}) paid USING (domain)
-    WHERE list_id = :list AND payer = CAST(lists.user_id AS text)
-) dependent
--- What stays stored is lost all the same if its user can no longer see the list.
-WHERE EXISTS (SELECT FROM ({visible_lists_sql("dependent.user_id")}) seen WHERE id = :list)
-""")
-
-_SELECT_OWN_LIST_IDS = text("SELECT id FROM lists WHERE user_id = :user")
-
-# One row per thing that `:user` has set up, or that anybody has set up on one of `:lists`.
-_SELECT_ACCOUNT_DEPENDENTS = text("""
-SELECT kind, key FROM (
-    SELECT 'list' AS kind, CAST(id AS text) AS key, user_id, id AS list_id FROM lists
-    UNION ALL
-    SELECT 'link', CAST(id AS text), user_id, list_id FROM reports
-    UNION ALL
-    SELECT 'draft', concat_ws(':', user_id, list_id, client, first_day, last_day), user_id, list_id
-    FROM report_drafts
-    UNION ALL
-    SELECT 'choices', concat_ws(':', user_id, list_id, client), user_id, list_id
-    FROM report_choices
-    UNION ALL
-    SELECT 'spreadsheet', concat(user_id, ':', list_id), user_id, list_id FROM offer_links
-    UNION ALL
-    SELECT 'subscription of account', CAST(id AS text), user_id, list_id FROM subscriptions
-    UNION ALL
-    SELECT 'attached alert', CAST(id AS text), user_id, list_id
-    FROM list_alerts JOIN brand_alerts ON id = alert_id
-) dependent
-WHERE user_id = :user OR list_id = ANY(CAST(:lists AS bigint[]))
-""")
-
-_COUNT_SUSPENDED = text("""
-SELECT (SELECT count(*) FROM reports WHERE user_id = :user) AS links,
-    (SELECT count(*) FROM offer_links WHERE user_id = :user) AS spreadsheets, (
-        SELECT count(*) FROM subscriptions
-        WHERE user_id = :user AND channel = 'webhook' AND next_at IS NOT NULL
-    ) AS webhooks, (
-        SELECT count(DISTINCT alert_id) FROM list_alerts
-        JOIN brand_alerts ON brand_alerts.id = alert_id JOIN lists ON lists.id = list_id
-        WHERE brand_alerts.user_id = :user AND for_team
-    ) AS alerts
-""")
 
 
 @contextmanager
@@ -129,10 +40,9 @@ def refusing_losses(
     if accepts_losses:
         yield
         return
-    parameters = {"list": list_id, "user": user_id}
-    before = set(connection.execute(_SELECT_DEPENDENTS, parameters))
+    before = _read_dependents(connection, list_id, user_id)
     yield
-    lost = before.difference(connection.execute(_SELECT_DEPENDENTS, parameters))
+    lost = before - _read_dependents(connection, list_id, user_id)
     if lost:
         raise UnacceptedLosses(_describe_losses(Counter(row.kind for row in lost)))
 
@@ -145,11 +55,11 @@ def refusing_account_losses(
     if accepts_losses:
         yield
         return
-    list_ids = connection.scalars(_SELECT_OWN_LIST_IDS, {"user": user_id}).all()
-    parameters = {"user": user_id, "lists": list_ids}
-    before = set(connection.execute(_SELECT_ACCOUNT_DEPENDENTS, parameters))
+    own_lists = t"SELECT id FROM lists WHERE user_id = {user_id}"
+    list_ids = run_sql(connection, own_lists).scalars().all()
+    before = _read_account_dependents(connection, user_id, list_ids)
     yield
-    lost = before.difference(connection.execute(_SELECT_ACCOUNT_DEPENDENTS, parameters))
+    lost = before - _read_account_dependents(connection, user_id, list_ids)
     if lost:
         raise UnacceptedLosses(_describe_losses(Counter(row.kind for row in lost)))
 
@@ -159,7 +69,18 @@ def describe_suspended(connection: Connection, user_id: int) -> list[str]:
 
     Call this before the account is disabled, which detaches its brand alerts.
     """
-    counts = connection.execute(_COUNT_SUSPENDED, {"user": user_id}).one()
+    query = t"""
+        SELECT (SELECT count(*) FROM reports WHERE user_id = {user_id}) AS links,
+            (SELECT count(*) FROM offer_links WHERE user_id = {user_id}) AS spreadsheets, (
+                SELECT count(*) FROM subscriptions
+                WHERE user_id = {user_id} AND channel = 'webhook' AND next_at IS NOT NULL
+            ) AS webhooks, (
+                SELECT count(DISTINCT alert_id) FROM list_alerts
+                JOIN brand_alerts ON brand_alerts.id = alert_id JOIN lists ON lists.id = list_id
+                WHERE brand_alerts.user_id = {user_id} AND for_team
+            ) AS alerts
+    """
+    counts = run_sql(connection, query).one()
     sentences = {
         "links": plural(
             counts.links,
@@ -183,8 +104,103 @@ def describe_suspended(connection: Connection, user_id: int) -> list[str]:
 
 def require_no_paid_check(connection: Connection, user_id: int, domain: DomainName) -> None:
     """Raise UnacceptedLosses if the user is paying for a check of a domain that is partly done."""
-    if connection.scalar(_SELECT_PAID_CHECK, {"user": user_id, "domain": domain.name}):
+    paid_check = t"""
+        SELECT id FROM ({_PAID_CHECKS_SQL}) paid
+        WHERE domain = {domain.name} AND payer = CAST({user_id} AS text)
+    """
+    if run_sql(connection, paid_check).scalar():
         raise UnacceptedLosses(_describe_losses(Counter(check=1)))
+
+
+def _read_dependents(connection: Connection, list_id: int, user_id: int) -> set[Row[Any]]:
+    """Return a row per thing that depends on the list. `key` tells the things of one kind apart."""
+    query = t"""
+        SELECT kind, key FROM (
+            SELECT 'link' AS kind, CAST(id AS text) AS key, user_id
+            FROM reports WHERE list_id = {list_id}
+            UNION ALL
+            -- A link that loses a rival gets another key. A legacy link without `rivals` names them
+            -- all.
+            SELECT 'rivals in link', concat(id, ':', (
+                SELECT count(*) FROM list_domains
+                WHERE list_id = {list_id} AND coalesce(domain = ANY(rivals), true)
+                    AND (added_at <= created_at) IS NOT false
+            )), user_id
+            FROM reports WHERE list_id = {list_id}
+            UNION ALL
+            SELECT 'draft', concat_ws(':', user_id, client, first_day, last_day), user_id
+            FROM report_drafts WHERE list_id = {list_id}
+            UNION ALL
+            SELECT 'choices', concat(user_id, ':', client), user_id
+            FROM report_choices WHERE list_id = {list_id}
+            UNION ALL
+            SELECT 'preset', domain, {user_id} FROM report_presets
+            WHERE list_id = {list_id} AND (name <> '' OR pins <> '{{}}')
+            UNION ALL
+            SELECT 'saved ad', CAST(id AS text), {user_id} FROM saved_ads WHERE list_id = {list_id}
+            UNION ALL
+            SELECT 'spreadsheet', CAST(user_id AS text), user_id
+            FROM offer_links WHERE list_id = {list_id}
+            UNION ALL
+            SELECT 'subscription', CAST(id AS text), user_id
+            FROM subscriptions WHERE list_id = {list_id}
+            UNION ALL
+            -- Other users who get the list's news: by their own watch, or because it is checked for
+            -- them.
+            SELECT 'follower', CAST(users.id AS text), users.id FROM users, lists
+            WHERE lists.id = {list_id} AND users.id <> {user_id} AND disabled_at IS NULL AND (
+                EXISTS (SELECT FROM list_watches WHERE list_id = {list_id} AND user_id = users.id)
+                OR for_team AND {is_in_team(t"users.id")} AND (refresh_every IS NOT NULL OR EXISTS (
+                    SELECT FROM list_watches WHERE list_id = {list_id} AND user_id = lists.user_id
+                ))
+            )
+            UNION ALL
+            -- The team's verdicts that overrule a public one of the list's owner, who can keep no
+            -- copy.
+            SELECT 'verdict', concat(domain, ':', advertiser_id), {user_id}
+            FROM lists CROSS JOIN LATERAL ({overruled_verdicts_sql(t"lists.user_id")}) overruled
+            WHERE lists.id = {list_id}
+            UNION ALL
+            SELECT 'check', CAST(paid.id AS text), {user_id}
+            FROM lists JOIN list_domains ON list_id = lists.id
+            JOIN ({_PAID_CHECKS_SQL}) paid USING (domain)
+            WHERE list_id = {list_id} AND payer = CAST(lists.user_id AS text)
+        ) dependent
+        -- What stays stored is lost all the same if its user can no longer see the list.
+        WHERE EXISTS (
+            SELECT FROM ({visible_lists_sql(t"dependent.user_id")}) seen WHERE id = {list_id}
+        )
+    """
+    return set(run_sql(connection, query))
+
+
+def _read_account_dependents(
+    connection: Connection, user_id: int, list_ids: Sequence[int]
+) -> set[Row[Any]]:
+    """Return a row per thing that the user has set up, or that anybody has set up on the lists."""
+    query = t"""
+        SELECT kind, key FROM (
+            SELECT 'list' AS kind, CAST(id AS text) AS key, user_id, id AS list_id FROM lists
+            UNION ALL
+            SELECT 'link', CAST(id AS text), user_id, list_id FROM reports
+            UNION ALL
+            SELECT 'draft', concat_ws(':', user_id, list_id, client, first_day, last_day),
+                user_id, list_id
+            FROM report_drafts
+            UNION ALL
+            SELECT 'choices', concat_ws(':', user_id, list_id, client), user_id, list_id
+            FROM report_choices
+            UNION ALL
+            SELECT 'spreadsheet', concat(user_id, ':', list_id), user_id, list_id FROM offer_links
+            UNION ALL
+            SELECT 'subscription of account', CAST(id AS text), user_id, list_id FROM subscriptions
+            UNION ALL
+            SELECT 'attached alert', CAST(id AS text), user_id, list_id
+            FROM list_alerts JOIN brand_alerts ON id = alert_id
+        ) dependent
+        WHERE user_id = {user_id} OR list_id = ANY(CAST({list_ids} AS bigint[]))
+    """
+    return set(run_sql(connection, query))
 
 
 def _describe_losses(lost: Counter[str]) -> list[str]:

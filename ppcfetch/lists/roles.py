@@ -8,34 +8,14 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import editable_lists_sql, inbox_domains_sql, rival_domains_sql
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import is_routine, with_clients
 from ppcfetch.news_kinds import Kind
-
-_SELECT_ROLES = text("""
-SELECT domain, is_rival FROM list_domains WHERE list_id = :list ORDER BY is_rival, domain
-""")
-
-_SELECT_RIVALS = planned_once(f"""
-SELECT domain FROM ({inbox_domains_sql(":user")}) own
-WHERE NOT is_client AND domain = ANY(CAST(:domains AS text[]))
-""")
-
-_SELECT_CLIENTS_WITH_RIVALS = planned_once(f"""
-SELECT domain FROM ({editable_lists_sql(":user")}) own JOIN list_domains listed ON list_id = own.id
-WHERE domain = ANY(CAST(:domains AS text[])) AND NOT is_rival
-    AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
-EXCEPT {rival_domains_sql(":user")}
-""")
-
-SET_WATCH_ROLE = text("""
-UPDATE watches SET is_rival = :is_rival WHERE user_id = :user AND domain = :domain
-""")
 
 
 class Role(StrEnum):
@@ -55,7 +35,11 @@ class Roles:
 
 def read_roles(connection: Connection, list_id: int) -> Roles:
     """Return the clients and the rivals of a list."""
-    rows = connection.execute(_SELECT_ROLES, {"list": list_id}).all()
+    query = t"""
+        SELECT domain, is_rival FROM list_domains WHERE list_id = {list_id}
+        ORDER BY is_rival, domain
+    """
+    rows = run_sql(connection, query).all()
     return Roles(
         clients=[DomainName(row.domain) for row in rows if not row.is_rival],
         rivals=[DomainName(row.domain) for row in rows if row.is_rival],
@@ -66,8 +50,22 @@ def read_rivals(
     connection: Connection, user_id: int, domains: Sequence[DomainName]
 ) -> frozenset[DomainName]:
     """Return the given domains that a user follows only as rivals, never as clients."""
-    params = {"user": user_id, "domains": [domain.name for domain in domains]}
-    return frozenset(map(DomainName, connection.scalars(_SELECT_RIVALS, params)))
+    names = [domain.name for domain in domains]
+    query = t"""
+        SELECT domain FROM ({inbox_domains_sql(user_id)}) own
+        WHERE NOT is_client AND domain = ANY(CAST({names} AS text[]))
+    """
+    return frozenset(map(DomainName, run_sql(connection, query, plan_once=True).scalars()))
+
+
+def set_watch_role(connection: Connection, user_id: int, domain: DomainName, role: Role) -> None:
+    """Set a domain's role in a user's own watch. No list is changed."""
+    is_rival = role is Role.RIVAL
+    update = t"""
+        UPDATE watches SET is_rival = {is_rival}
+        WHERE user_id = {user_id} AND domain = {domain.name}
+    """
+    run_sql(connection, update)
 
 
 def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
@@ -82,14 +80,24 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
     with_planned_events = {event.domain for event in events if _is_planned(event)}
     changed = [domain.name for domain in with_planned_events - rivals]
-    params = {"user": user_id, "domains": changed}
-    clients = set(connection.scalars(_SELECT_CLIENTS_WITH_RIVALS, params)) if changed else ()
+    clients = _read_clients_with_rivals(connection, user_id, changed) if changed else ()
     return [
         replace(event, is_known=True)
         if event.domain.name in clients and _is_planned(event)
         else event
         for event in with_clients(events, rivals)
     ]
+
+
+def _read_clients_with_rivals(connection: Connection, user_id: int, domains: list[str]) -> set[str]:
+    query = t"""
+        SELECT domain FROM ({editable_lists_sql(user_id)}) own
+        JOIN list_domains listed ON list_id = own.id
+        WHERE domain = ANY(CAST({domains} AS text[])) AND NOT is_rival
+            AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
+        EXCEPT {rival_domains_sql(user_id)}
+    """
+    return set(run_sql(connection, query, plan_once=True).scalars())
 
 
 def _is_planned(event: Event) -> bool:

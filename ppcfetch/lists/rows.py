@@ -9,9 +9,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.catalogue.extent import EXTENT_COLUMNS, JOIN_COUNT_SQL, Extent, extents_of
@@ -20,6 +21,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.rows import as_named_tuples
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Role
 from ppcfetch.lists.summary import (
     ACTIVE_ADS,
@@ -38,7 +40,7 @@ _COUNTRY_BATCH_SIZE = 500
 
 # `running` is the domain's unfinished check, if any. `is_asking` is false while it runs, true if it
 # has stopped and awaits a user's agreement, and NULL if there is none.
-FROM_LIST_DOMAINS_SQL = f"""
+FROM_LIST_DOMAINS_SQL = t"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
 {JOIN_SUMMARY_SQL}
@@ -50,7 +52,7 @@ LEFT JOIN (
 """
 # `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
 # `has_failed` looks only at the latest check, so a newer running or complete check resets it.
-ROW_STATE_COLUMNS = f"""
+ROW_STATE_COLUMNS = t"""
 listed.domain, listed.is_rival,
 domains.checked_at, domains.attempted_at, domains.ads, {LACKS_SUMMARY_SQL} AS is_missing,
 running.is_asking IS false AS is_running, running.is_asking IS true AS is_asking,
@@ -59,61 +61,6 @@ domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
     WHERE domain = listed.domain ORDER BY id DESC LIMIT 1
 ) IS true AS has_failed
 """
-# In a summary, `advertiser_id` has the most active ads, and `own` says whether it is proven to be
-# the domain's own account. `strangers` are the active advertisers without such proof.
-_ROWS_SQL = f"""
-SELECT {ROW_STATE_COLUMNS}, now() AS now, summary.active, summary.new, summary.payers, summary.own,
-    summary.strangers, summary.first_shown, summary.last_shown, summary.advertiser_id,
-    {EXTENT_COLUMNS},
-    (SELECT name FROM advertisers WHERE advertiser_id = summary.advertiser_id) AS name
-{FROM_LIST_DOMAINS_SQL}
-WHERE listed.list_id = :list
-"""
-_SELECT_ALL_ROWS = text(f"{_ROWS_SQL} ORDER BY listed.domain")
-_SELECT_ROWS_BY_DOMAIN = text(f"{_ROWS_SQL} AND listed.domain = ANY(CAST(:domains AS text[]))")
-
-# One row per advertiser with a verdict, largest first. `active` is counted only for somebody else.
-_SELECT_VERDICTS = text(f"""
-SELECT domain, advertiser_id, verdict, advertisers.name,
-    CASE verdict WHEN '{WARNING_VERDICT}' THEN {ACTIVE_ADS} END AS active
-FROM ({viewer_verdicts_sql("domain = ANY(CAST(:domains AS text[]))")}) verdicts_seen
-JOIN domain_advertisers advertiser USING (domain, advertiser_id)
-JOIN domains USING (domain)
-JOIN advertisers USING (advertiser_id)
-ORDER BY domain, advertiser.ads DESC, advertiser_id
-""")
-
-_SELECT_NAMES = text("""
-SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
-""")
-
-_SELECT_COUNTRIES = text("""
-SELECT given.domain, array_agg(DISTINCT country ORDER BY country)
-FROM unnest(CAST(:domains AS text[])) AS given (domain)
-CROSS JOIN LATERAL (
-    SELECT DISTINCT countries FROM ad_content WHERE domain = given.domain AND countries IS NOT NULL
-) sets, unnest(sets.countries) AS country
-GROUP BY given.domain
-""")
-
-_SELECT_BY_COUNTRY = text("""
-SELECT domain FROM list_domains WHERE list_id = :list AND EXISTS (
-    SELECT FROM ad_content
-    WHERE ad_content.domain = list_domains.domain AND countries IS NOT NULL
-        AND :country = ANY(countries)
-    OFFSET 0
-)
-""")
-
-_SELECT_WITH_BACKLOG = text("""
-SELECT domain FROM list_domains WHERE list_id = :list AND domain IN (
-    SELECT domain FROM preview_backlog
-    UNION SELECT domain FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
-)
-""")
-
-_SELECT_LIST_ID = text("SELECT id FROM lists WHERE id = :list")
-_SELECT_DOMAINS = text("SELECT domain FROM list_domains WHERE list_id = :list ORDER BY domain")
 
 
 class Standing(StrEnum):
@@ -242,7 +189,7 @@ class ListRows:
 
 def read_list_rows(connection: Connection, list_id: int, viewer: int | None = None) -> ListRows:
     """Return a row for each domain of a list, with the viewer's verdicts but without countries."""
-    db_rows = connection.execute(_SELECT_ALL_ROWS, {"list": list_id}).all()
+    db_rows = run_sql(connection, t"{_rows_sql(list_id)} ORDER BY listed.domain").all()
     return ListRows(db_rows[0].now if db_rows else None, _build_rows(connection, db_rows, viewer))
 
 
@@ -250,9 +197,42 @@ def read_some_rows(
     connection: Connection, list_id: int, viewer: int, domains: Sequence[str]
 ) -> Sequence[ListedDomain]:
     """Like `read_list_rows`, but only for the given domains and in their order."""
-    db_rows = connection.execute(_SELECT_ROWS_BY_DOMAIN, {"list": list_id, "domains": domains})
-    by_name = {row.domain: row for row in db_rows}
+    query = t"{_rows_sql(list_id)} AND listed.domain = ANY(CAST({domains} AS text[]))"
+    by_name = {row.domain: row for row in run_sql(connection, query)}
     return _build_rows(connection, [by_name[name] for name in domains], viewer)
+
+
+def _rows_sql(list_id: int) -> Template:
+    """Return a query with one row for each domain of a list. It ends in its WHERE clause."""
+    # In a summary, `advertiser_id` has the most active ads, and `own` says whether it is proven to
+    # be the domain's own account. `strangers` are the active advertisers without such proof.
+    return t"""
+        SELECT {ROW_STATE_COLUMNS}, now() AS now, summary.active, summary.new, summary.payers,
+            summary.own,
+            summary.strangers, summary.first_shown, summary.last_shown, summary.advertiser_id,
+            {EXTENT_COLUMNS},
+            (SELECT name FROM advertisers WHERE advertiser_id = summary.advertiser_id) AS name
+        {FROM_LIST_DOMAINS_SQL}
+        WHERE listed.list_id = {list_id}
+    """
+
+
+def _read_verdicts(
+    connection: Connection, domains: list[str], viewer: int | None
+) -> Sequence[Row[Any]]:
+    is_wanted = t"domain = ANY(CAST({domains} AS text[]))"
+    # One row per advertiser with a verdict, largest first. `active` is counted only for somebody
+    # else.
+    query = t"""
+        SELECT domain, advertiser_id, verdict, advertisers.name,
+            CASE verdict WHEN {WARNING_VERDICT} THEN {ACTIVE_ADS} END AS active
+        FROM ({viewer_verdicts_sql(is_wanted, viewer)}) verdicts_seen
+        JOIN domain_advertisers advertiser USING (domain, advertiser_id)
+        JOIN domains USING (domain)
+        JOIN advertisers USING (advertiser_id)
+        ORDER BY domain, advertiser.ads DESC, advertiser_id
+    """
+    return run_sql(connection, query).all()
 
 
 def _build_rows(
@@ -266,15 +246,17 @@ def _build_rows(
     if missing := [row.domain for row in db_rows if row.is_missing]:
         summaries |= {summary.domain: summary for summary in summarise(connection, missing)}
     verdicts: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in summaries}
-    result = connection.execute(_SELECT_VERDICTS, {"domains": list(summaries), "viewer": viewer})
-    for verdict in as_named_tuples(result.all()):
+    for verdict in as_named_tuples(_read_verdicts(connection, list(summaries), viewer)):
         verdicts[verdict.domain][verdict.advertiser_id] = verdict
     ids = [
         advertiser_id
         for domain, summary in summaries.items()
         for advertiser_id in _unreviewed_ids(summary, verdicts[domain])[:MAX_NAMES]
     ]
-    names: dict[str, str | None] = dict(connection.execute(_SELECT_NAMES, {"ids": ids}).all())
+    query = t"""
+        SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST({ids} AS text[]))
+    """
+    names: dict[str, str | None] = dict(run_sql(connection, query).all())
     extents = extents_of(connection, db_rows)
     return [
         _checked_row(
@@ -288,21 +270,34 @@ def _build_rows(
 
 def domains_of_list(connection: Connection, list_id: int) -> Sequence[DomainName]:
     """Return a list's sorted domains, for operators: no permission is needed. Raises: NotFound."""
-    if connection.scalar(_SELECT_LIST_ID, {"list": list_id}) is None:
+    if run_sql(connection, t"SELECT id FROM lists WHERE id = {list_id}").scalar() is None:
         raise NotFound(f"there is no list {list_id}")
-    return list(map(DomainName, connection.scalars(_SELECT_DOMAINS, {"list": list_id})))
+    query = t"SELECT domain FROM list_domains WHERE list_id = {list_id} ORDER BY domain"
+    return list(map(DomainName, run_sql(connection, query).scalars()))
 
 
 def backlog_of_list(connection: Connection, list_id: int) -> Backlog:
     """Return the backlog of a list's ads whose text or picture is still to be read."""
-    return read_backlog(
-        connection, connection.scalars(_SELECT_WITH_BACKLOG, {"list": list_id}).all()
-    )
+    with_backlog = t"""
+        SELECT domain FROM list_domains WHERE list_id = {list_id} AND domain IN (
+            SELECT domain FROM preview_backlog
+            UNION SELECT domain FROM ad_content WHERE to_transcribe AND picture IS NOT NULL
+        )
+    """
+    return read_backlog(connection, run_sql(connection, with_backlog).scalars().all())
 
 
 def domains_shown_in(connection: Connection, list_id: int, country: str) -> frozenset[str]:
     """Return the domains of a list with ads that were seen in a country."""
-    return frozenset(connection.scalars(_SELECT_BY_COUNTRY, {"list": list_id, "country": country}))
+    query = t"""
+        SELECT domain FROM list_domains WHERE list_id = {list_id} AND EXISTS (
+            SELECT FROM ad_content
+            WHERE ad_content.domain = list_domains.domain AND countries IS NOT NULL
+                AND {country} = ANY(countries)
+            OFFSET 0
+        )
+    """
+    return frozenset(run_sql(connection, query).scalars())
 
 
 def read_countries(
@@ -312,8 +307,17 @@ def read_countries(
     names = [row.domain.name for row in rows if row.ads]
     countries: dict[str, Sequence[str]] = {}
     for start in range(0, len(names), _COUNTRY_BATCH_SIZE):
-        batch = {"domains": names[start : start + _COUNTRY_BATCH_SIZE]}
-        countries.update(dict(connection.execute(_SELECT_COUNTRIES, batch).all()))
+        batch = names[start : start + _COUNTRY_BATCH_SIZE]
+        query = t"""
+            SELECT given.domain, array_agg(DISTINCT country ORDER BY country)
+            FROM unnest(CAST({batch} AS text[])) AS given (domain)
+            CROSS JOIN LATERAL (
+                SELECT DISTINCT countries FROM ad_content
+                WHERE domain = given.domain AND countries IS NOT NULL
+            ) sets, unnest(sets.countries) AS country
+            GROUP BY given.domain
+        """
+        countries.update(dict(run_sql(connection, query).all()))
     return countries
 
 

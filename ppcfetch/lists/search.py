@@ -5,20 +5,13 @@ A filter such as `list:Shops` names a domain list by name or ID; the user must b
 
 from dataclasses import replace
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.search.query import LIST_FILTER, SearchWords
 from ppcfetch.catalogue.search.results import Results, run_search
 from ppcfetch.followed import visible_lists_sql
 from ppcfetch.formatting import _
-
-# If several lists have the name, prefer the user's own, and then the team's.
-_SELECT_LIST_DOMAINS = text(f"""
-SELECT ARRAY(SELECT domain FROM list_domains WHERE list_id = seen.id)
-FROM ({visible_lists_sql(":user")}) seen
-WHERE CAST(id AS text) = :list OR lower(name) = lower(:list)
-ORDER BY CAST(id AS text) = :list DESC, user_id = :user DESC, for_team DESC, id LIMIT 1
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def search_for(connection: Connection, viewer: int | None, typed: str, count: int) -> Results:
@@ -29,10 +22,27 @@ def search_for(connection: Connection, viewer: int | None, typed: str, count: in
     notes = list(search.notes)
     for search_filter in search.filters:
         if search_filter.name == LIST_FILTER:
-            params = {"user": viewer, "list": search_filter.value}
-            domains = None if viewer is None else connection.scalar(_SELECT_LIST_DOMAINS, params)
+            domains = _read_list_domains(connection, viewer, search_filter.value)
             listed.setdefault(search_filter.excludes, []).extend(domains or ())
             if domains is None:
                 notes.append(_("“{}” names no list that you can see.").format(search_filter))
     search = replace(search, notes=notes, listed=listed.get(False), unlisted=listed.get(True, ()))
     return run_search(connection, search, count)
+
+
+def _read_list_domains(
+    connection: Connection, viewer: int | None, name_or_id: str
+) -> list[str] | None:
+    """Return the domains of a list, or None if the viewer can see no such list."""
+    if viewer is None:
+        return None
+    # If several lists have the name, prefer the user's own, and then the team's.
+    query = t"""
+        SELECT ARRAY(SELECT domain FROM list_domains WHERE list_id = seen.id)
+        FROM ({visible_lists_sql(viewer)}) seen
+        WHERE CAST(id AS text) = {name_or_id} OR lower(name) = lower({name_or_id})
+        ORDER BY CAST(id AS text) = {name_or_id} DESC, user_id = {viewer} DESC, for_team DESC, id
+        LIMIT 1
+    """
+    domains: list[str] | None = run_sql(connection, query).scalar()
+    return domains

@@ -7,35 +7,36 @@ worker's periodic call of `store_missing_summaries` replaces it.
 """
 
 from collections.abc import Collection, Sequence
-from dataclasses import asdict, dataclass
+from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS
 from ppcfetch.catalogue.figures_by_domain import ACTIVE_AFTER, JOIN_FIGURES_SQL
 from ppcfetch.days import archive_day_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.verdicts.store import AdvertiserKey
 
-IS_ACTIVE = f"""
-coalesce({archive_day_sql("advertiser.last_shown")} > {ACTIVE_AFTER}, false)
+IS_ACTIVE = t"""
+coalesce({archive_day_sql(t"advertiser.last_shown")} > {ACTIVE_AFTER}, false)
 """
 """Whether `advertiser`, a row of `domain_advertisers`, has active ads."""
 
-ACTIVE_ADS = f"""(
+ACTIVE_ADS = t"""(
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
     WHERE ad_days.domain = advertiser.domain AND ad_days.advertiser_id = advertiser.advertiser_id
         AND day > {ACTIVE_AFTER}
 )"""
 """Counts the active ads of `advertiser`. `ended` counts the ads last shown on `day`."""
-NEWEST_FIRST = "advertiser.first_shown DESC NULLS LAST, advertiser.advertiser_id"
-JOIN_SUMMARY_SQL = """
+NEWEST_FIRST = t"advertiser.first_shown DESC NULLS LAST, advertiser.advertiser_id"
+JOIN_SUMMARY_SQL = t"""
 LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
 """
-LACKS_SUMMARY_SQL = """
+LACKS_SUMMARY_SQL = t"""
 (domains.checked_at IS NOT NULL AND summary.attempted_at IS DISTINCT FROM domains.attempted_at)
 """
 """Whether a checked domain has no stored summary, or only a stale one."""
@@ -44,61 +45,6 @@ SUMMARY_BATCH_SIZE = 200
 """One call of `store_missing_summaries` stores at most this many summaries."""
 TOP_ADVERTISERS = 50
 """The advertiser with the most active ads is sought among only this many of the largest."""
-
-# One row per domain: its ad counts (`counted`), the IDs of its active advertisers and the dates of
-# its ads (`paid`), and the advertiser with the most active ads (`largest`).
-_COMPUTE_SUMMARIES = text(f"""
-SELECT asked.domain, domains.complete_fetch_id AS fetch_id, domains.attempted_at, counted.*, paid.*,
-    largest.advertiser_id, advertisers.name
-FROM (
-    SELECT unnest(CAST(:domains AS text[])) AS domain, '{ALL_ADVERTISERS}' AS advertiser_id
-) asked
-JOIN domains ON domains.domain = asked.domain
-{JOIN_FIGURES_SQL}
-CROSS JOIN LATERAL (
-    SELECT array_agg(advertiser.advertiser_id ORDER BY {NEWEST_FIRST})
-            FILTER (WHERE {IS_ACTIVE}) AS payers,
-        min(first_shown) AS first_shown, max(last_shown) AS last_shown
-    FROM domain_advertisers advertiser WHERE advertiser.domain = asked.domain AND advertiser.ads > 0
-) paid
-LEFT JOIN LATERAL (
-    SELECT candidate.advertiser_id FROM (
-        SELECT advertiser.advertiser_id, advertiser.ads FROM domain_advertisers advertiser
-        WHERE advertiser.domain = asked.domain AND advertiser.ads > 0
-        ORDER BY {IS_ACTIVE} DESC, advertiser.ads DESC, advertiser.advertiser_id
-        LIMIT {TOP_ADVERTISERS}
-    ) candidate
-    CROSS JOIN LATERAL (
-        SELECT coalesce(sum(ended), 0) AS active FROM ad_days
-        WHERE domain = asked.domain AND advertiser_id = candidate.advertiser_id
-            AND day > {ACTIVE_AFTER}
-    ) shown
-    ORDER BY shown.active DESC, candidate.ads DESC, candidate.advertiser_id LIMIT 1
-) largest ON true
-LEFT JOIN advertisers ON advertisers.advertiser_id = largest.advertiser_id
-""")
-
-_UPSERT_SUMMARY = text("""
-INSERT INTO domain_summaries (domain, fetch_id, active, payers, advertiser_id, own, first_shown,
-    last_shown, attempted_at, new, namesakes, strangers, quiet)
-VALUES (:domain, :check_id, :active, :payers, :advertiser_id, :own, :first_shown,
-    :last_shown, :attempted_at, :new, :namesakes, :strangers, :quiet)
-ON CONFLICT (domain) DO UPDATE SET
-    fetch_id = excluded.fetch_id, active = excluded.active, payers = excluded.payers,
-    advertiser_id = excluded.advertiser_id, own = excluded.own,
-    first_shown = excluded.first_shown, last_shown = excluded.last_shown,
-    attempted_at = excluded.attempted_at, new = excluded.new,
-    namesakes = excluded.namesakes, strangers = excluded.strangers, quiet = excluded.quiet
-""")
-
-_SELECT_STALE_DOMAINS = text(f"""
-SELECT domains.domain FROM domains {JOIN_SUMMARY_SQL}
-WHERE {LACKS_SUMMARY_SQL} AND domains.domain IN (
-    SELECT domain FROM list_domains
-    UNION ALL SELECT domain FROM watches UNION ALL SELECT domain FROM brand_alerts
-)
-LIMIT {SUMMARY_BATCH_SIZE} FOR SHARE OF domains SKIP LOCKED
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -132,7 +78,7 @@ class ListRowSummary:
 
 def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[ListRowSummary]:
     """Compute the summaries of domains, without reading or writing the cache."""
-    rows = connection.execute(_COMPUTE_SUMMARIES, {"domains": list(domains)}).all()
+    rows = _compute_summaries(connection, domains)
     keys = {(row.domain, active_id) for row in rows for active_id in row.payers or ()}
     keys |= {(row.domain, row.advertiser_id) for row in rows if row.advertiser_id}
     records = read_records(connection, list(keys))
@@ -144,15 +90,80 @@ def store_summaries(connection: Connection, domains: Sequence[str]) -> None:
     """Store the summaries of those domains that have a complete check."""
     for summary in summarise(connection, domains):
         if summary.check_id is not None:
-            connection.execute(_UPSERT_SUMMARY, asdict(summary))
+            _upsert_summary(connection, summary)
 
 
 def store_missing_summaries(engine: Engine) -> int:
     """Store a batch of missing or stale summaries that lists and inboxes need; return how many."""
+    stale_domains = t"""
+        SELECT domains.domain FROM domains {JOIN_SUMMARY_SQL}
+        WHERE {LACKS_SUMMARY_SQL} AND domains.domain IN (
+            SELECT domain FROM list_domains
+            UNION ALL SELECT domain FROM watches UNION ALL SELECT domain FROM brand_alerts
+        )
+        LIMIT {SUMMARY_BATCH_SIZE:literal} FOR SHARE OF domains SKIP LOCKED
+    """
     with translate_db_errors(), engine.begin() as connection:
-        if missing := connection.scalars(_SELECT_STALE_DOMAINS).all():
+        if missing := run_sql(connection, stale_domains).scalars().all():
             store_summaries(connection, missing)
     return len(missing)
+
+
+def _compute_summaries(connection: Connection, domains: Sequence[str]) -> Sequence[Row[Any]]:
+    # One row per domain: its ad counts (`counted`), the IDs of its active advertisers and the dates
+    # of its ads (`paid`), and the advertiser with the most active ads (`largest`).
+    query = t"""
+        SELECT asked.domain, domains.complete_fetch_id AS fetch_id, domains.attempted_at,
+            counted.*, paid.*,
+            largest.advertiser_id, advertisers.name
+        FROM (
+            SELECT unnest(CAST({list(domains)} AS text[])) AS domain,
+                {ALL_ADVERTISERS:literal} AS advertiser_id
+        ) asked
+        JOIN domains ON domains.domain = asked.domain
+        {JOIN_FIGURES_SQL}
+        CROSS JOIN LATERAL (
+            SELECT array_agg(advertiser.advertiser_id ORDER BY {NEWEST_FIRST})
+                    FILTER (WHERE {IS_ACTIVE}) AS payers,
+                min(first_shown) AS first_shown, max(last_shown) AS last_shown
+            FROM domain_advertisers advertiser
+            WHERE advertiser.domain = asked.domain AND advertiser.ads > 0
+        ) paid
+        LEFT JOIN LATERAL (
+            SELECT candidate.advertiser_id FROM (
+                SELECT advertiser.advertiser_id, advertiser.ads FROM domain_advertisers advertiser
+                WHERE advertiser.domain = asked.domain AND advertiser.ads > 0
+                ORDER BY {IS_ACTIVE} DESC, advertiser.ads DESC, advertiser.advertiser_id
+                LIMIT {TOP_ADVERTISERS:literal}
+            ) candidate
+            CROSS JOIN LATERAL (
+                SELECT coalesce(sum(ended), 0) AS active FROM ad_days
+                WHERE domain = asked.domain AND advertiser_id = candidate.advertiser_id
+                    AND day > {ACTIVE_AFTER}
+            ) shown
+            ORDER BY shown.active DESC, candidate.ads DESC, candidate.advertiser_id LIMIT 1
+        ) largest ON true
+        LEFT JOIN advertisers ON advertisers.advertiser_id = largest.advertiser_id
+    """
+    return run_sql(connection, query).all()
+
+
+def _upsert_summary(connection: Connection, summary: ListRowSummary) -> None:
+    upsert = t"""
+        INSERT INTO domain_summaries (domain, fetch_id, active, payers, advertiser_id, own,
+            first_shown, last_shown, attempted_at, new, namesakes, strangers, quiet)
+        VALUES ({summary.domain}, {summary.check_id}, {summary.active}, {summary.payers},
+            {summary.advertiser_id}, {summary.own}, {summary.first_shown}, {summary.last_shown},
+            {summary.attempted_at}, {summary.new}, {summary.namesakes}, {summary.strangers},
+            {summary.quiet})
+        ON CONFLICT (domain) DO UPDATE SET
+            fetch_id = excluded.fetch_id, active = excluded.active, payers = excluded.payers,
+            advertiser_id = excluded.advertiser_id, own = excluded.own,
+            first_shown = excluded.first_shown, last_shown = excluded.last_shown,
+            attempted_at = excluded.attempted_at, new = excluded.new,
+            namesakes = excluded.namesakes, strangers = excluded.strangers, quiet = excluded.quiet
+    """
+    run_sql(connection, upsert)
 
 
 def _summary_from_row(row: Row[Any], own_accounts: Collection[AdvertiserKey]) -> ListRowSummary:

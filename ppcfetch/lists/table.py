@@ -8,10 +8,12 @@ are built and filtered in Python. A test keeps both paths equal.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL, MAY_LACK_RUNNING_ADS_SQL
+from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.lists.choice import RowChoice, Sort, Tab, filter_and_sort, is_in_tab
 from ppcfetch.lists.rows import (
     FROM_LIST_DOMAINS_SQL,
@@ -33,83 +35,30 @@ RATE_SAMPLE_PERIOD = timedelta(minutes=10)
 """The checks that ended within this time are used to estimate how long the others will take."""
 
 _TAB_FILTERS = {
-    Tab.ALL: "true",
-    Tab.ACTIVE: "NOT has_failed AND active > 0",
-    Tab.RUNNING: "NOT has_failed AND running_ads > 0",
-    Tab.OTHERS: "is_warning",
-    Tab.UNREVIEWED: "unreviewed > 0",
-    Tab.NEW: "new > 0",
-    Tab.QUIET: "NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads > 0",
-    Tab.NONE: "NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads = 0",
-    Tab.FAILED: "has_failed",
-    Tab.UNREAD: "NOT has_failed AND (checked_at IS NULL OR may_lack_running_ads AND active = 0)",
+    Tab.ALL: t"true",
+    Tab.ACTIVE: t"NOT has_failed AND active > 0",
+    Tab.RUNNING: t"NOT has_failed AND running_ads > 0",
+    Tab.OTHERS: t"is_warning",
+    Tab.UNREVIEWED: t"unreviewed > 0",
+    Tab.NEW: t"new > 0",
+    Tab.QUIET: t"NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads > 0",
+    Tab.NONE: t"NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads = 0",
+    Tab.FAILED: t"has_failed",
+    Tab.UNREAD: t"NOT has_failed AND (checked_at IS NULL OR may_lack_running_ads AND active = 0)",
 }
 _SORT_COLUMNS = {
-    Sort.DOMAIN: ["domain"],
-    Sort.UNREVIEWED: ["unreviewed", "new", "active"],
-    Sort.NEW: ["new"],
-    Sort.ACTIVE: ["active"],
-    Sort.RUNNING: ["running_ads"],
-    Sort.ADS: ["CASE WHEN checked_at IS NOT NULL THEN ads END"],
-    Sort.SINCE: ["first_shown"],
-    Sort.LAST: ["last_shown"],
+    Sort.DOMAIN: [t"domain"],
+    Sort.UNREVIEWED: [t"unreviewed", t"new", t"active"],
+    Sort.NEW: [t"new"],
+    Sort.ACTIVE: [t"active"],
+    Sort.RUNNING: [t"running_ads"],
+    Sort.ADS: [t"CASE WHEN checked_at IS NOT NULL THEN ads END"],
+    Sort.SINCE: [t"first_shown"],
+    Sort.LAST: [t"last_shown"],
 }
-_TAB_COUNTS_SQL = ", ".join(
-    f"count(*) FILTER (WHERE {condition})" for condition in _TAB_FILTERS.values()
+_TAB_COUNTS_SQL = join_sql(
+    t", ", [t"count(*) FILTER (WHERE {condition})" for condition in _TAB_FILTERS.values()]
 )
-# Returns a single row: the fields of `Totals` in order, whether any summary is missing, and the
-# page's domains. `lists.rows` explains `ROW_STATE_COLUMNS`.
-_TOTALS_AND_PAGE_SQL = f"""
-WITH reviews AS (
-    -- The advertisers that have a verdict for the viewer, and those marked as somebody else.
-    SELECT domain, array_agg(advertiser_id) AS reviewed,
-        array_agg(advertiser_id) FILTER (WHERE verdict = '{WARNING_VERDICT}') AS others
-    FROM (
-        {viewer_verdicts_sql("domain IN (SELECT domain FROM list_domains WHERE list_id = :list)")}
-    ) seen
-    GROUP BY domain
-), table_rows AS MATERIALIZED (
-    SELECT {ROW_STATE_COLUMNS}, running_ads, active, new, first_shown, last_shown,
-        domains.total_lower,
-        {IS_LOWER_BOUND_SQL} AS is_lower_bound, {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
-        -- Active advertisers are proven own accounts (`namesakes`) or third parties (`strangers`).
-        others && strangers OR others && namesakes AS is_warning,
-        -- Third parties without a verdict are unreviewed, except at a rival. `&&` means overlap.
-        CASE WHEN listed.is_rival AND strangers IS NOT NULL THEN 0
-            WHEN reviewed && strangers
-            THEN (SELECT count(*) FROM unnest(strangers) AS id WHERE id <> ALL(reviewed))
-            ELSE cardinality(strangers)
-        END AS unreviewed
-    {FROM_LIST_DOMAINS_SQL}
-    LEFT JOIN reviews ON reviews.domain = listed.domain
-    WHERE listed.list_id = :list
-)
-SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_TAB_COUNTS_SQL}] AS tabs,
-    CAST(coalesce(sum(unreviewed), 0) AS bigint) AS unreviewed,
-    count(*) FILTER (WHERE is_running) AS running,
-    count(*) - count(checked_at) AS unread,
-    count(*) FILTER (
-        WHERE NOT (is_running OR has_failed)
-            AND NOT (is_asking AND attempted_at > (SELECT now() - :window))
-            AND coalesce(checked_at <= (SELECT now() - :window), true)
-    ) AS outdated,
-    min(checked_at) AS oldest,
-    count(*) FILTER (WHERE attempted_at >= (SELECT now() - :pace)) AS ended,
-    min(attempted_at) FILTER (WHERE attempted_at >= (SELECT now() - :pace)) AS ended_since,
-    count(checked_at) FILTER (
-        WHERE NOT has_failed AND active > 0
-            AND (running_ads IS NULL OR running_ads = 0 AND may_lack_running_ads)
-    ) AS uncounted,
-    count(*) FILTER (WHERE checked_at IS NULL AND (ads > 0 OR total_lower > 0)) AS partly_read,
-    count(checked_at) FILTER (WHERE is_lower_bound) AS lower_bounds,
-    ARRAY(
-        SELECT domain FROM table_rows WHERE {{tab}}
-        ORDER BY {{order}} domain OFFSET :start LIMIT :count
-    ) AS domains
-FROM table_rows
-"""
-# For a long list Postgres would JIT-compile the query, which takes far longer than running it.
-_DISABLE_JIT = text("SET LOCAL jit = off")
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,23 +107,12 @@ def read_table(
     count: int = LIST_PAGE_SIZE,
 ) -> ListTable:
     """Return a page of `count` rows. `window` is the age at which a domain's check is outdated."""
-    connection.execute(_DISABLE_JIT)
+    # For a long list Postgres would JIT-compile the query, which takes far longer than running it.
+    run_sql(connection, t"SET LOCAL jit = off")
     start = (choice.page - 1) * count
     # The fast path: count, filter and sort in SQL.
     if choice.sort in _SORT_COLUMNS and not choice.text:
-        direction = "DESC" if choice.is_descending else "ASC"
-        order = "".join(f"{key} {direction} NULLS LAST, " for key in _SORT_COLUMNS[choice.sort])
-        result = connection.execute(
-            text(_TOTALS_AND_PAGE_SQL.format(tab=_TAB_FILTERS[choice.tab], order=order)),
-            {
-                "list": choice.list_id,
-                "viewer": viewer,
-                "window": window,
-                "pace": RATE_SAMPLE_PERIOD,
-                "start": start,
-                "count": count,
-            },
-        ).one()
+        result = _read_totals_and_page(connection, choice, viewer, window, start=start, count=count)
         now, is_missing, tab_counts, *other_totals, domains = result
         if not is_missing:
             totals = Totals(now, dict(zip(_TAB_FILTERS, tab_counts, strict=True)), *other_totals)
@@ -185,6 +123,76 @@ def read_table(
     rows = filter_and_sort(connection, full_list.rows, choice)
     page = _with_details(connection, rows[start : start + count])
     return ListTable(page, len(rows), totals_of(full_list, window))
+
+
+def _read_totals_and_page(
+    connection: Connection,
+    choice: RowChoice,
+    viewer: int,
+    window: timedelta,
+    *,
+    start: int,
+    count: int,
+) -> Row[*tuple[Any, ...]]:
+    direction = t"DESC" if choice.is_descending else t"ASC"
+    order = join_sql(t", ", [t"{key} {direction} NULLS LAST" for key in _SORT_COLUMNS[choice.sort]])
+    is_listed = t"domain IN (SELECT domain FROM list_domains WHERE list_id = {choice.list_id})"
+    # Returns a single row: the fields of `Totals` in order, whether any summary is missing, and the
+    # page's domains. `lists.rows` explains `ROW_STATE_COLUMNS`.
+    query = t"""
+        WITH reviews AS (
+            -- The advertisers that have a verdict for the viewer, and those marked as somebody
+            -- else.
+            SELECT domain, array_agg(advertiser_id) AS reviewed,
+                array_agg(advertiser_id) FILTER (WHERE verdict = {WARNING_VERDICT}) AS others
+            FROM ({viewer_verdicts_sql(is_listed, viewer)}) seen
+            GROUP BY domain
+        ), table_rows AS MATERIALIZED (
+            SELECT {ROW_STATE_COLUMNS}, running_ads, active, new, first_shown, last_shown,
+                domains.total_lower,
+                {IS_LOWER_BOUND_SQL} AS is_lower_bound,
+                {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
+                -- Active advertisers are proven own accounts (`namesakes`) or third parties
+                -- (`strangers`).
+                others && strangers OR others && namesakes AS is_warning,
+                -- Third parties without a verdict are unreviewed, except at a rival. `&&` means
+                -- overlap.
+                CASE WHEN listed.is_rival AND strangers IS NOT NULL THEN 0
+                    WHEN reviewed && strangers
+                    THEN (SELECT count(*) FROM unnest(strangers) AS id WHERE id <> ALL(reviewed))
+                    ELSE cardinality(strangers)
+                END AS unreviewed
+            {FROM_LIST_DOMAINS_SQL}
+            LEFT JOIN reviews ON reviews.domain = listed.domain
+            WHERE listed.list_id = {choice.list_id}
+        )
+        SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_TAB_COUNTS_SQL}] AS tabs,
+            CAST(coalesce(sum(unreviewed), 0) AS bigint) AS unreviewed,
+            count(*) FILTER (WHERE is_running) AS running,
+            count(*) - count(checked_at) AS unread,
+            count(*) FILTER (
+                WHERE NOT (is_running OR has_failed)
+                    AND NOT (is_asking AND attempted_at > (SELECT now() - {window}))
+                    AND coalesce(checked_at <= (SELECT now() - {window}), true)
+            ) AS outdated,
+            min(checked_at) AS oldest,
+            count(*) FILTER (WHERE attempted_at >= (SELECT now() - {RATE_SAMPLE_PERIOD})) AS ended,
+            min(attempted_at) FILTER (WHERE attempted_at >= (SELECT now() - {RATE_SAMPLE_PERIOD}))
+                AS ended_since,
+            count(checked_at) FILTER (
+                WHERE NOT has_failed AND active > 0
+                    AND (running_ads IS NULL OR running_ads = 0 AND may_lack_running_ads)
+            ) AS uncounted,
+            count(*) FILTER (WHERE checked_at IS NULL AND (ads > 0 OR total_lower > 0))
+                AS partly_read,
+            count(checked_at) FILTER (WHERE is_lower_bound) AS lower_bounds,
+            ARRAY(
+                SELECT domain FROM table_rows WHERE {_TAB_FILTERS[choice.tab]}
+                ORDER BY {order}, domain OFFSET {start} LIMIT {count}
+            ) AS domains
+        FROM table_rows
+    """
+    return run_sql(connection, query).one()
 
 
 def _with_details(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:

@@ -6,51 +6,19 @@ advertiser is active if one of its ads was shown in the 30 days before the domai
 """
 
 from collections.abc import Iterable, Sequence
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.figures import Figures
 from ppcfetch.catalogue.payers import PayingAdvertiser, add_verdicts_and_names, other_domains_sql
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import read_roles
 from ppcfetch.lists.summary import ACTIVE_ADS, IS_ACTIVE, NEWEST_FIRST
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import MARKED_OTHER, AdvertiserKey, viewer_verdicts_sql
-
-# One row per domain and advertiser matching `{chosen}`, for domains checked at least in part.
-# `elsewhere` lists the advertiser's other domains. `:with_quiet` includes inactive advertisers.
-_ADVERTISERS_SQL = f"""
-SELECT domain, advertiser_id, advertiser.ads, first_shown, last_shown, advertisers.name,
-    {other_domains_sql("advertiser")} AS elsewhere,
-    CASE WHEN :count_ads THEN {ACTIVE_ADS} ELSE 0 END AS active
-FROM domains
-JOIN domain_advertisers advertiser USING (domain)
-LEFT JOIN advertisers USING (advertiser_id)
-WHERE {{chosen}} AND coalesce(checked_at, partly_read_at) IS NOT NULL
-    AND (:with_quiet OR {IS_ACTIVE})
-ORDER BY {NEWEST_FIRST}, domain
-"""
-_KEYS_SQL = "SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]))"
-_SELECT_BY_DOMAIN = text(_ADVERTISERS_SQL.format(chosen="domain = ANY(CAST(:domains AS text[]))"))
-_SELECT_BY_KEY = planned_once(
-    _ADVERTISERS_SQL.format(chosen=f"(domain, advertiser_id) IN ({_KEYS_SQL})")
-)
-
-_IS_CLIENT_SQL = (
-    "domain IN (SELECT domain FROM list_domains WHERE list_id = :list AND NOT is_rival)"
-)
-# An account is disputed if it was recognised as a client's own (it is in `namesakes`), but some
-# user has marked it as somebody else. EXCEPT drops accounts that have a verdict for the viewer.
-_HAS_DISPUTED_ACCOUNT = text(f"""
-SELECT EXISTS (
-    SELECT domain, marked.advertiser_id
-    FROM ({MARKED_OTHER}) marked JOIN domain_summaries USING (domain)
-    WHERE {_IS_CLIENT_SQL} AND marked.advertiser_id = ANY(namesakes)
-    EXCEPT SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(_IS_CLIENT_SQL)}) seen
-)
-""")
 
 
 def read_third_parties(
@@ -94,25 +62,61 @@ def read_advertisers_by_key(
 
     Inactive advertisers are included only if `with_quiet` is set.
     """
-    params = {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
-    options = {"count_ads": True, "with_quiet": with_quiet}
-    rows = connection.execute(_SELECT_BY_KEY, {**params, **options}) if keys else ()
+    domains = [key[0] for key in keys]
+    ids = [key[1] for key in keys]
+    chosen = t"""
+        (domain, advertiser_id)
+            IN (SELECT * FROM unnest(CAST({domains} AS text[]), CAST({ids} AS text[])))
+    """
+    query = _advertisers_sql(chosen, count_ads=True, with_quiet=with_quiet)
+    rows = run_sql(connection, query, plan_once=True) if keys else ()
     return _build_advertisers(connection, rows, viewer)
 
 
 def has_disputed_account(connection: Connection, list_id: int, viewer: int) -> bool:
     """Return whether a client's own account needs review because another user disputes it."""
-    return bool(connection.scalar(_HAS_DISPUTED_ACCOUNT, {"list": list_id, "viewer": viewer}))
+    is_client = (
+        t"domain IN (SELECT domain FROM list_domains WHERE list_id = {list_id} AND NOT is_rival)"
+    )
+    # An account is disputed if it was recognised as a client's own (it is in `namesakes`), but some
+    # user has marked it as somebody else. EXCEPT drops accounts that have a verdict for the viewer.
+    query = t"""
+        SELECT EXISTS (
+            SELECT domain, marked.advertiser_id
+            FROM ({MARKED_OTHER}) marked JOIN domain_summaries USING (domain)
+            WHERE {is_client} AND marked.advertiser_id = ANY(namesakes)
+            EXCEPT SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(is_client, viewer)}) seen
+        )
+    """
+    return bool(run_sql(connection, query).scalar())
 
 
 def _read_active(
     connection: Connection, domains: Sequence[DomainName], viewer: int, *, count_ads: bool = True
 ) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
     names = [domain.name for domain in domains if not domain.advertiser_id]
-    rows = connection.execute(
-        _SELECT_BY_DOMAIN, {"domains": names, "count_ads": count_ads, "with_quiet": False}
-    )
+    chosen = t"domain = ANY(CAST({names} AS text[]))"
+    rows = run_sql(connection, _advertisers_sql(chosen, count_ads=count_ads, with_quiet=False))
     return _build_advertisers(connection, rows, viewer)
+
+
+def _advertisers_sql(chosen: Template, *, count_ads: bool, with_quiet: bool) -> Template:
+    """Return a query with one row per domain and advertiser that match the condition `chosen`.
+
+    It covers only domains that are checked at least in part. `elsewhere` lists the advertiser's
+    other domains. `with_quiet` includes inactive advertisers.
+    """
+    return t"""
+        SELECT domain, advertiser_id, advertiser.ads, first_shown, last_shown, advertisers.name,
+            {other_domains_sql(t"advertiser")} AS elsewhere,
+            CASE WHEN {count_ads} THEN {ACTIVE_ADS} ELSE 0 END AS active
+        FROM domains
+        JOIN domain_advertisers advertiser USING (domain)
+        LEFT JOIN advertisers USING (advertiser_id)
+        WHERE {chosen} AND coalesce(checked_at, partly_read_at) IS NOT NULL
+            AND ({with_quiet} OR {IS_ACTIVE})
+        ORDER BY {NEWEST_FIRST}, domain
+    """
 
 
 def _build_advertisers(

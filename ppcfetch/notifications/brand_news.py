@@ -3,24 +3,16 @@
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.brand_alerts.alerts import IS_ALERT_FULL_SQL
 from ppcfetch.brand_alerts.news import read_alert_events, read_mention_events
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.notifications.period import Period
 from ppcfetch.notifications.scope import COVERED_ALERTS
 from ppcfetch.notifications.subscriptions import Subscription
-
-# `told_position` is the serial number up to which an alert's findings were reported. It is NULL if
-# the alert is new to the subscription, so that all its findings are sent.
-_SELECT_ALERTS = text(f"""
-SELECT covered.id, covered.told_position, domain, {IS_ALERT_FULL_SQL} AS is_full
-FROM subscriptions CROSS JOIN LATERAL ({COVERED_ALERTS}) covered
-JOIN brand_alerts ON brand_alerts.id = covered.id
-WHERE subscriptions.id = :id ORDER BY covered.id
-""")  # noqa: S608 -- our own text
 
 
 class UnreportedBrandNews(NamedTuple):
@@ -36,7 +28,15 @@ def read_brand_news(
 ) -> UnreportedBrandNews:
     """Return the brand news for a notification. A test notification gets all findings."""
     user_id, list_id = subscription.user_id, subscription.choice.list_id
-    alerts = connection.execute(_SELECT_ALERTS, {"id": subscription.id}).all()
+    # `told_position` is the serial number up to which an alert's findings were reported. It is NULL
+    # if the alert is new to the subscription, so that all its findings are sent.
+    query = t"""
+        SELECT covered.id, covered.told_position, domain, {IS_ALERT_FULL_SQL} AS is_full
+        FROM subscriptions CROSS JOIN LATERAL ({COVERED_ALERTS}) covered
+        JOIN brand_alerts ON brand_alerts.id = covered.id
+        WHERE subscriptions.id = {subscription.id} ORDER BY covered.id
+    """
+    alerts = run_sql(connection, query).all()
     filters_by_alert = {
         alert.id: EventFilter(after=None if period.is_test else alert.told_position)
         for alert in alerts

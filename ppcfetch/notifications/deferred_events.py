@@ -16,11 +16,12 @@ offer's end is never sent if the offer returns, or if the newer ads' text stays 
 from collections.abc import Sequence
 from dataclasses import replace
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.store import read_activity
 from ppcfetch.ad_volume.thresholds import LOOKBACK_DAYS, MIN_CHANGE_ADS
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import is_update, is_warning
 from ppcfetch.news.grouping.volume_rows import nesting_window
@@ -28,38 +29,31 @@ from ppcfetch.news.queries.selection import EventFilter, read_events, read_event
 from ppcfetch.news_kinds import Kind
 from ppcfetch.notifications.scope import COVERED_DOMAINS
 
-# One row per deferred event that still applies. For an ended offer, `away_since` is its last day.
-# If `offer_runs` shows the offer after that day, it had only paused, and the event is dropped.
-# `is_unread` means that this is still unknown, because the newest ads have not all been analysed.
-_SELECT_DEFERRED = text(f"""
-SELECT events.id, away_since IS NOT NULL AND (
-    EXISTS (SELECT FROM offer_queue WHERE domain = events.domain) OR NOT EXISTS (
-        SELECT FROM phrase_rules JOIN domain_activity USING (domain)
-        WHERE domain = events.domain AND all_read_on >= checked_on
-    )
-) AS is_unread
-FROM subscriptions JOIN events ON events.id = ANY(held_events)
-WHERE subscriptions.id = :id AND NOT is_withdrawn
-    AND known_at > told_until - interval '{LOOKBACK_DAYS} days'
-    AND events.domain IN (SELECT domain FROM ({COVERED_DOMAINS}) followed)
-    AND NOT EXISTS (
-        SELECT FROM offer_runs
-        WHERE domain = events.domain AND topic = CAST(events.move ->> 'topic' AS integer)
-            AND last_day > events.away_since
-    )
-""")  # noqa: S608 -- our own text
-
-_STORE_DEFERRED = text(
-    "UPDATE subscriptions SET held_events = CAST(:events AS bigint[]) WHERE id = :id"
-)
-
 
 def read_deferred_events(connection: Connection, subscription_id: int, viewer: int) -> list[Event]:
     """Return the events that the previous notification deferred, if they still apply."""
-    is_unread = {
-        row.id: row.is_unread
-        for row in connection.execute(_SELECT_DEFERRED, {"id": subscription_id})
-    }
+    # One row per deferred event that still applies. For an ended offer, `away_since` is its last
+    # day. If `offer_runs` shows the offer after that day, it had only paused, and the event is
+    # dropped. `is_unread` means that this is still unknown, because the newest ads have not all
+    # been analysed.
+    query = t"""
+        SELECT events.id, away_since IS NOT NULL AND (
+            EXISTS (SELECT FROM offer_queue WHERE domain = events.domain) OR NOT EXISTS (
+                SELECT FROM phrase_rules JOIN domain_activity USING (domain)
+                WHERE domain = events.domain AND all_read_on >= checked_on
+            )
+        ) AS is_unread
+        FROM subscriptions JOIN events ON events.id = ANY(held_events)
+        WHERE subscriptions.id = {subscription_id} AND NOT is_withdrawn
+            AND known_at > told_until - {LOOKBACK_DAYS:literal} * interval '1 day'
+            AND events.domain IN (SELECT domain FROM ({COVERED_DOMAINS}) followed)
+            AND NOT EXISTS (
+                SELECT FROM offer_runs
+                WHERE domain = events.domain AND topic = CAST(events.move ->> 'topic' AS integer)
+                    AND last_day > events.away_since
+            )
+    """
+    is_unread = {row.id: row.is_unread for row in run_sql(connection, query)}
     events = read_events_by_id(connection, is_unread, viewer) if is_unread else []
     return [
         replace(event, is_uncertain=is_unread[event.id] or event.is_single_day) for event in events
@@ -120,4 +114,8 @@ def _may_be_reported_later(event: Event) -> bool:
 
 def store_deferred_events(connection: Connection, subscription_id: int, ids: Sequence[int]) -> None:
     """Replace the subscription's deferred events with `ids`."""
-    connection.execute(_STORE_DEFERRED, {"id": subscription_id, "events": list(ids)})
+    query = t"""
+        UPDATE subscriptions SET held_events = CAST({list(ids)} AS bigint[])
+        WHERE id = {subscription_id}
+    """
+    run_sql(connection, query)

@@ -7,84 +7,19 @@ A user may also follow an advertiser, whose ID then takes the place of a domain.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import MAY_LACK_RUNNING_ADS_SQL
 from ppcfetch.checks.lifecycle.gaps import HAS_GAP_SQL
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.notifications.period import Period
 from ppcfetch.notifications.scope import COVERED_DOMAINS, IS_NEWLY_COVERED
 from ppcfetch.notifications.subscriptions import Subscription
 from ppcfetch.watches.domain_status import MAY_BE_FAILING, read_domain_statuses
-
-# One row. It lists only the domains that need a closer look, because counting the rest is cheap.
-_SELECT_SUMMARY = text(f"""
-WITH asked_to_agree AS (
-    -- A large domain's first check needs the user's agreement to its cost. If the check fails, the
-    -- user is asked again and given the reason then, so the domain is not also listed as failing.
-    SELECT domain FROM watch_agreements WHERE user_id = :user AND fetch_id IS NOT NULL
-    UNION ALL
-    SELECT domain FROM watch_notices
-    WHERE user_id = :user AND kind = 'asking' AND reason IS NOT NULL
-), followed AS MATERIALIZED (
-    -- One row per domain. The spliced conditions read `subscriptions`, `wanted` and `domains`.
-    SELECT wanted.domain,
-        coalesce(checked_at, partly_read_at) AS last_check,
-        checked_at IS NULL AS has_no_complete_check,
-        {HAS_GAP_SQL} AS has_gap,
-        {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
-        {IS_NEWLY_COVERED} AS is_newly_covered,
-        {MAY_BE_FAILING} AND wanted.domain NOT IN (SELECT domain FROM asked_to_agree)
-            AS may_be_failing
-    FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
-    LEFT JOIN domains ON domains.domain = wanted.domain
-    WHERE subscriptions.id = :id
-), with_unread_text AS (
-    -- Ads wait to be downloaded.
-    SELECT domain FROM preview_backlog WHERE ads > 0
-    UNION (
-        -- Text waits to be analysed, unless it waits for missed ads: another note says that.
-        SELECT domain FROM wording_queue
-        UNION SELECT domain FROM ad_versions WHERE pending IS NOT NULL
-        EXCEPT SELECT domain FROM followed WHERE may_lack_running_ads
-    )
-    UNION SELECT domain FROM followed
-    WHERE has_no_complete_check OR EXISTS (
-        -- Pictures wait for OCR, perhaps for ever. `OFFSET 0` forces one index lookup per domain.
-        SELECT FROM ad_content
-        WHERE domain = followed.domain AND to_transcribe AND picture IS NOT NULL OFFSET 0
-    ) OR EXISTS (
-        -- The operator has turned off the downloading of ads.
-        SELECT FROM facts
-        WHERE name = 'settings of workers' AND CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' = '0'
-    )
-)
-SELECT count(*) AS total,
-    count(*) FILTER (WHERE NOT {is_domain_sql("domain")}) AS advertisers,
-    array_agg(domain) FILTER (WHERE is_newly_covered OR :is_test) AS added,
-    array_agg(domain) FILTER (WHERE may_be_failing) AS maybe_failing,
-    array_agg(domain) FILTER (WHERE has_gap) AS with_gap,
-    array_agg(domain) FILTER (WHERE last_check IS NULL OR last_check <= :since) AS unchecked,
-    array_agg(last_check) FILTER (WHERE last_check IS NULL OR last_check <= :since) AS last_checks,
-    array_agg(domain) FILTER (
-        WHERE last_check > :since AND domain IN (SELECT domain FROM with_unread_text)
-    ) AS unread,
-    ARRAY(
-        SELECT domain FROM followed
-        WHERE EXISTS (SELECT FROM events WHERE domain = followed.domain AND position > :after)
-    ) AS with_events
-FROM followed
-""")  # noqa: S608 -- our own text
-
-# An upgrade of ppcfetch can add domains to a subscription. Their news until then is not sent.
-_SELECT_MUTED = text("""
-SELECT unnest(skipped_domains) AS domain, skipped_until FROM subscriptions
-WHERE id = :id AND NOT :is_test
-    AND told_until < skipped_until -- Nothing has been reported since the upgrade,
-    AND (chosen_at IS NULL OR chosen_at <= skipped_until) -- and the user has chosen no other list.
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +29,7 @@ class FollowedDomains:
     total: int
     advertisers: int  # How many of `total` are advertisers.
     added: Sequence[DomainName]  # The user added them in the period. In a test, all count as added.
-    muted_until: Mapping[str, datetime]  # By domain name; see `_SELECT_MUTED`.
+    muted_until: Mapping[str, datetime]  # By domain name; see `_read_muted_until`.
     with_events: Sequence[DomainName]  # They have events after the last one that was reported.
     with_gap: Sequence[DomainName]
     unread: Sequence[DomainName]  # They were checked, but some text of their ads is not read yet.
@@ -106,16 +41,8 @@ def read_followed(
     connection: Connection, subscription: Subscription, period: Period
 ) -> FollowedDomains:
     """Return the state of the domains that a subscription covers."""
-    parameters = {
-        "id": subscription.id,
-        "user": subscription.user_id,
-        "since": period.since,
-        "after": period.after_position,
-        "is_test": period.is_test,
-    }
-    summary = connection.execute(_SELECT_SUMMARY, parameters).one()
-    rows = connection.execute(_SELECT_MUTED, parameters)
-    muted_until = {row.domain: row.skipped_until for row in rows}
+    summary = _read_summary(connection, subscription, period)
+    muted_until = _read_muted_until(connection, subscription, period)
     statuses = read_domain_statuses(connection, _domains(summary.maybe_failing), period.since)
     return FollowedDomains(
         total=summary.total,
@@ -130,6 +57,95 @@ def read_followed(
             status.domain: status.failing_since for status in statuses if status.failing_since
         },
     )
+
+
+def _read_summary(connection: Connection, subscription: Subscription, period: Period) -> Row[Any]:
+    # One row. It lists only the domains that need a closer look, because counting the rest is
+    # cheap.
+    query = t"""
+        WITH asked_to_agree AS (
+            -- A large domain's first check needs the user's agreement to its cost. If the check
+            -- fails, the user is asked again and given the reason then, so the domain is not also
+            -- listed as failing.
+            SELECT domain FROM watch_agreements
+            WHERE user_id = {subscription.user_id} AND fetch_id IS NOT NULL
+            UNION ALL
+            SELECT domain FROM watch_notices
+            WHERE user_id = {subscription.user_id} AND kind = 'asking' AND reason IS NOT NULL
+        ), followed AS MATERIALIZED (
+            -- One row per domain. The spliced conditions read `subscriptions`, `wanted` and
+            -- `domains`.
+            SELECT wanted.domain,
+                coalesce(checked_at, partly_read_at) AS last_check,
+                checked_at IS NULL AS has_no_complete_check,
+                {HAS_GAP_SQL} AS has_gap,
+                {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
+                {IS_NEWLY_COVERED} AS is_newly_covered,
+                {MAY_BE_FAILING} AND wanted.domain NOT IN (SELECT domain FROM asked_to_agree)
+                    AS may_be_failing
+            FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
+            LEFT JOIN domains ON domains.domain = wanted.domain
+            WHERE subscriptions.id = {subscription.id}
+        ), with_unread_text AS (
+            -- Ads wait to be downloaded.
+            SELECT domain FROM preview_backlog WHERE ads > 0
+            UNION (
+                -- Text waits to be analysed, unless it waits for missed ads: another note says
+                -- that.
+                SELECT domain FROM wording_queue
+                UNION SELECT domain FROM ad_versions WHERE pending IS NOT NULL
+                EXCEPT SELECT domain FROM followed WHERE may_lack_running_ads
+            )
+            UNION SELECT domain FROM followed
+            WHERE has_no_complete_check OR EXISTS (
+                -- Pictures wait for OCR, perhaps for ever. `OFFSET 0` forces one index lookup per
+                -- domain.
+                SELECT FROM ad_content
+                WHERE domain = followed.domain AND to_transcribe AND picture IS NOT NULL OFFSET 0
+            ) OR EXISTS (
+                -- The operator has turned off the downloading of ads.
+                SELECT FROM facts
+                WHERE name = 'settings of workers'
+                    AND CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' = '0'
+            )
+        )
+        SELECT count(*) AS total,
+            count(*) FILTER (WHERE NOT {is_domain_sql(t"domain")}) AS advertisers,
+            array_agg(domain) FILTER (WHERE is_newly_covered OR {period.is_test}) AS added,
+            array_agg(domain) FILTER (WHERE may_be_failing) AS maybe_failing,
+            array_agg(domain) FILTER (WHERE has_gap) AS with_gap,
+            array_agg(domain) FILTER (WHERE last_check IS NULL OR last_check <= {period.since})
+                AS unchecked,
+            array_agg(last_check) FILTER (WHERE last_check IS NULL OR last_check <= {period.since})
+                AS last_checks,
+            array_agg(domain) FILTER (
+                WHERE last_check > {period.since}
+                    AND domain IN (SELECT domain FROM with_unread_text)
+            ) AS unread,
+            ARRAY(
+                SELECT domain FROM followed
+                WHERE EXISTS (
+                    SELECT FROM events
+                    WHERE domain = followed.domain AND position > {period.after_position}
+                )
+            ) AS with_events
+        FROM followed
+    """
+    return run_sql(connection, query).one()
+
+
+def _read_muted_until(
+    connection: Connection, subscription: Subscription, period: Period
+) -> dict[str, datetime]:
+    # An upgrade of ppcfetch can add domains to a subscription. Their news until then is not sent.
+    query = t"""
+        SELECT unnest(skipped_domains) AS domain, skipped_until FROM subscriptions
+        WHERE id = {subscription.id} AND NOT {period.is_test}
+            AND told_until < skipped_until -- Nothing has been reported since the upgrade,
+            -- and the user has chosen no other list.
+            AND (chosen_at IS NULL OR chosen_at <= skipped_until)
+    """
+    return {row.domain: row.skipped_until for row in run_sql(connection, query)}
 
 
 def _domains(names: Sequence[str] | None) -> list[DomainName]:

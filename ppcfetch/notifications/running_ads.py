@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.activity import Activity
 from ppcfetch.ad_volume.busiest import read_busiest
@@ -25,6 +25,7 @@ from ppcfetch.catalogue.extent import read_extents
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, plural, sanitise_text
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.grouping import read_lists_by_domain
 from ppcfetch.notifications.notice import Notice, NoticeLink, RunningAdsRow
 from ppcfetch.notifications.scope import COVERED_DOMAINS
@@ -32,14 +33,6 @@ from ppcfetch.notifications.scope import COVERED_DOMAINS
 _TOP_COUNT = 10
 _MAX_LISTS_PER_DOMAIN = 5
 _GAP_NOTE = _("A count that may lack ads is a minimum until a check has read them all.")
-
-_SELECT_DOMAINS = text(f"""
-SELECT wanted.domain FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
-WHERE subscriptions.id = :id
-""")  # noqa: S608 -- our own text
-_SELECT_USER_IF_ALL_LISTS = text(
-    "SELECT user_id FROM subscriptions WHERE id = :id AND list_id IS NULL"
-)
 
 
 def with_running_ads(
@@ -49,7 +42,7 @@ def with_running_ads(
 
     Rows are grouped by the user's domain lists. A footnote counts the omitted domains.
     """
-    followed: Sequence[str] = connection.scalars(_SELECT_DOMAINS, {"id": subscription_id}).all()
+    followed = _read_covered_domains(connection, subscription_id)
     busiest = read_busiest(connection, followed, today, _TOP_COUNT)
     if not busiest:
         return notice
@@ -109,10 +102,18 @@ def read_differences(
     connection: Connection, subscription_id: int, today: date, without: Collection[DomainName] = ()
 ) -> Iterator[tuple[float, str]]:
     """Yield (absolute change in ads, name) for each much-changed domain not in `without`."""
-    followed = set(map(DomainName, connection.scalars(_SELECT_DOMAINS, {"id": subscription_id})))
+    followed = set(map(DomainName, _read_covered_domains(connection, subscription_id)))
     for name, activity in read_each_activity(connection, list(followed.difference(without))):
         if size := measure_difference(activity, compare_last_30_days(activity, today)):
             yield size, name
+
+
+def _read_covered_domains(connection: Connection, subscription_id: int) -> Sequence[str]:
+    query = t"""
+        SELECT wanted.domain FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
+        WHERE subscriptions.id = {subscription_id}
+    """
+    return run_sql(connection, query).scalars().all()
 
 
 def _read_headings(
@@ -123,7 +124,8 @@ def _read_headings(
     A subscription to a single list needs no headings. `names_list` means that the e-mail opens with
     a list's name, so unlisted domains need a heading to set them apart.
     """
-    user_id = connection.scalar(_SELECT_USER_IF_ALL_LISTS, {"id": subscription_id})
+    query = t"SELECT user_id FROM subscriptions WHERE id = {subscription_id} AND list_id IS NULL"
+    user_id = run_sql(connection, query).scalar()
     lists = read_lists_by_domain(connection, user_id, list(map(str, domains))) if user_id else {}
     has_headings = lists or (user_id and names_list)
     unlisted = [(0, _("Not in a list") if has_headings else "")]

@@ -9,15 +9,17 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from enum import StrEnum
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.followed import WANTED_DOMAINS_SQL, visible_lists_sql
 from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.notifications.chat import Service, service_of
 from ppcfetch.notifications.due import queue_notification
@@ -114,110 +116,9 @@ class Subscription:
         return self.channel is Channel.WEBHOOK and self.choice.list_id is not None
 
 
-# One row per subscription that matches the WHERE placeholder. A disabled user's subscriptions
-# appear paused. `kind <> 'walk'` is there for a partial index.
-_SUBSCRIPTIONS_SQL = f"""
-SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret, rhythm,
-    weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at, time_zone,
-    mail_failing_since,
-    CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
-    CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
-    coalesce(active_job.error, problem) AS problem, chosen.name AS list_name,
-    active_job.id IS NOT NULL AS is_active,
-    rhythm = 'at once' AND next_at IS NOT NULL AS is_unpaused_at_once
-FROM subscriptions JOIN users ON users.id = subscriptions.user_id
-LEFT JOIN LATERAL ({visible_lists_sql("users.id")}) chosen ON chosen.id = subscriptions.list_id
-LEFT JOIN LATERAL (
-    SELECT id, error FROM jobs WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
-        AND state IN ('queued', 'running') AND kind <> 'walk'
-    ORDER BY error IS NULL, id DESC LIMIT 1
-) active_job ON true
-WHERE {{chosen}}
-"""  # noqa: S608 -- our own text
-
-_SELECT_BY_ID = text(_SUBSCRIPTIONS_SQL.format(chosen="subscriptions.id = :id"))
-_SELECT_BY_USER = text(
-    _SUBSCRIPTIONS_SQL.format(chosen="subscriptions.user_id = :user ORDER BY subscriptions.id")
-)
-
-_SELECT_LISTS = text(f"""
-SELECT id, name FROM ({visible_lists_sql(":user")}) seen
-ORDER BY user_id = :user DESC, lower(name), id LIMIT 500
-""")  # noqa: S608 -- our own text
-_SELECT_IS_VISIBLE = text(f"SELECT true FROM ({visible_lists_sql(':user')}) seen WHERE id = :list")  # noqa: S608 -- our own text
-_SELECT_ZONE = text("SELECT time_zone, clock_timestamp() AS now FROM users WHERE id = :user")
-
-# A domain is scheduled if it has its own interval (`every`), or is watched while `:watched` holds.
-_SELECT_UNSCHEDULED = text(f"""
-SELECT id FROM subscriptions WHERE user_id = :user AND EXISTS (
-    SELECT FROM ({COVERED_DOMAINS}) AS wanted
-    WHERE NOT EXISTS (
-        SELECT FROM ({WANTED_DOMAINS_SQL}) scheduled
-        WHERE scheduled.domain = wanted.domain AND (:watched OR every IS NOT NULL)
-    )
-)
-""")  # noqa: S608 -- our own text
-
-_SELECT_COVERS_BRAND = text(f"""
-SELECT true FROM subscriptions
-WHERE user_id = :user AND next_at IS NOT NULL AND {covers_brand(":domain")} LIMIT 1
-""")  # noqa: S608 -- our own text
-
-_SELECT_ADDRESS = text("SELECT address FROM subscriptions WHERE id = :id AND user_id = :user")
-
-# The user's subscriptions that send the same news to the same place at the same time. `address` is
-# empty for e-mail. A weekday or an hour that the frequency ignores makes no difference.
-_SELECT_DUPLICATES = text("""
-SELECT id FROM subscriptions
-WHERE user_id = :user AND list_id IS NOT DISTINCT FROM :list_id AND address = :address
-    AND rhythm = :rhythm AND (rhythm = 'at once' OR hour = :hour)
-    AND (rhythm <> 'weekly' OR weekday = :weekday)
-ORDER BY id
-""")
-
-_INSERT_WITHIN_LIMIT = text("""
-INSERT INTO subscriptions (user_id, list_id, channel, address, secret, rhythm, weekday, hour,
-    even_if_nothing, stop_token, next_at)
-SELECT :user, :list_id, :channel, :address, :secret, :rhythm, :weekday, :hour, :even_if_nothing,
-    :token, :next
-WHERE (SELECT count(*) FROM subscriptions WHERE user_id = :user) < :max_count
-RETURNING id
-""")
-
-# A paused subscription (`next_at` is NULL) stays paused. `chosen_at` records a change of list.
-_UPDATE_OPTIONS = text("""
-UPDATE subscriptions SET list_id = :list_id, rhythm = :rhythm, weekday = :weekday, hour = :hour,
-    even_if_nothing = :even_if_nothing, next_at = CASE WHEN next_at IS NOT NULL THEN :next END,
-    chosen_at = CASE WHEN list_id IS DISTINCT FROM :list_id THEN now() ELSE chosen_at END
-WHERE id = :id AND user_id = :user RETURNING id
-""")
-# The position in the news stays, so the new address gets what the old one has missed.
-_SET_WEBHOOK = text("""
-UPDATE subscriptions SET address = :address, secret = coalesce(:secret, secret), problem = NULL,
-    -- A pause ends only if the last delivery or test has failed, which the new address may mend.
-    next_at = CASE WHEN problem IS NOT NULL THEN coalesce(next_at, :next) ELSE next_at END
-WHERE id = :id AND user_id = :user
-""")
-_SET_NEXT_TIME = text("""
-UPDATE subscriptions SET next_at = :next,
-    problem = CASE WHEN CAST(:next AS timestamptz) IS NULL THEN problem END
-WHERE id = :id AND user_id = :user RETURNING id
-""")
-_RESCHEDULE = text("""
-UPDATE subscriptions SET next_at = :next
-WHERE id = :id AND next_at IS NOT NULL AND rhythm <> 'at once'
-""")
-_DELETE = text("DELETE FROM subscriptions WHERE id = :id AND user_id = :user RETURNING id")
-_SET_ZONE = text("UPDATE users SET time_zone = :zone WHERE id = :user")
-_SELECT_IS_STOPPED = text("SELECT next_at IS NULL FROM subscriptions WHERE stop_token = :token")
-_STOP_BY_TOKEN = text(
-    "UPDATE subscriptions SET next_at = NULL WHERE stop_token = :token RETURNING id"
-)
-
-
 def read_subscription(connection: Connection, subscription_id: int) -> Subscription | None:
     """Return a subscription, or None if it was deleted."""
-    rows = connection.execute(_SELECT_BY_ID, {"id": subscription_id}).all()
+    rows = _read_rows(connection, t"subscriptions.id = {subscription_id}")
     return _from_rows(connection, rows)[0] if rows else None
 
 
@@ -245,32 +146,49 @@ class Subscriptions:
     def of(self, user: int) -> Sequence[Subscription]:
         """Return the user's subscriptions, oldest first."""
         with translate_db_errors(), self._engine.connect() as connection:
-            return _from_rows(connection, connection.execute(_SELECT_BY_USER, {"user": user}).all())
+            return _from_rows(connection, _read_rows_of_user(connection, user))
 
     def unscheduled(self, user: int, *, watched: bool) -> Collection[int]:
         """Return the IDs of the user's subscriptions with domains that no schedule checks.
 
         `watched` says whether this site checks watched domains automatically.
         """
+        # A domain is scheduled if it has its own interval (`every`), or is watched while `watched`
+        # holds.
+        query = t"""
+            SELECT id FROM subscriptions WHERE user_id = {user} AND EXISTS (
+                SELECT FROM ({COVERED_DOMAINS}) AS wanted
+                WHERE NOT EXISTS (
+                    SELECT FROM ({WANTED_DOMAINS_SQL}) scheduled
+                    WHERE scheduled.domain = wanted.domain AND ({watched} OR every IS NOT NULL)
+                )
+            )
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            return set(connection.scalars(_SELECT_UNSCHEDULED, {"user": user, "watched": watched}))
+            return set(run_sql(connection, query).scalars())
 
     def cover_brand(self, user: int, domain: DomainName) -> bool:
         """Return whether an unpaused subscription covers the user's brand alert for a domain."""
+        query = t"""
+            SELECT true FROM subscriptions
+            WHERE user_id = {user} AND next_at IS NOT NULL AND {covers_brand(domain.name)} LIMIT 1
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            return bool(
-                connection.scalar(_SELECT_COVERS_BRAND, {"user": user, "domain": domain.name})
-            )
+            return bool(run_sql(connection, query).scalar())
 
     def lists_of(self, user: int) -> Sequence[tuple[int, str]]:
         """Return the (ID, name) of the lists that the user can subscribe to."""
+        query = t"""
+            SELECT id, name FROM ({visible_lists_sql(user)}) seen
+            ORDER BY user_id = {user} DESC, lower(name), id LIMIT 500
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            return [(row.id, row.name) for row in connection.execute(_SELECT_LISTS, {"user": user})]
+            return [(row.id, row.name) for row in run_sql(connection, query)]
 
     def time_zone_of(self, user: int) -> str:
         """Return the name of the user's time zone."""
         with translate_db_errors(), self._engine.connect() as connection:
-            zone: str = connection.execute(_SELECT_ZONE, {"user": user}).one().time_zone
+            zone, _now = _read_zone_and_time(connection, user)
         return zone
 
     def add(self, user: int, choice: SubscriptionOptions, webhook: str | None = None) -> str | None:
@@ -281,19 +199,26 @@ class Subscriptions:
         if webhook is not None:
             self._require_valid_webhook(webhook)
         secret = None if webhook is None else new_secret()
+        channel = Channel.MAIL if webhook is None else Channel.WEBHOOK
+        address = webhook or ""
+        token = secrets.token_urlsafe(TOKEN_BYTES)
         with translate_db_errors(), self._engine.begin() as connection:
             lock_user_limits(connection, user)
-            parameters = {
-                **self._parameters(connection, user, choice),
-                "channel": Channel.MAIL if webhook is None else Channel.WEBHOOK,
-                "address": webhook or "",
-                "secret": secret,
-                "token": secrets.token_urlsafe(TOKEN_BYTES),
-                "max_count": MAX_SUBSCRIPTIONS,
-            }
-            if connection.scalar(_SELECT_DUPLICATES, parameters):
+            _require_visible_list(connection, user, choice)
+            next_at = _next_time(connection, user, choice)
+            if _read_duplicate_ids(connection, user, choice, address):
                 raise _already_subscribed()
-            if connection.scalar(_INSERT_WITHIN_LIMIT, parameters) is None:
+            query = t"""
+                INSERT INTO subscriptions (user_id, list_id, channel, address, secret, rhythm,
+                    weekday, hour,
+                    even_if_nothing, stop_token, next_at)
+                SELECT {user}, {choice.list_id}, {channel}, {address}, {secret}, {choice.frequency},
+                    {choice.weekday}, {choice.hour}, {choice.even_if_nothing}, {token}, {next_at}
+                WHERE (SELECT count(*) FROM subscriptions
+                    WHERE user_id = {user}) < {MAX_SUBSCRIPTIONS}
+                RETURNING id
+            """
+            if run_sql(connection, query).scalar() is None:
                 sentence = _("You already have {} subscriptions, the maximum.")
                 raise NotAllowedNow(sentence.format(number(MAX_SUBSCRIPTIONS)))
         return secret
@@ -301,10 +226,10 @@ class Subscriptions:
     def add_or_resume_mail(self, user: int, choice: SubscriptionOptions) -> None:
         """Subscribe by e-mail, or resume the same subscription. Raises: NotAllowedNow."""
         with translate_db_errors(), self._engine.connect() as connection:
-            parameters = self._parameters(connection, user, choice) | {"address": ""}
-            same_id = connection.scalar(_SELECT_DUPLICATES, parameters)
-        if same_id:
-            self.resume(user, same_id)
+            _require_visible_list(connection, user, choice)
+            same_ids = _read_duplicate_ids(connection, user, choice, address="")
+        if same_ids:
+            self.resume(user, same_ids[0])
         else:
             self.add(user, choice)
 
@@ -321,22 +246,47 @@ class Subscriptions:
             self._require_valid_webhook(webhook)
         with translate_db_errors(), self._engine.begin() as connection:
             lock_user_limits(connection, user)
-            parameters = {**self._parameters(connection, user, choice), "id": subscription_id}
-            old_address = connection.scalar(_SELECT_ADDRESS, parameters)
-            _require_found(old_address)
+            _require_visible_list(connection, user, choice)
+            next_at = _next_time(connection, user, choice)
+            query = t"""
+                SELECT address FROM subscriptions WHERE id = {subscription_id} AND user_id = {user}
+            """
+            old_address = run_sql(connection, query).scalar()
+            if old_address is None:
+                raise NotFound("there is no such subscription")
             if webhook and not old_address:
                 raise NotAllowedNow(_("A subscription by e-mail has no webhook URL."))
-            parameters["address"] = webhook or old_address
             # Duplicates that are already stored can still be edited.
-            same_ids = connection.scalars(_SELECT_DUPLICATES, parameters).all()
+            same_ids = _read_duplicate_ids(connection, user, choice, webhook or old_address)
             if same_ids and subscription_id not in same_ids:
                 raise _already_subscribed()
-            _require_found(connection.scalar(_UPDATE_OPTIONS, parameters))
+            # A paused subscription (`next_at` is NULL) stays paused. `chosen_at` records a change
+            # of list.
+            query = t"""
+                UPDATE subscriptions SET list_id = {choice.list_id}, rhythm = {choice.frequency},
+                    weekday = {choice.weekday}, hour = {choice.hour},
+                    even_if_nothing = {choice.even_if_nothing},
+                    next_at = CASE WHEN next_at IS NOT NULL THEN {next_at} END,
+                    chosen_at = CASE WHEN list_id IS DISTINCT FROM {choice.list_id} THEN now()
+                        ELSE chosen_at END
+                WHERE id = {subscription_id} AND user_id = {user} RETURNING id
+            """
+            _require_found(run_sql(connection, query).scalar())
             if not webhook:
                 return None
             is_secret_unknown = needs_secret(webhook) and not needs_secret(old_address)
             secret = new_secret() if is_secret_unknown else None
-            connection.execute(_SET_WEBHOOK, parameters | {"secret": secret})
+            # The position in the news stays, so the new address gets what the old one has missed.
+            query = t"""
+                UPDATE subscriptions SET address = {webhook}, secret = coalesce({secret}, secret),
+                    problem = NULL,
+                    -- A pause ends only if the last delivery or test has failed, which the new
+                    -- address may mend.
+                    next_at = CASE WHEN problem IS NOT NULL THEN coalesce(next_at, {next_at})
+                        ELSE next_at END
+                WHERE id = {subscription_id} AND user_id = {user}
+            """
+            run_sql(connection, query)
         return secret
 
     def pause(self, user: int, subscription_id: int) -> None:
@@ -347,13 +297,17 @@ class Subscriptions:
         """Resume a paused subscription at its next regular time."""
         subscription = self._require_owned(user, subscription_id)
         with translate_db_errors(), self._engine.begin() as connection:
-            next_at = self._parameters(connection, user, subscription.choice)["next"]
+            _require_visible_list(connection, user, subscription.choice)
+            next_at = _next_time(connection, user, subscription.choice)
         self._set_next_time(user, subscription_id, next_at)
 
     def delete(self, user: int, subscription_id: int) -> None:
         """Delete a subscription."""
+        query = t"""
+            DELETE FROM subscriptions WHERE id = {subscription_id} AND user_id = {user} RETURNING id
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            _require_found(connection.scalar(_DELETE, {"id": subscription_id, "user": user}))
+            _require_found(run_sql(connection, query).scalar())
 
     def test(self, user: int, subscription_id: int) -> None:
         """Queue a test notification with the last week's news."""
@@ -367,24 +321,33 @@ class Subscriptions:
         if not is_time_zone(zone):
             raise NotAllowedNow(_("That is not a time zone such as Europe/Berlin."))
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_SET_ZONE, {"user": user, "zone": zone})
-            for row in connection.execute(_SELECT_BY_USER, {"user": user}).all():
+            run_sql(connection, t"UPDATE users SET time_zone = {zone} WHERE id = {user}")
+            for row in _read_rows_of_user(connection, user):
                 next_at = _next_time(connection, user, _from_row(row).choice)
-                connection.execute(_RESCHEDULE, {"id": row.id, "next": next_at})
+                query = t"""
+                    UPDATE subscriptions SET next_at = {next_at}
+                    WHERE id = {row.id} AND next_at IS NOT NULL AND rhythm <> 'at once'
+                """
+                run_sql(connection, query)
 
     def is_stopped(self, token: str) -> bool:
         """Return whether an unsubscribe token's subscription is paused. Raises: NotFound."""
+        query = t"""
+            SELECT next_at IS NULL FROM subscriptions WHERE stop_token = {_storable_token(token)}
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            is_stopped: bool | None = connection.scalar(
-                _SELECT_IS_STOPPED, _token_parameters(token)
-            )
+            is_stopped = run_sql(connection, query).scalar()
         _require_found(is_stopped)
         return bool(is_stopped)
 
     def stop(self, token: str) -> None:
         """Pause the subscription that has this unsubscribe token. Raises: NotFound."""
+        query = t"""
+            UPDATE subscriptions SET next_at = NULL WHERE stop_token = {_storable_token(token)}
+            RETURNING id
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            _require_found(connection.scalar(_STOP_BY_TOKEN, _token_parameters(token)))
+            _require_found(run_sql(connection, query).scalar())
 
     def _require_valid_webhook(self, url: str) -> None:
         if not is_webhook(url):
@@ -404,37 +367,85 @@ class Subscriptions:
         return subscription
 
     def _set_next_time(self, user: int, subscription_id: int, next_at: datetime | None) -> None:
-        parameters = {"id": subscription_id, "user": user, "next": next_at}
+        query = t"""
+            UPDATE subscriptions SET next_at = {next_at},
+                problem = CASE WHEN CAST({next_at} AS timestamptz) IS NULL THEN problem END
+            WHERE id = {subscription_id} AND user_id = {user} RETURNING id
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            _require_found(connection.scalar(_SET_NEXT_TIME, parameters))
+            _require_found(run_sql(connection, query).scalar())
 
-    def _parameters(
-        self, connection: Connection, user: int, choice: SubscriptionOptions
-    ) -> dict[str, Any]:
-        """Return SQL parameters for `choice`. Raises: NotAllowedNow if its list is not visible."""
-        list_key = {"user": user, "list": choice.list_id}
-        if choice.list_id is not None and not connection.scalar(_SELECT_IS_VISIBLE, list_key):
-            raise NotAllowedNow(_("This list does not exist any more."))
-        return {
-            "user": user,
-            "list_id": choice.list_id,
-            "rhythm": choice.frequency,
-            "weekday": choice.weekday,
-            "hour": choice.hour,
-            "even_if_nothing": choice.even_if_nothing,
-            "next": _next_time(connection, user, choice),
-        }
+
+def _read_rows(connection: Connection, chosen: Template) -> Sequence[Row[Any]]:
+    # One row per subscription that matches `chosen`. A disabled user's subscriptions appear paused.
+    # `kind <> 'walk'` is there for a partial index.
+    query = t"""
+        SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret,
+            rhythm, weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at,
+            time_zone, mail_failing_since,
+            CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
+            CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
+            coalesce(active_job.error, problem) AS problem, chosen.name AS list_name,
+            active_job.id IS NOT NULL AS is_active,
+            rhythm = 'at once' AND next_at IS NOT NULL AS is_unpaused_at_once
+        FROM subscriptions JOIN users ON users.id = subscriptions.user_id
+        LEFT JOIN LATERAL ({visible_lists_sql(t"users.id")}) chosen
+            ON chosen.id = subscriptions.list_id
+        LEFT JOIN LATERAL (
+            SELECT id, error FROM jobs
+            WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
+                AND state IN ('queued', 'running') AND kind <> 'walk'
+            ORDER BY error IS NULL, id DESC LIMIT 1
+        ) active_job ON true
+        WHERE {chosen}
+    """
+    return run_sql(connection, query).all()
+
+
+def _read_rows_of_user(connection: Connection, user: int) -> Sequence[Row[Any]]:
+    return _read_rows(connection, t"subscriptions.user_id = {user} ORDER BY subscriptions.id")
+
+
+def _read_duplicate_ids(
+    connection: Connection, user: int, choice: SubscriptionOptions, address: str
+) -> Sequence[int]:
+    # The user's subscriptions that send the same news to the same place at the same time. `address`
+    # is empty for e-mail. A weekday or an hour that the frequency ignores makes no difference.
+    query = t"""
+        SELECT id FROM subscriptions
+        WHERE user_id = {user} AND list_id IS NOT DISTINCT FROM {choice.list_id}
+            AND address = {address}
+            AND rhythm = {choice.frequency} AND (rhythm = 'at once' OR hour = {choice.hour})
+            AND (rhythm <> 'weekly' OR weekday = {choice.weekday})
+        ORDER BY id
+    """
+    return run_sql(connection, query).scalars().all()
+
+
+def _require_visible_list(connection: Connection, user: int, choice: SubscriptionOptions) -> None:
+    """Raise NotAllowedNow if `choice` names a list that the user may not see."""
+    if choice.list_id is None:
+        return
+    query = t"SELECT true FROM ({visible_lists_sql(user)}) seen WHERE id = {choice.list_id}"
+    if not run_sql(connection, query).scalar():
+        raise NotAllowedNow(_("This list does not exist any more."))
+
+
+def _read_zone_and_time(connection: Connection, user: int) -> tuple[str, datetime]:
+    query = t"SELECT time_zone, clock_timestamp() AS now FROM users WHERE id = {user}"
+    row = run_sql(connection, query).one()
+    return row.time_zone, row.now
 
 
 def _next_time(connection: Connection, user: int, choice: SubscriptionOptions) -> datetime:
-    zone, now = connection.execute(_SELECT_ZONE, {"user": user}).one()
+    zone, now = _read_zone_and_time(connection, user)
     return next_time(
         choice.frequency, now, weekday=choice.weekday, hour=choice.hour, time_zone=zone
     )
 
 
-def _token_parameters(token: str) -> dict[str, str | None]:
-    return {"token": None if "\0" in token else token}  # PostgreSQL refuses NUL
+def _storable_token(token: str) -> str | None:
+    return None if "\0" in token else token  # PostgreSQL refuses NUL
 
 
 def describe_frequency(choice: SubscriptionOptions) -> str:

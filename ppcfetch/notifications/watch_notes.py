@@ -10,31 +10,18 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.titles import read_titles
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, number, plural
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.notifications.notice import MAX_NAMES
 from ppcfetch.notifications.scope import covers_brand
 from ppcfetch.watches.budget.agreements import FirstCheck, describe_searches, read_first_checks
 from ppcfetch.watches.budget.watch_cost import describe_growth
 from ppcfetch.watches.lateness.late_reasons import explain_late
 from ppcfetch.watches.lateness.lateness import WatchConcern, WatchNotice
-
-# The notices after `told_notice`, the serial number of the last one reported. Cost increases and
-# resolved problems that predate the subscription are skipped.
-_SELECT_UNREPORTED = text(f"""
-SELECT domain, kind, payer, since, position, coalesce(reason, '') AS reason, chosen_interval
-FROM subscriptions JOIN watch_notices USING (user_id)
-WHERE id = :id AND position > told_notice AND (kind <> 'cost' OR since > created_at)
-    AND (ended_at < created_at) IS NOT true AND {covers_brand("domain")}
-ORDER BY since, domain
-""")  # noqa: S608 -- our own text
-
-_SELECT_IS_COVERED = text(f"""
-SELECT {covers_brand("CAST(:domain AS text)")} FROM subscriptions WHERE id = :id
-""")  # noqa: S608 -- our own text
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +44,17 @@ def read_watch_notes(
     connection: Connection, subscription_id: int, user_id: int, *, names_operators: bool = True
 ) -> WatchNotes:
     """Return the sentences for a subscription's next notification, the most serious first."""
-    rows = connection.execute(_SELECT_UNREPORTED, {"id": subscription_id}).all()
+    # The notices after `told_notice`, the serial number of the last one reported. Cost increases
+    # and resolved problems that predate the subscription are skipped.
+    query = t"""
+        SELECT domain, kind, payer, since, position, coalesce(reason, '') AS reason, chosen_interval
+        FROM subscriptions JOIN watch_notices USING (user_id)
+        WHERE id = {subscription_id} AND position > told_notice
+            AND (kind <> 'cost' OR since > created_at)
+            AND (ended_at < created_at) IS NOT true AND {covers_brand(t"domain")}
+        ORDER BY since, domain
+    """
+    rows = run_sql(connection, query).all()
     if not rows:
         return WatchNotes()
     notices = [
@@ -128,9 +125,9 @@ def read_watch_notes(
 
 def _is_covered(connection: Connection, subscription_id: int, domain: DomainName) -> bool:
     """Return whether a domain may be named. A list's notifications may go to an outside client."""
-    return bool(
-        connection.scalar(_SELECT_IS_COVERED, {"id": subscription_id, "domain": domain.name})
-    )
+    is_covered = covers_brand(t"CAST({domain.name} AS text)")
+    query = t"SELECT {is_covered} FROM subscriptions WHERE id = {subscription_id}"
+    return bool(run_sql(connection, query).scalar())
 
 
 def _describe_agreement_request(connection: Connection, checks: Sequence[FirstCheck]) -> str:

@@ -16,7 +16,7 @@ from datetime import datetime, timedelta
 from functools import cache, partial
 from typing import Any, NamedTuple
 
-from sqlalchemy import Engine, Row, text
+from sqlalchemy import Engine, Row
 
 from ppcfetch.ad_content.request import PREVIEWS
 from ppcfetch.archive.pace import Pace, RequestKind, read_pace, read_pace_limits
@@ -29,6 +29,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound, StreamUnavailable, WaitReason
 from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.notifications.due import MESSAGE
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
@@ -52,7 +53,7 @@ _MAX_JOBS_AHEAD = 1000
 
 # A job may be what crashes workers if a run reported no outcome (`starts`), or if it was taken over
 # in the last hour: at least once if it is running, and otherwise twice.
-_IS_SUSPECT = """
+_IS_SUSPECT = t"""
 jobs.starts > 0 OR (
     SELECT count(*) FROM recoveries
     WHERE job_id = jobs.id AND recovered_at > now() - interval '1 hour'
@@ -60,7 +61,7 @@ jobs.starts > 0 OR (
 """
 
 # One row per job, with its `JobView` columns and the inputs of its `Situation`.
-_JOB_STATUS_SQL = f"""
+_JOB_STATUS_SQL = t"""
 SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() AS now,
     {_IS_SUSPECT} AS is_suspect,
     CASE
@@ -72,7 +73,7 @@ SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() A
                 SELECT FROM jobs AS other
                 WHERE other.pool = jobs.pool AND other.state = 'queued' AND NOT other.admitted
                     AND NOT other.needs_permit AND (other.turn, other.id) < (jobs.turn, jobs.id)
-                LIMIT {_MAX_JOBS_AHEAD}
+                LIMIT {_MAX_JOBS_AHEAD:literal}
             ) earlier
         )
         -- After admission, count the admitted, queued jobs that became due earlier.
@@ -81,7 +82,7 @@ SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() A
                 SELECT id, due_at, state FROM jobs AS other
                 WHERE other.pool = jobs.pool AND other.state IN ('queued', 'running')
                     AND other.admitted
-                ORDER BY other.id LIMIT {_MAX_JOBS_AHEAD}
+                ORDER BY other.id LIMIT {_MAX_JOBS_AHEAD:literal}
             ) active
             WHERE active.state = 'queued' AND active.due_at <= statement_timestamp()
                 AND (active.due_at, active.id) < (jobs.due_at, jobs.id)
@@ -89,16 +90,7 @@ SELECT {VIEW_COLUMNS}, jobs.admitted, jobs.needs_permit, statement_timestamp() A
         ELSE 0
     END AS ahead
 FROM jobs
-"""  # noqa: S608 -- interpolates only constants
-_SELECT_JOBS = text(
-    f"{_JOB_STATUS_SQL} WHERE jobs.id = ANY(CAST(:ids AS bigint[])) ORDER BY jobs.id DESC"
-)
-_SELECT_JOB = text(f"""{_JOB_STATUS_SQL}
-WHERE jobs.id = coalesce(CAST(:id AS bigint), (
-    SELECT job_id FROM fetches
-    WHERE domain = :domain ORDER BY state = 'active' DESC, id DESC LIMIT 1
-))
-""")  # noqa: S608 -- interpolates only constants
+"""
 
 
 class Reason(NamedTuple):
@@ -211,14 +203,25 @@ def explain_jobs(
 ) -> list[Explanation]:
     """Explain several jobs, newest first, without backlogs. Unknown IDs are ignored."""
     with translate_db_errors(), engine.connect() as connection:
-        rows = connection.execute(_SELECT_JOBS, {"ids": list(job_ids)}).all()
+        jobs_query = t"""
+            {_JOB_STATUS_SQL} WHERE jobs.id = ANY(CAST({list(job_ids)} AS bigint[]))
+            ORDER BY jobs.id DESC
+        """
+        rows = run_sql(connection, jobs_query).all()
     return _explain_rows(engine, inspector, settings, rows)
 
 
 def _read_job_row(engine: Engine, target: int | DomainName) -> Row[Any]:
     job_id, domain = (None, target.name) if isinstance(target, DomainName) else (target, None)
     with translate_db_errors(), engine.connect() as connection:
-        row = connection.execute(_SELECT_JOB, {"id": job_id, "domain": domain}).one_or_none()
+        job_query = t"""
+            {_JOB_STATUS_SQL}
+            WHERE jobs.id = coalesce(CAST({job_id} AS bigint), (
+                SELECT job_id FROM fetches
+                WHERE domain = {domain} ORDER BY state = 'active' DESC, id DESC LIMIT 1
+            ))
+        """
+        row = run_sql(connection, job_query).one_or_none()
     if row is None:
         raise NotFound(f"no job of {target} is stored" if domain else f"there is no job {target}")
     return row

@@ -7,7 +7,7 @@ make the domain's page wait a day before requesting another check.
 
 from collections.abc import Iterator, Sequence
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.checks.lifecycle.postgres.ends import close_checks
 from ppcfetch.checks.lifecycle.postgres.requesters import lock_requests
@@ -15,59 +15,25 @@ from ppcfetch.checks.lifecycle.postgres.shared_checks import leave_checks, lock_
 from ppcfetch.checks.lifecycle.shared_check import IMPORT
 from ppcfetch.followed import is_in_a_list_sql, is_wanted_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.cancelling import BATCH
 from ppcfetch.queue.postgres.kinds import cancel
-
-# `fetches` has one row per check. Selects those that an import has queued or joined (`wanted_by`).
-# Checks for users' lists also have the reason 'import', but have a user in `asked_by`.
-_SELECT_IMPORTED_CHECKS = text("""
-SELECT id FROM fetches
-WHERE state = 'active' AND (
-    reason = 'import' AND asked_by IS NULL
-    OR also_wanted AND (SELECT (task -> 'wanted_by') ? 'import' FROM jobs WHERE id = job_id)
-)
-ORDER BY id
-""")
-
-_SELECT_UNWANTED_CHECKS = text(f"""
-SELECT job_id, domain FROM fetches
-WHERE id = ANY(CAST(:ids AS bigint[]))
-    AND NOT {is_in_a_list_sql("fetches.domain")}
-    AND NOT {is_wanted_sql("fetches.domain")}
-""")  # noqa: S608 -- interpolates only constants
-
-_LOCK_DOMAINS = text("""
-SELECT domain, attempted_at FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
-ORDER BY domain FOR UPDATE
-""")
-
-# Deleting a check deletes its job. An admitted job must stay, or its Redis message would be
-# dead-lettered.
-_DETACH_ADMITTED_JOBS = text("""
-UPDATE jobs SET fetch_id = NULL WHERE id = ANY(CAST(:jobs AS bigint[])) AND admitted
-""")
-
-_DELETE_EMPTY_CHECKS = text("""
-DELETE FROM fetches
-WHERE job_id = ANY(CAST(:jobs AS bigint[])) AND finished_at IS NULL AND found = 0
-""")
-
-_DELETE_UNCHECKED_DOMAINS = text("""
-DELETE FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND ads = 0
-    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = domains.domain OFFSET 0)
-""")
-
-_RESTORE_LAST_ATTEMPTS = text("""
-UPDATE domains SET attempted_at = earlier.attempted_at
-FROM unnest(CAST(:domains AS text[]), CAST(:attempts AS timestamptz[]))
-    AS earlier (domain, attempted_at)
-WHERE domains.domain = earlier.domain AND domains.attempted_at IS DISTINCT FROM earlier.attempted_at
-""")
 
 
 def read_imported_checks(connection: Connection) -> Sequence[int]:
     """Return the IDs of the active checks that `ppcfetch import` has requested."""
-    return connection.scalars(_SELECT_IMPORTED_CHECKS).all()
+    # `fetches` has one row per check. Selects those that an import has queued or joined
+    # (`wanted_by`). Checks for users' lists also have the reason 'import', but have a user in
+    # `asked_by`.
+    imported_checks_query = t"""
+        SELECT id FROM fetches
+        WHERE state = 'active' AND (
+            reason = 'import' AND asked_by IS NULL
+            OR also_wanted AND (SELECT (task -> 'wanted_by') ? 'import' FROM jobs WHERE id = job_id)
+        )
+        ORDER BY id
+    """
+    return run_sql(connection, imported_checks_query).scalars().all()
 
 
 def cancel_imported_checks(engine: Engine, check_ids: Sequence[int]) -> Iterator[tuple[int, int]]:
@@ -89,19 +55,49 @@ def _cancel_batch(connection: Connection, check_ids: Sequence[int]) -> int:
     # Withdraw the import's request. Checks that no other requester takes over are `abandoned`.
     abandoned = leave_checks(connection, lock_shared_checks(connection, check_ids), [IMPORT])
     ids = [check.check_id for check in abandoned]
-    unwanted = connection.execute(_SELECT_UNWANTED_CHECKS, {"ids": ids}).all()
+    unwanted_checks_query = t"""
+        SELECT job_id, domain FROM fetches
+        WHERE id = ANY(CAST({ids} AS bigint[]))
+            AND NOT {is_in_a_list_sql(t"fetches.domain")}
+            AND NOT {is_wanted_sql(t"fetches.domain")}
+    """
+    unwanted = run_sql(connection, unwanted_checks_query).all()
     jobs = [row.job_id for row in unwanted]
     domains = [row.domain for row in unwanted]
     cancel(connection, jobs, kinds={})  # Their checks end below.
-    locked = connection.execute(_LOCK_DOMAINS, {"domains": domains})
+    lock_domains = t"""
+        SELECT domain, attempted_at FROM domains WHERE domain = ANY(CAST({domains} AS text[]))
+        ORDER BY domain FOR UPDATE
+    """
+    locked = run_sql(connection, lock_domains)
     attempts = {row.domain: row.attempted_at for row in locked}
-    connection.execute(_DETACH_ADMITTED_JOBS, {"jobs": jobs})
-    deleted = connection.execute(_DELETE_EMPTY_CHECKS, {"jobs": jobs}).rowcount
-    connection.execute(_DELETE_UNCHECKED_DOMAINS, {"domains": domains})
+    # Deleting a check deletes its job. An admitted job must stay, or its Redis message would be
+    # dead-lettered.
+    detach_admitted_jobs = t"""
+        UPDATE jobs SET fetch_id = NULL WHERE id = ANY(CAST({jobs} AS bigint[])) AND admitted
+    """
+    run_sql(connection, detach_admitted_jobs)
+    delete_empty_checks = t"""
+        DELETE FROM fetches
+        WHERE job_id = ANY(CAST({jobs} AS bigint[])) AND finished_at IS NULL AND found = 0
+    """
+    deleted = run_sql(connection, delete_empty_checks).rowcount
+    delete_unchecked_domains = t"""
+        DELETE FROM domains WHERE domain = ANY(CAST({domains} AS text[])) AND ads = 0
+            AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = domains.domain OFFSET 0)
+    """
+    run_sql(connection, delete_unchecked_domains)
     # End the checks that found ads. That sets `attempted_at`, which would delay the domain's next
     # check, so put the earlier value back.
     ended = close_checks(connection, jobs)
     if ended:
-        parameters = {"domains": list(attempts), "attempts": list(attempts.values())}
-        connection.execute(_RESTORE_LAST_ATTEMPTS, parameters)
+        attempt_times = list(attempts.values())
+        restore_last_attempts = t"""
+            UPDATE domains SET attempted_at = earlier.attempted_at
+            FROM unnest(CAST({list(attempts)} AS text[]), CAST({attempt_times} AS timestamptz[]))
+                AS earlier (domain, attempted_at)
+            WHERE domains.domain = earlier.domain
+                AND domains.attempted_at IS DISTINCT FROM earlier.attempted_at
+        """
+        run_sql(connection, restore_last_attempts)
     return deleted + ended

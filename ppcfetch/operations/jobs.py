@@ -6,9 +6,10 @@ to run a job, and a dead job has failed permanently; see `ppcfetch.queue`.
 
 from dataclasses import dataclass, fields
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Engine, Row, text
+from sqlalchemy import Engine, Row
 
 from ppcfetch.ad_content.request import PREVIEWS
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
@@ -16,6 +17,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import JobState
 
@@ -84,7 +86,7 @@ class JobFilter:
     """Only dead jobs that are neither discarded nor superseded by newer work."""
 
 
-VIEW_COLUMNS = """
+VIEW_COLUMNS = t"""
 jobs.id, jobs.kind, jobs.subject, jobs.pool, jobs.state, jobs.created_at, jobs.due_at, jobs.starts,
 jobs.attempts, jobs.pages, jobs.fence, jobs.holder, jobs.taken_at, jobs.beat_at, jobs.progressed_at,
 jobs.finished_at, jobs.error, jobs.discarded_at, jobs.needs_consent, jobs.wait_reason,
@@ -92,21 +94,6 @@ jobs.finished_at, jobs.error, jobs.discarded_at, jobs.needs_consent, jobs.wait_r
 jobs.task ->> 'domain' AS domain
 """
 """The columns that `job_view_from_row` needs."""
-
-_FILTER_CONDITIONS = {
-    "pool": "pool = :pool",
-    # The domain's checks and its active downloads. `kind <> 'walk'` is there for a partial index.
-    "domain": """id IN (
-        SELECT job_id FROM fetches WHERE domain = :domain
-        UNION ALL
-        SELECT id FROM jobs WHERE kind IN ('previews', 'countries') AND subject = :domain
-            AND state IN ('queued', 'running') AND kind <> 'walk'
-    )""",
-    "after": "id < :after",
-    "error": "strpos(error, :error) > 0",
-    "since": "finished_at >= :since",
-}
-"""The SQL condition that each `JobFilter` field adds when it is set."""
 
 
 class JobViews:
@@ -117,37 +104,51 @@ class JobViews:
 
     def get(self, job_id: int) -> JobView:
         """Return one job. Raises: NotFound."""
-        statement = text(f"SELECT {VIEW_COLUMNS} FROM jobs WHERE id = :id")  # noqa: S608 -- constant SQL
+        query = t"SELECT {VIEW_COLUMNS} FROM jobs WHERE id = {job_id}"
         with translate_db_errors(), self._engine.connect() as connection:
-            row = connection.execute(statement, {"id": job_id}).one_or_none()
+            row = run_sql(connection, query).one_or_none()
         if row is None:
             raise NotFound(f"there is no job {job_id}")
         return job_view_from_row(row)
 
     def newest(self, wanted: JobFilter, count: int | None = None) -> list[JobView]:
         """Return the newest jobs that the filter selects, at most `count` if given."""
-        values = {
-            "pool": wanted.pool,
-            "domain": wanted.domain and wanted.domain.name,
-            "after": wanted.after,
-            "error": wanted.error,
-            "since": wanted.since,
-        }
-        conditions = [sql for name, sql in _FILTER_CONDITIONS.items() if values[name] is not None]
-        if wanted.states:
-            # Inlined and joined with OR, so that PostgreSQL can use a partial index for each.
-            states = " OR ".join(f"state = '{state}'" for state in sorted(wanted.states))
-            conditions.append(f"({states})")
-        if wanted.only_undecided:
-            conditions.append("id IN (SELECT id FROM undecided_jobs)")
-        statement = text(
-            f"SELECT {VIEW_COLUMNS} FROM jobs WHERE {' AND '.join(conditions) or 'true'}"  # noqa: S608 -- constant SQL
-            " ORDER BY id DESC LIMIT :count"
-        )
-        parameters = {name: value for name, value in values.items() if value is not None}
+        condition = _filter_sql(wanted)
+        query = t"SELECT {VIEW_COLUMNS} FROM jobs WHERE {condition} ORDER BY id DESC LIMIT {count}"
         with translate_db_errors(), self._engine.connect() as connection:
-            rows = connection.execute(statement, {**parameters, "count": count})
-            return [job_view_from_row(row) for row in rows]
+            return [job_view_from_row(row) for row in run_sql(connection, query)]
+
+
+def _filter_sql(wanted: JobFilter) -> Template:
+    """Return the condition that selects a filter's jobs."""
+    conditions = []
+    if wanted.pool is not None:
+        conditions.append(t"pool = {wanted.pool}")
+    if wanted.domain is not None:
+        # The domain's checks and active downloads. `kind <> 'walk'` is there for a partial index.
+        is_of_domain = t"""id IN (
+            SELECT job_id FROM fetches WHERE domain = {wanted.domain.name}
+            UNION ALL
+            SELECT id FROM jobs
+            WHERE kind IN ('previews', 'countries') AND subject = {wanted.domain.name}
+                AND state IN ('queued', 'running') AND kind <> 'walk'
+        )"""
+        conditions.append(is_of_domain)
+    if wanted.after is not None:
+        conditions.append(t"id < {wanted.after}")
+    if wanted.error is not None:
+        conditions.append(t"strpos(error, {wanted.error}) > 0")
+    if wanted.since is not None:
+        conditions.append(t"finished_at >= {wanted.since}")
+    if wanted.states:
+        # Constants joined with OR, so that PostgreSQL can use a partial index for each.
+        states = join_sql(t" OR ", [t"state = {state}" for state in sorted(wanted.states)])
+        conditions.append(t"({states})")
+    if wanted.only_undecided:
+        conditions.append(t"id IN (SELECT id FROM undecided_jobs)")
+    if not conditions:
+        return t"true"
+    return join_sql(t" AND ", conditions)
 
 
 def job_view_from_row(row: Row[Any]) -> JobView:

@@ -8,16 +8,19 @@ check: IDs still give the order of checks, and `fetch_times` keeps the end time.
 """
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from string.templatelib import Template
+from typing import Any
 
-from sqlalchemy import Engine, TextClause, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.evidence.kept import KEPT_PICTURES
 from ppcfetch.followed import is_tracked_sql, is_wanted_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.name_search.forgetting import prune_suggestions
 
 
@@ -35,215 +38,13 @@ class RetentionPolicy:
     """The disk space for ad pictures, not counting those kept as evidence."""
 
 
-_DELETE_PAGE_LOG = text("""
-DELETE FROM page_log WHERE (job_id, page) IN (
-    SELECT job_id, page FROM page_log
-    WHERE written_at < statement_timestamp() - CAST(:age AS interval)
-    ORDER BY written_at LIMIT :count
-)
-""")
-
-_DELETE_SPENDING = text("""
-DELETE FROM spending WHERE id IN (
-    SELECT id FROM spending WHERE sent_at < statement_timestamp() - interval '100 days'
-    ORDER BY sent_at LIMIT :count
-)
-""")
-
-_DELETE_SESSIONS = text("""
-DELETE FROM sessions WHERE token_hash IN (
-    SELECT token_hash FROM sessions
-    WHERE expires_at <= statement_timestamp() - CAST(:age AS interval)
-    ORDER BY expires_at LIMIT :count
-)
-""")
-
-_DELETE_PASSWORD_LINKS = text("""
-DELETE FROM password_links WHERE token_hash IN (
-    SELECT token_hash FROM password_links WHERE expires_at <= statement_timestamp() LIMIT :count
-)
-""")
-
-# A check that stopped at its spending limit keeps its job for as long as it can be continued.
-_DELETE_FINISHED_JOBS = text("""
-WITH old AS (
-    SELECT id FROM jobs WHERE id IN (
-        SELECT id FROM jobs
-        WHERE state IN ('done', 'cancelled')
-            AND finished_at < statement_timestamp() - CAST(:age AS interval)
-            AND (id IN (SELECT job_id FROM stopped_checks)) IS NOT true
-        ORDER BY finished_at, id LIMIT :count
-    )
-    ORDER BY id
-    FOR UPDATE
-)
-DELETE FROM jobs USING old WHERE jobs.id = old.id
-""")
-
-# A dead (permanently failed) job is kept as long as its check, if any, so that it can be retried.
-_DELETE_DEAD_JOBS = text("""
-DELETE FROM jobs WHERE state = 'dead' AND id IN (
-    SELECT id FROM jobs
-    WHERE state = 'dead' AND finished_at < statement_timestamp() - CAST(:age AS interval)
-        AND NOT EXISTS (SELECT FROM fetches WHERE fetches.job_id = jobs.id)
-    ORDER BY id LIMIT :count
-    FOR UPDATE
-)
-""")
-
-_AGE_CUTOFF = "statement_timestamp() - CAST(:age AS interval)"
-
-# An old check is superseded if its domain has a later check, with three exceptions.
-_IS_SUPERSEDED = f"""
--- 1. Checks that broke off since the last complete one stay, as the next is compared with them.
-NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
--- 2. The last complete check stays.
-AND fetches.id IS DISTINCT FROM domains.complete_fetch_id
-AND EXISTS (
-    SELECT FROM fetches AS later
-    WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
-        -- 3. A followed domain keeps one old complete check, to show what was new in the next.
-        fetches.state <> 'done' OR NOT {is_tracked_sql("fetches.domain")}
-        OR EXISTS (SELECT FROM complete_checks WHERE id = later.id AND finished_at < {_AGE_CUTOFF})
-    )
-)
-"""  # noqa: S608 -- interpolates only constants
-
-# One row per check older than `:age`, after the cursor (`:at`, `:id`).
-_SELECT_OLD_CHECKS = text(f"""
-SELECT fetches.id, fetches.domain, fetches.finished_at, ({_IS_SUPERSEDED}) OR (
-    -- All checks expire if the domain has no ads, no recent check and no followers.
-    domains.ads = 0 AND domains.attempted_at < {_AGE_CUTOFF}
-        AND NOT {is_tracked_sql("fetches.domain")}
-) AS is_expired
-FROM fetches JOIN domains ON domains.domain = fetches.domain
-WHERE fetches.state <> 'active' AND fetches.finished_at < {_AGE_CUTOFF}
-    AND (fetches.finished_at, fetches.id) > (:at, :id)
-ORDER BY fetches.finished_at, fetches.id LIMIT :count
-""")  # noqa: S608 -- interpolates only constants
-
-# Jobs are locked before checks, as everywhere. If a concurrent retry has already reactivated a job,
-# both the job and its check are kept.
-_DELETE_JOBS_OF_CHECKS = text("""
-WITH old AS (
-    SELECT id FROM jobs
-    WHERE id IN (SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])))
-        AND state NOT IN ('queued', 'running')
-    ORDER BY id
-    FOR UPDATE
-)
-DELETE FROM jobs USING old WHERE jobs.id = old.id
-""")
-
-# The lock keeps new checks from being added to a domain that is about to be deleted.
-_LOCK_DOMAINS = text("""
-SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND ads = 0
-ORDER BY domain
-FOR UPDATE SKIP LOCKED
-""")
-
-_DELETE_CHECKS = text("""
-WITH deleted AS (
-    DELETE FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND state <> 'active'
-        AND NOT EXISTS (SELECT FROM jobs WHERE jobs.id = fetches.job_id)
-    RETURNING id, finished_at, found
-), end_times AS (
-    INSERT INTO fetch_times SELECT id, finished_at FROM deleted WHERE found > 0
-    ON CONFLICT DO NOTHING
-)
-SELECT id FROM deleted
-""")
-
-_DELETE_DOMAINS = text("""
-DELETE FROM domains WHERE domain = ANY(CAST(:domains AS text[]))
-    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = domains.domain)
-""")
-
-# IDs are in time order, so scanning by ID needs no index on `at`.
-_DELETE_AUDIT_ENTRIES = text("""
-DELETE FROM audit WHERE id IN (
-    SELECT id FROM (SELECT id, at FROM audit ORDER BY id LIMIT :count) oldest
-    WHERE at < statement_timestamp() - CAST(:age AS interval)
-)
-""")
-
-# Deletes pictures until they fit in `:bytes`, oldest first. Pictures of listed domains go later,
-# and those of watched domains later still.
-_EVICT_PICTURES = text(f"""
-WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
-    -- Evidence is exempt and not counted, since it could leave no space for other pictures.
-    SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
-), overflow AS MATERIALIZED (
-    SELECT coalesce(sum(octet_length(body)), 0) - :bytes AS excess_bytes FROM ordinary
-), oldest AS MATERIALIZED (
-    -- One row per picture in deletion order, with the running total of freed bytes.
-    SELECT hash, octet_length(body) AS bytes, sum(octet_length(body)) OVER (
-        -- Pictures of the last hour go last, since they may be on screen or await OCR. Protecting
-        -- those of a whole day could fill the space and evict all pictures of watched domains.
-        ORDER BY stored_at > now() - interval '1 hour', is_wanted NULLS FIRST, stored_at, hash
-    ) AS freed
-    FROM ordinary LEFT JOIN (
-        -- is_wanted is true for watched domains and false for merely listed ones. Others get NULL.
-        SELECT picture, bool_or(is_wanted) AS is_wanted
-        FROM ad_content JOIN (
-            SELECT domain, {is_wanted_sql("domains.domain")} AS is_wanted FROM domains
-            WHERE {is_tracked_sql("domains.domain")}
-            OFFSET 0
-        ) listed USING (domain)
-        WHERE picture IS NOT NULL GROUP BY picture
-    ) preferred ON preferred.picture = ordinary.hash
-    WHERE (SELECT excess_bytes FROM overflow) > 0
-    ORDER BY freed LIMIT :count
-)
-DELETE FROM pictures USING overflow, oldest
-WHERE pictures.hash = oldest.hash AND (
-    freed - bytes < excess_bytes  -- Deleting only the earlier pictures would not free enough.
-    -- An extra hundredth is freed, so that not every call has to sort all pictures.
-    OR freed <= excess_bytes + :bytes / 100
-)
-""")  # noqa: S608 -- interpolates only constants
-
-# A picture that showed a hidden advertiser name is detached from its ads, and must go even if space
-# remains. The hour's delay protects new pictures, which are stored just before being attached.
-_DELETE_HIDDEN_PICTURES = text("""
-DELETE FROM pictures WHERE EXISTS (SELECT FROM hidden_names) AND hash IN (
-    SELECT hash FROM pictures
-    WHERE stored_at < now() - interval '1 hour'
-        AND NOT EXISTS (SELECT FROM ad_content WHERE picture = hash)
-        AND NOT EXISTS (SELECT FROM earlier_pictures WHERE picture = hash)
-        AND NOT EXISTS (SELECT FROM report_pictures WHERE picture = hash)
-    LIMIT :count FOR UPDATE SKIP LOCKED
-)
-""")
-
-# A day's counts drop to zero when its ads are seen again on a later day. Rows that a running check
-# has locked are skipped.
-_DELETE_EMPTY_DAYS = text("""
-DELETE FROM ad_days WHERE (domain, advertiser_id, day, format) IN (
-    SELECT domain, advertiser_id, day, format FROM ad_days
-    WHERE started = 0 AND ended = 0 ORDER BY domain LIMIT :count
-    FOR UPDATE SKIP LOCKED
-)
-""")
-
 # No domain or check refers to the advertiser. Hidden ones stay, so that they remain hidden.
-_IS_UNUSED_ADVERTISER = """
+_IS_UNUSED_ADVERTISER = t"""
 NOT hidden AND NOT EXISTS (
     SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
 ) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id)
 """
 
-_SELECT_NEXT_ADVERTISERS = text(f"""
-SELECT advertiser_id, {_IS_UNUSED_ADVERTISER} AS unused
-FROM advertisers WHERE advertiser_id > :after ORDER BY advertiser_id LIMIT :count
-""")  # noqa: S608 -- interpolates only constants
-
-# Waits for transactions that are saving ads, since one may add an advertiser's first ad.
-_LOCK_ADVERTISERS = text("LOCK TABLE advertisers IN SHARE ROW EXCLUSIVE MODE")
-
-_DELETE_UNUSED_ADVERTISERS = text(f"""
-DELETE FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND {_IS_UNUSED_ADVERTISER}
-""")  # noqa: S608 -- interpolates only constants
 
 _START_CURSOR = (datetime.min.replace(tzinfo=UTC), 0)
 
@@ -275,17 +76,17 @@ class Pruner:
         deadline = time.monotonic() + time_limit.total_seconds()
         policy = self._policy
         tasks: list[Callable[[], int]] = [
-            partial(self._delete, _DELETE_PAGE_LOG, age=policy.page_log),
-            partial(self._delete, _DELETE_FINISHED_JOBS, age=policy.jobs),
-            partial(self._delete, _DELETE_DEAD_JOBS, age=policy.jobs),
+            partial(self._delete, _delete_page_log_sql(policy.page_log, policy.batch)),
+            partial(self._delete, _delete_finished_jobs_sql(policy.jobs, policy.batch)),
+            partial(self._delete, _delete_dead_jobs_sql(policy.jobs, policy.batch)),
             self._prune_checks,
-            partial(self._delete, _DELETE_SESSIONS, age=timedelta(0)),
-            partial(self._delete, _DELETE_PASSWORD_LINKS),
-            partial(self._delete, _DELETE_AUDIT_ENTRIES, age=policy.checks),
-            partial(self._delete, _DELETE_SPENDING),
-            partial(self._delete, _DELETE_HIDDEN_PICTURES),
-            partial(self._delete, _EVICT_PICTURES, bytes=policy.picture_bytes),
-            partial(self._delete, _DELETE_EMPTY_DAYS),
+            partial(self._delete, _delete_sessions_sql(timedelta(0), policy.batch)),
+            partial(self._delete, _delete_password_links_sql(policy.batch)),
+            partial(self._delete, _delete_audit_entries_sql(policy.checks, policy.batch)),
+            partial(self._delete, _delete_spending_sql(policy.batch)),
+            partial(self._delete, _delete_hidden_pictures_sql(policy.batch)),
+            partial(self._delete, _evict_pictures_sql(policy.picture_bytes, policy.batch)),
+            partial(self._delete, _delete_empty_days_sql(policy.batch)),
             self._prune_advertisers,
             partial(prune_suggestions, self._engine, policy.batch),
         ]
@@ -298,38 +99,275 @@ class Pruner:
         self._skips_left = 0 if total else self._skips_when_idle
         return total
 
-    def _delete(self, statement: TextClause, **parameters: object) -> int:
+    def _delete(self, statement: Template) -> int:
         with translate_db_errors(), self._engine.begin() as connection:
-            parameters["count"] = self._policy.batch
-            return connection.execute(statement, parameters).rowcount
+            return run_sql(connection, statement).rowcount
 
     def _prune_checks(self) -> int:
         """Delete the next batch of expired checks, their jobs, and the domains left empty."""
-        after_time, after_id = self._check_cursor
         age, count = self._policy.checks, self._policy.batch
         with translate_db_errors(), self._engine.begin() as connection:
-            parameters = {"age": age, "at": after_time, "id": after_id, "count": count}
-            rows = connection.execute(_SELECT_OLD_CHECKS, parameters).all()
+            rows = _select_old_checks(connection, age, self._check_cursor, count)
             has_more = len(rows) == count
             self._check_cursor = (rows[-1].finished_at, rows[-1].id) if has_more else _START_CURSOR
             expired = [row for row in rows if row.is_expired]
             if not expired:
                 return 0
-            ids = {"ids": [row.id for row in expired]}
+            ids = [row.id for row in expired]
             domains = sorted({row.domain for row in expired})
-            connection.execute(_DELETE_JOBS_OF_CHECKS, ids)
-            locked = connection.scalars(_LOCK_DOMAINS, {"domains": domains}).all()
-            deleted = len(connection.execute(_DELETE_CHECKS, ids).all())
-            return deleted + connection.execute(_DELETE_DOMAINS, {"domains": locked}).rowcount
+            _delete_jobs_of_checks(connection, ids)
+            # The lock keeps new checks from being added to a domain that is about to be deleted.
+            lock_domains = t"""
+                SELECT domain FROM domains WHERE domain = ANY(CAST({domains} AS text[])) AND ads = 0
+                ORDER BY domain
+                FOR UPDATE SKIP LOCKED
+            """
+            locked = run_sql(connection, lock_domains).scalars().all()
+            deleted = len(_delete_checks(connection, ids))
+            delete_domains = t"""
+                DELETE FROM domains WHERE domain = ANY(CAST({locked} AS text[]))
+                    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = domains.domain)
+            """
+            return deleted + run_sql(connection, delete_domains).rowcount
 
     def _prune_advertisers(self) -> int:
-        parameters = {"after": self._advertiser_cursor, "count": self._policy.batch}
         with translate_db_errors(), self._engine.begin() as connection:
-            rows = connection.execute(_SELECT_NEXT_ADVERTISERS, parameters).all()
+            next_advertisers_query = t"""
+                SELECT advertiser_id, {_IS_UNUSED_ADVERTISER} AS unused
+                FROM advertisers WHERE advertiser_id > {self._advertiser_cursor}
+                ORDER BY advertiser_id LIMIT {self._policy.batch}
+            """
+            rows = run_sql(connection, next_advertisers_query).all()
             has_more = len(rows) == self._policy.batch
             self._advertiser_cursor = rows[-1].advertiser_id if has_more else ""
             unused = [row.advertiser_id for row in rows if row.unused]
             if not unused:
                 return 0
-            connection.execute(_LOCK_ADVERTISERS)
-            return connection.execute(_DELETE_UNUSED_ADVERTISERS, {"ids": unused}).rowcount
+            # Waits for transactions that are saving ads, since one may add an advertiser's first
+            # ad.
+            run_sql(connection, t"LOCK TABLE advertisers IN SHARE ROW EXCLUSIVE MODE")
+            delete_unused_advertisers = t"""
+                DELETE FROM advertisers
+                WHERE advertiser_id = ANY(CAST({unused} AS text[])) AND {_IS_UNUSED_ADVERTISER}
+            """
+            return run_sql(connection, delete_unused_advertisers).rowcount
+
+
+def _delete_jobs_of_checks(connection: Connection, ids: list[int]) -> None:
+    # Jobs are locked before checks, as everywhere. If a concurrent retry has already reactivated a
+    # job, both the job and its check are kept.
+    statement = t"""
+        WITH old AS (
+            SELECT id FROM jobs
+            WHERE id IN (SELECT job_id FROM fetches WHERE id = ANY(CAST({ids} AS bigint[])))
+                AND state NOT IN ('queued', 'running')
+            ORDER BY id
+            FOR UPDATE
+        )
+        DELETE FROM jobs USING old WHERE jobs.id = old.id
+    """
+    run_sql(connection, statement)
+
+
+def _delete_checks(connection: Connection, ids: list[int]) -> Sequence[Row[Any]]:
+    statement = t"""
+        WITH deleted AS (
+            DELETE FROM fetches WHERE id = ANY(CAST({ids} AS bigint[])) AND state <> 'active'
+                AND NOT EXISTS (SELECT FROM jobs WHERE jobs.id = fetches.job_id)
+            RETURNING id, finished_at, found
+        ), end_times AS (
+            INSERT INTO fetch_times SELECT id, finished_at FROM deleted WHERE found > 0
+            ON CONFLICT DO NOTHING
+        )
+        SELECT id FROM deleted
+    """
+    return run_sql(connection, statement).all()
+
+
+def _select_old_checks(
+    connection: Connection, age: timedelta, cursor: tuple[datetime, int], count: int
+) -> Sequence[Row[Any]]:
+    after_time, after_id = cursor
+    cutoff = t"statement_timestamp() - CAST({age} AS interval)"
+    # An old check is superseded if its domain has a later check, with three exceptions.
+    is_superseded = t"""
+        -- 1. Checks that broke off since the last complete one stay, as the next is compared with
+        -- them.
+        NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
+        -- 2. The last complete check stays.
+        AND fetches.id IS DISTINCT FROM domains.complete_fetch_id
+        AND EXISTS (
+            SELECT FROM fetches AS later
+            WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
+                -- 3. A followed domain keeps one old complete check, to show what was new in the
+                -- next.
+                fetches.state <> 'done' OR NOT {is_tracked_sql(t"fetches.domain")}
+                OR EXISTS (
+                    SELECT FROM complete_checks WHERE id = later.id AND finished_at < {cutoff}
+                )
+            )
+        )
+    """
+    # One row per check older than `age`, after the cursor.
+    query = t"""
+        SELECT fetches.id, fetches.domain, fetches.finished_at, ({is_superseded}) OR (
+            -- All checks expire if the domain has no ads, no recent check and no followers.
+            domains.ads = 0 AND domains.attempted_at < {cutoff}
+                AND NOT {is_tracked_sql(t"fetches.domain")}
+        ) AS is_expired
+        FROM fetches JOIN domains ON domains.domain = fetches.domain
+        WHERE fetches.state <> 'active' AND fetches.finished_at < {cutoff}
+            AND (fetches.finished_at, fetches.id) > ({after_time}, {after_id})
+        ORDER BY fetches.finished_at, fetches.id LIMIT {count}
+    """
+    return run_sql(connection, query).all()
+
+
+def _delete_page_log_sql(age: timedelta, count: int) -> Template:
+    return t"""
+        DELETE FROM page_log WHERE (job_id, page) IN (
+            SELECT job_id, page FROM page_log
+            WHERE written_at < statement_timestamp() - CAST({age} AS interval)
+            ORDER BY written_at LIMIT {count}
+        )
+    """
+
+
+def _delete_finished_jobs_sql(age: timedelta, count: int) -> Template:
+    # A check that stopped at its spending limit keeps its job for as long as it can be continued.
+    return t"""
+        WITH old AS (
+            SELECT id FROM jobs WHERE id IN (
+                SELECT id FROM jobs
+                WHERE state IN ('done', 'cancelled')
+                    AND finished_at < statement_timestamp() - CAST({age} AS interval)
+                    AND (id IN (SELECT job_id FROM stopped_checks)) IS NOT true
+                ORDER BY finished_at, id LIMIT {count}
+            )
+            ORDER BY id
+            FOR UPDATE
+        )
+        DELETE FROM jobs USING old WHERE jobs.id = old.id
+    """
+
+
+def _delete_dead_jobs_sql(age: timedelta, count: int) -> Template:
+    # A dead (permanently failed) job is kept as long as its check, if any, so that it can be
+    # retried.
+    return t"""
+        DELETE FROM jobs WHERE state = 'dead' AND id IN (
+            SELECT id FROM jobs
+            WHERE state = 'dead' AND finished_at < statement_timestamp() - CAST({age} AS interval)
+                AND NOT EXISTS (SELECT FROM fetches WHERE fetches.job_id = jobs.id)
+            ORDER BY id LIMIT {count}
+            FOR UPDATE
+        )
+    """
+
+
+def _delete_sessions_sql(age: timedelta, count: int) -> Template:
+    return t"""
+        DELETE FROM sessions WHERE token_hash IN (
+            SELECT token_hash FROM sessions
+            WHERE expires_at <= statement_timestamp() - CAST({age} AS interval)
+            ORDER BY expires_at LIMIT {count}
+        )
+    """
+
+
+def _delete_password_links_sql(count: int) -> Template:
+    return t"""
+        DELETE FROM password_links WHERE token_hash IN (
+            SELECT token_hash FROM password_links WHERE expires_at <= statement_timestamp()
+            LIMIT {count}
+        )
+    """
+
+
+def _delete_audit_entries_sql(age: timedelta, count: int) -> Template:
+    # IDs are in time order, so scanning by ID needs no index on `at`.
+    return t"""
+        DELETE FROM audit WHERE id IN (
+            SELECT id FROM (SELECT id, at FROM audit ORDER BY id LIMIT {count}) oldest
+            WHERE at < statement_timestamp() - CAST({age} AS interval)
+        )
+    """
+
+
+def _delete_spending_sql(count: int) -> Template:
+    return t"""
+        DELETE FROM spending WHERE id IN (
+            SELECT id FROM spending WHERE sent_at < statement_timestamp() - interval '100 days'
+            ORDER BY sent_at LIMIT {count}
+        )
+    """
+
+
+def _delete_hidden_pictures_sql(count: int) -> Template:
+    # A picture that showed a hidden advertiser name is detached from its ads, and must go even if
+    # space remains. The hour's delay protects new pictures, which are stored just before being
+    # attached.
+    return t"""
+        DELETE FROM pictures WHERE EXISTS (SELECT FROM hidden_names) AND hash IN (
+            SELECT hash FROM pictures
+            WHERE stored_at < now() - interval '1 hour'
+                AND NOT EXISTS (SELECT FROM ad_content WHERE picture = hash)
+                AND NOT EXISTS (SELECT FROM earlier_pictures WHERE picture = hash)
+                AND NOT EXISTS (SELECT FROM report_pictures WHERE picture = hash)
+            LIMIT {count} FOR UPDATE SKIP LOCKED
+        )
+    """
+
+
+def _evict_pictures_sql(max_bytes: int, count: int) -> Template:
+    # Deletes pictures until they fit in `max_bytes`, oldest first. Pictures of listed domains go
+    # later, and those of watched domains later still.
+    return t"""
+        WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
+            -- Evidence is exempt and not counted, since it could leave no space for other pictures.
+            SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
+        ), overflow AS MATERIALIZED (
+            SELECT coalesce(sum(octet_length(body)), 0) - {max_bytes} AS excess_bytes FROM ordinary
+        ), oldest AS MATERIALIZED (
+            -- One row per picture in deletion order, with the running total of freed bytes.
+            SELECT hash, octet_length(body) AS bytes, sum(octet_length(body)) OVER (
+                -- Pictures of the last hour go last, since they may be on screen or await OCR.
+                -- Protecting those of a whole day could fill the space and evict all pictures of
+                -- watched domains.
+                ORDER BY stored_at > now() - interval '1 hour', is_wanted NULLS FIRST, stored_at,
+                    hash
+            ) AS freed
+            FROM ordinary LEFT JOIN (
+                -- is_wanted is true for watched domains and false for merely listed ones. Others
+                -- get NULL.
+                SELECT picture, bool_or(is_wanted) AS is_wanted
+                FROM ad_content JOIN (
+                    SELECT domain, {is_wanted_sql(t"domains.domain")} AS is_wanted FROM domains
+                    WHERE {is_tracked_sql(t"domains.domain")}
+                    OFFSET 0
+                ) listed USING (domain)
+                WHERE picture IS NOT NULL GROUP BY picture
+            ) preferred ON preferred.picture = ordinary.hash
+            WHERE (SELECT excess_bytes FROM overflow) > 0
+            ORDER BY freed LIMIT {count}
+        )
+        DELETE FROM pictures USING overflow, oldest
+        WHERE pictures.hash = oldest.hash AND (
+            -- Deleting only the earlier pictures would not free enough.
+            freed - bytes < excess_bytes
+            -- An extra hundredth is freed, so that not every call has to sort all pictures.
+            OR freed <= excess_bytes + {max_bytes} / 100
+        )
+    """
+
+
+def _delete_empty_days_sql(count: int) -> Template:
+    # A day's counts drop to zero when its ads are seen again on a later day. Rows that a running
+    # check has locked are skipped.
+    return t"""
+        DELETE FROM ad_days WHERE (domain, advertiser_id, day, format) IN (
+            SELECT domain, advertiser_id, day, format FROM ad_days
+            WHERE started = 0 AND ended = 0 ORDER BY domain LIMIT {count}
+            FOR UPDATE SKIP LOCKED
+        )
+    """

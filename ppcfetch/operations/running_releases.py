@@ -12,9 +12,10 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.infrastructure.database.releases import THIS_RELEASE, Release, read_oldest_release
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.servers.finding import Diagnosis, good, warn
 
 SITE_CONNECTION = "ppcfetch alarms"
@@ -31,25 +32,28 @@ _CONNECTION_PATTERN = re.compile(
     r"(?P<name>ppcfetch \w+) (?P<version>\S+) schema (?P<revision>\d+) ?(?P<host>.*)"
 )
 
-_WORKERS_SQL = "SELECT consumer, process FROM workers WHERE expires_at > clock_timestamp()"
-_CONNECTIONS_SQL = f"""
+_OUR_CONNECTION_REGEX = f"^({SITE_CONNECTION}|{TRANSCRIBER_CONNECTION}) "
+_THIS_RELEASE_LIKE_PATTERN = f"% {THIS_RELEASE.version}% schema {THIS_RELEASE.revision} %"
+
+_WORKERS_SQL = t"SELECT consumer, process FROM workers WHERE expires_at > clock_timestamp()"
+_CONNECTIONS_SQL = t"""
 SELECT DISTINCT application_name, host(client_addr) AS address FROM pg_stat_activity
 WHERE datname = current_database()
-    AND application_name ~ '^({SITE_CONNECTION}|{TRANSCRIBER_CONNECTION}) '
-"""  # noqa: S608 -- interpolates only constants
+    AND application_name ~ {_OUR_CONNECTION_REGEX:literal}
+"""
 
-MAY_HAVE_OTHER_RELEASE = f"""
+MAY_HAVE_OTHER_RELEASE = t"""
 EXISTS (
     SELECT FROM (
         SELECT process FROM ({_WORKERS_SQL}) alive
         UNION ALL SELECT application_name FROM ({_CONNECTIONS_SQL}) connected
     ) named
-    WHERE process NOT LIKE '% {THIS_RELEASE.version}% schema {THIS_RELEASE.revision} %'
+    WHERE process NOT LIKE {_THIS_RELEASE_LIKE_PATTERN:literal}
 ) OR EXISTS (
     SELECT FROM facts WHERE CASE WHEN name = 'oldest release'
-        THEN CAST(value AS json) ->> 'revision' > '{THIS_RELEASE.revision}' END
+        THEN CAST(value AS json) ->> 'revision' > {THIS_RELEASE.revision:literal} END
 )
-"""  # noqa: S608 -- interpolates only constants
+"""
 """An SQL condition that is false while every process runs this release and may use the schema."""
 
 
@@ -129,14 +133,14 @@ def advice_after_upgrade(running: RunningReleases) -> Iterator[str]:
 
 
 def _read_workers(connection: Connection) -> Iterator[_RunningProcess]:
-    for consumer, process in connection.execute(text(_WORKERS_SQL)):
+    for consumer, process in run_sql(connection, _WORKERS_SQL):
         if match := _WORKER_PATTERN.fullmatch(process):
             name = f"worker {consumer} on {match['place']}"
             yield _RunningProcess(name, Release(match["version"], match["revision"]))
 
 
 def _read_sites_and_transcribers(connection: Connection) -> Iterator[_RunningProcess]:
-    for application, address in connection.execute(text(_CONNECTIONS_SQL)):
+    for application, address in run_sql(connection, _CONNECTIONS_SQL):
         if match := _CONNECTION_PATTERN.fullmatch(application):
             kind = _KIND_BY_CONNECTION[match["name"]]
             host = match["host"] or address

@@ -7,8 +7,9 @@ admitted, and then gets a message in the pool's Redis stream; see `ppcfetch.queu
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from string.templatelib import Template
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.checks.lifecycle.check import Check
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
@@ -16,6 +17,7 @@ from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.stream_inspector import PoolCounts, RedisInspector
 from ppcfetch.operations.throttling import is_pool_throttled
@@ -33,92 +35,6 @@ _MAX_ADMITTED = 100_000
 """An upper bound on the number of jobs that a pool can have admitted."""
 _MAX_SCANNED = 1000
 """How many recent pages and finished jobs are searched for a pool's last progress."""
-
-# The next three fragments are parts of `_SELECT_POOL_STATES`, and refer to its `pools.pool`.
-_ADMITTED_JOB_TOTALS = f"""
-SELECT count(*) FILTER (WHERE state = 'queued' AND due_at <= now()) AS due,
-    count(*) FILTER (WHERE state = 'queued' AND due_at > now()) AS postponed,
-    count(*) FILTER (WHERE state = 'running') AS running,
-    min(due_at) FILTER (WHERE state = 'queued' AND due_at <= now()) AS first_due_at,
-    max(progressed_at) AS last_page_at,
-    -- beat_at is the last heartbeat of a job, and taken_at the start of its lease.
-    max(beat_at) FILTER (WHERE state = 'running') AS last_beat_at,
-    min(beat_at) FILTER (WHERE state = 'running') AS first_beat_at,
-    min(taken_at) FILTER (WHERE state = 'running') AS first_lease_at
-FROM (
-    SELECT state, due_at, progressed_at, beat_at, taken_at FROM jobs
-    WHERE pool = pools.pool AND state IN ('queued', 'running') AND admitted
-    ORDER BY id LIMIT {_MAX_ADMITTED}
-) admitted
-"""  # noqa: S608 -- interpolates only constants
-
-_UNADMITTED_JOB_TOTALS = """
-SELECT count(*) FILTER (WHERE due_at <= now()) AS due,
-    count(*) FILTER (WHERE due_at > now()) AS postponed,
-    min(due_at) FILTER (WHERE due_at <= now()) AS first_due_at
-FROM (
-    (
-        SELECT due_at FROM jobs
-        WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
-        ORDER BY turn, id LIMIT :limit
-    ) UNION ALL (
-        -- Jobs that wait for the rate limit are queued in a different order.
-        SELECT due_at FROM jobs
-        WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND needs_permit
-        ORDER BY requester, turn, id LIMIT :limit
-    )
-    LIMIT :limit
-) next
-"""
-
-# The latest page found in active jobs, finished jobs or the page log.
-_LAST_PAGE_AT = f"""
-greatest(ready.last_page_at, (
-    SELECT max(progressed_at) FROM (
-        SELECT pool, progressed_at FROM jobs WHERE state IN ('done', 'cancelled')
-        ORDER BY finished_at DESC, id DESC LIMIT {_MAX_SCANNED}
-    ) newest WHERE pool = pools.pool
-), (
-    SELECT max(written_at) FROM (
-        SELECT holder, written_at FROM page_log ORDER BY written_at DESC LIMIT {_MAX_SCANNED}
-    ) newest WHERE holder LIKE pools.pool || '.%'
-))
-"""  # noqa: S608 -- interpolates only constants
-
-# One row per pool, in the order of `:pools`. Each column is named after a field of `PoolState`.
-_SELECT_POOL_STATES = text(f"""
-SELECT ready.due, unadmitted.due AS waiting, ready.postponed + unadmitted.postponed AS not_yet_due,
-    ready.running,
-    -- Permanently failed jobs that an operator has yet to retry or discard.
-    (
-        SELECT count(*) FROM (
-            SELECT pool FROM undecided_jobs ORDER BY id DESC LIMIT :limit
-        ) newest WHERE pool = pools.pool
-    ) AS dead,
-    now() - least(ready.first_due_at, unadmitted.first_due_at) AS oldest,
-    now() - {_LAST_PAGE_AT} AS progressed,
-    now() - ready.last_beat_at AS last_beat,
-    now() - ready.first_beat_at AS longest_silence,
-    now() - ready.first_lease_at AS longest_lease,
-    (
-        SELECT count(*) FROM recoveries
-        WHERE pool = pools.pool AND recovered_at > now() - interval '24 hours'
-    ) AS recovered
-FROM unnest(CAST(:pools AS text[])) WITH ORDINALITY AS pools (pool, pool_order)
-CROSS JOIN LATERAL ({_ADMITTED_JOB_TOTALS}) ready
-CROSS JOIN LATERAL ({_UNADMITTED_JOB_TOTALS}) unadmitted
-ORDER BY pool_order
-""")  # noqa: S608 -- interpolates only constants
-
-# Each half of the union has its own index, so that successful checks cost nothing.
-_SELECT_NOTABLE_CHECKS = text(f"""
-(SELECT {CHECK_COLUMNS} FROM fetches WHERE state = 'active' ORDER BY id DESC LIMIT :limit)
-UNION ALL
-(SELECT {CHECK_COLUMNS} FROM fetches
-WHERE state <> 'active' AND finished_at > statement_timestamp() - CAST(:recent AS interval)
-    AND EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id)
-ORDER BY finished_at DESC, id DESC LIMIT :limit)
-""")  # noqa: S608 -- interpolates only constants
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,8 +94,7 @@ def pool_states(
     Raises: DatabaseUnavailable.
     """
     with translate_db_errors(), engine.connect() as connection:
-        parameters = {"pools": list(map(str, Pool)), "limit": limit}
-        rows = connection.execute(_SELECT_POOL_STATES, parameters).mappings().all()
+        rows = run_sql(connection, _pool_states_sql(limit)).mappings().all()
         # A closed site's pools count as paused, so that their waiting jobs look like no standstill.
         pause_of = read_any_pause if is_closed_after_restore(connection) else read_pause
         states = [
@@ -190,6 +105,83 @@ def pool_states(
         return _with_redis_state(engine, inspector, states)
     except StreamUnavailable:
         return states
+
+
+def _pool_states_sql(limit: int) -> Template:
+    # This and the next two fragments refer to `pools.pool` of the query below.
+    admitted_totals = t"""
+        SELECT count(*) FILTER (WHERE state = 'queued' AND due_at <= now()) AS due,
+            count(*) FILTER (WHERE state = 'queued' AND due_at > now()) AS postponed,
+            count(*) FILTER (WHERE state = 'running') AS running,
+            min(due_at) FILTER (WHERE state = 'queued' AND due_at <= now()) AS first_due_at,
+            max(progressed_at) AS last_page_at,
+            -- beat_at is the last heartbeat of a job, and taken_at the start of its lease.
+            max(beat_at) FILTER (WHERE state = 'running') AS last_beat_at,
+            min(beat_at) FILTER (WHERE state = 'running') AS first_beat_at,
+            min(taken_at) FILTER (WHERE state = 'running') AS first_lease_at
+        FROM (
+            SELECT state, due_at, progressed_at, beat_at, taken_at FROM jobs
+            WHERE pool = pools.pool AND state IN ('queued', 'running') AND admitted
+            ORDER BY id LIMIT {_MAX_ADMITTED:literal}
+        ) admitted
+    """
+    unadmitted_totals = t"""
+        SELECT count(*) FILTER (WHERE due_at <= now()) AS due,
+            count(*) FILTER (WHERE due_at > now()) AS postponed,
+            min(due_at) FILTER (WHERE due_at <= now()) AS first_due_at
+        FROM (
+            (
+                SELECT due_at FROM jobs
+                WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
+                ORDER BY turn, id LIMIT {limit}
+            ) UNION ALL (
+                -- Jobs that wait for the rate limit are queued in a different order.
+                SELECT due_at FROM jobs
+                WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND needs_permit
+                ORDER BY requester, turn, id LIMIT {limit}
+            )
+            LIMIT {limit}
+        ) next
+    """
+    # The latest page found in active jobs, finished jobs or the page log.
+    last_page_at = t"""
+        greatest(ready.last_page_at, (
+            SELECT max(progressed_at) FROM (
+                SELECT pool, progressed_at FROM jobs WHERE state IN ('done', 'cancelled')
+                ORDER BY finished_at DESC, id DESC LIMIT {_MAX_SCANNED:literal}
+            ) newest WHERE pool = pools.pool
+        ), (
+            SELECT max(written_at) FROM (
+                SELECT holder, written_at FROM page_log ORDER BY written_at DESC
+                LIMIT {_MAX_SCANNED:literal}
+            ) newest WHERE holder LIKE pools.pool || '.%'
+        ))
+    """
+    # One row per pool, in the order of `Pool`. Each column is named after a field of `PoolState`.
+    return t"""
+        SELECT ready.due, unadmitted.due AS waiting,
+            ready.postponed + unadmitted.postponed AS not_yet_due, ready.running,
+            -- Permanently failed jobs that an operator has yet to retry or discard.
+            (
+                SELECT count(*) FROM (
+                    SELECT pool FROM undecided_jobs ORDER BY id DESC LIMIT {limit}
+                ) newest WHERE pool = pools.pool
+            ) AS dead,
+            now() - least(ready.first_due_at, unadmitted.first_due_at) AS oldest,
+            now() - {last_page_at} AS progressed,
+            now() - ready.last_beat_at AS last_beat,
+            now() - ready.first_beat_at AS longest_silence,
+            now() - ready.first_lease_at AS longest_lease,
+            (
+                SELECT count(*) FROM recoveries
+                WHERE pool = pools.pool AND recovered_at > now() - interval '24 hours'
+            ) AS recovered
+        FROM unnest(CAST({list(map(str, Pool))} AS text[])) WITH ORDINALITY
+            AS pools (pool, pool_order)
+        CROSS JOIN LATERAL ({admitted_totals}) ready
+        CROSS JOIN LATERAL ({unadmitted_totals}) unadmitted
+        ORDER BY pool_order
+    """
 
 
 def _with_redis_state(
@@ -275,8 +267,20 @@ def read_notable_checks(engine: Engine) -> list[Check]:
     There are at most MAX_CHECKS of each. Raises: DatabaseUnavailable.
     """
     with translate_db_errors(), engine.connect() as connection:
-        parameters = {"limit": MAX_CHECKS, "recent": _RECENT_PERIOD}
-        rows = connection.execute(_SELECT_NOTABLE_CHECKS, parameters)
+        # Each half of the union has its own index, so that successful checks cost nothing.
+        notable_checks_query = t"""
+            (
+                SELECT {CHECK_COLUMNS} FROM fetches WHERE state = 'active'
+                ORDER BY id DESC LIMIT {MAX_CHECKS}
+            ) UNION ALL (
+                SELECT {CHECK_COLUMNS} FROM fetches
+                WHERE state <> 'active'
+                    AND finished_at > statement_timestamp() - CAST({_RECENT_PERIOD} AS interval)
+                    AND EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id)
+                ORDER BY finished_at DESC, id DESC LIMIT {MAX_CHECKS}
+            )
+        """
+        rows = run_sql(connection, notable_checks_query)
         return [check_from_row(row) for row in rows]
 
 

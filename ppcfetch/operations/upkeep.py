@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from datetime import timedelta
 from urllib.parse import urlsplit
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.formatting import duration, sanitise_text
@@ -20,29 +20,18 @@ from ppcfetch.infrastructure.database.facts import (
     write_fact,
 )
 from ppcfetch.infrastructure.database.restored import read_restore_notice
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.servers import Diagnosis, good, warn
 
 _MAX_BACKUP_AGE = timedelta(days=2)
 """If the last backup is this old, a nightly run has been missed."""
-
-_RECORD_BACKUP = text(upsert_fact_sql("'last backup'", "CAST(clock_timestamp() AS text)"))
-_SELECT_BACKUP_AGE = text("""
-SELECT greatest(clock_timestamp() - CAST(value AS timestamptz), '0')
-FROM facts WHERE name = 'last backup'
-""")
-_HAS_OLD_REAL_CHECK = text("""
-SELECT EXISTS (SELECT FROM facts WHERE name = 'kind of ads' AND value = 'real') AND coalesce(
-    (SELECT min(finished_at) FROM fetches WHERE state <> 'active') < now() - CAST(:age AS interval),
-    false
-)
-""")
 
 
 def record_backup(url: str) -> None:
     """Record that a backup has just been completed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
         delete_fact(connection, "failed backup")
-        connection.execute(_RECORD_BACKUP)
+        run_sql(connection, upsert_fact_sql(t"'last backup'", t"CAST(clock_timestamp() AS text)"))
 
 
 def record_failed_backup(url: str, error: str) -> None:
@@ -64,7 +53,15 @@ def read_backup_problem(connection: Connection, overdue: timedelta) -> str | Non
 def read_missing_backup(connection: Connection, overdue: timedelta) -> str | None:
     """Describe a site with real ads that has no backup, `overdue` after its first check."""
     has_backup = read_backup_age(connection) is not None
-    if has_backup or not connection.scalar(_HAS_OLD_REAL_CHECK, {"age": overdue}):
+    has_old_real_check = t"""
+        SELECT EXISTS (SELECT FROM facts WHERE name = 'kind of ads' AND value = 'real')
+            AND coalesce(
+                (SELECT min(finished_at) FROM fetches WHERE state <> 'active')
+                    < now() - CAST({overdue} AS interval),
+                false
+            )
+    """
+    if has_backup or not run_sql(connection, has_old_real_check).scalar():
         return None
     return _describe_problem(f"the site has had real ads for more than {duration(overdue)}", None)
 
@@ -79,7 +76,11 @@ def _describe_problem(problem: str, age: timedelta | None) -> str:
 
 def read_backup_age(connection: Connection) -> timedelta | None:
     """Return the time since the last recorded backup; None if there is none."""
-    age: timedelta | None = connection.scalar(_SELECT_BACKUP_AGE)
+    backup_age_query = t"""
+        SELECT greatest(clock_timestamp() - CAST(value AS timestamptz), '0')
+        FROM facts WHERE name = 'last backup'
+    """
+    age: timedelta | None = run_sql(connection, backup_age_query).scalar()
     return age
 
 

@@ -14,33 +14,12 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 
 import msgspec
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.verify import ProbeResult
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import read_fact, upsert_fact_sql
-
-_VERIFICATION_SQL = """json_build_object(
-    'at', clock_timestamp(), 'checks', CAST(:checks AS integer), 'held', CAST(:held AS integer),
-    'broken', CAST(:broken AS text[])
-)::text"""
-_UPSERT_VERIFICATION = text(upsert_fact_sql("'verification'", _VERIFICATION_SQL))
-
-_RECORD_GOOD_RESPONSE = text(
-    upsert_fact_sql("'archive answered'", "CAST(clock_timestamp() AS text)")
-)
-
-_DELETE_VERIFICATION = text("DELETE FROM facts WHERE name IN ('verification', 'archive answered')")
-
-_SELECT_LATEST_ACTIVITY = text("""
-SELECT clock_timestamp() AS now,
-    (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'archive answered') AS tested_at,
-    (SELECT max(finished_at) FROM fetches WHERE state <> 'active') AS last_check_at,
-    (
-        SELECT max(finished_at)
-        FROM (SELECT finished_at FROM jobs WHERE state = 'dead' ORDER BY id DESC LIMIT 100) newest
-    ) AS last_failure_at
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 class DueVerification(StrEnum):
@@ -75,13 +54,14 @@ class Verification:
 
 def store_verification(engine: Engine, probes: Sequence[ProbeResult]) -> None:
     """Replace the stored result with a summary of these probes. Raises: DatabaseUnavailable."""
-    parameters = {
-        "checks": len(probes),
-        "held": sum(probe.holds is True for probe in probes),
-        "broken": [probe.name for probe in probes if probe.holds is False],
-    }
+    held = sum(probe.holds is True for probe in probes)
+    broken = [probe.name for probe in probes if probe.holds is False]
+    summary = t"""json_build_object(
+        'at', clock_timestamp(), 'checks', CAST({len(probes)} AS integer),
+        'held', CAST({held} AS integer), 'broken', CAST({broken} AS text[])
+    )::text"""
     with translate_db_errors(), engine.begin() as connection:
-        connection.execute(_UPSERT_VERIFICATION, parameters)
+        run_sql(connection, upsert_fact_sql(t"'verification'", summary))
 
 
 def last_verification(connection: Connection) -> Verification | None:
@@ -92,13 +72,14 @@ def last_verification(connection: Connection) -> Verification | None:
 
 def forget_verification(connection: Connection) -> None:
     """Delete the stored result, which no longer applies once the source of ads changes."""
-    connection.execute(_DELETE_VERIFICATION)
+    run_sql(connection, t"DELETE FROM facts WHERE name IN ('verification', 'archive answered')")
 
 
 def record_good_response(engine: Engine) -> None:
     """Record that the archive has just responded as expected. Raises: DatabaseUnavailable."""
     with translate_db_errors(), engine.begin() as connection:
-        connection.execute(_RECORD_GOOD_RESPONSE)
+        statement = upsert_fact_sql(t"'archive answered'", t"CAST(clock_timestamp() AS text)")
+        run_sql(connection, statement)
 
 
 def find_due_verification(engine: Engine) -> DueVerification | None:
@@ -110,7 +91,18 @@ def find_due_verification(engine: Engine) -> DueVerification | None:
     """
     with translate_db_errors(), engine.connect() as connection:
         last = last_verification(connection)
-        activity = connection.execute(_SELECT_LATEST_ACTIVITY).one()
+        latest_activity_query = t"""
+            SELECT clock_timestamp() AS now,
+                (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'archive answered')
+                    AS tested_at,
+                (SELECT max(finished_at) FROM fetches WHERE state <> 'active') AS last_check_at,
+                (
+                    SELECT max(finished_at) FROM (
+                        SELECT finished_at FROM jobs WHERE state = 'dead' ORDER BY id DESC LIMIT 100
+                    ) newest
+                ) AS last_failure_at
+        """
+        activity = run_sql(connection, latest_activity_query).one()
     if last is None:
         return DueVerification.FIRST_PAGE
     has_expired = activity.now - last.at > last.valid_for

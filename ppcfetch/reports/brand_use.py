@@ -5,11 +5,12 @@ and advertisers that ran ads to the client's site and are either new and unrevie
 verdict "somebody else". Advertisers with the verdict "own account" or "partner" never count.
 """
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.brand_alerts.findings import (
     EDITED_BEFORE_FOUND_SQL,
@@ -18,73 +19,17 @@ from ppcfetch.brand_alerts.findings import (
     Review,
     finding_name,
 )
-from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import archive_day_sql, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import sanitise_text
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reports.report import ReportOptions
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_accounts
 from ppcfetch.verdicts.store import MARKED_OTHER
-
-# One row per brand alert and target (advertiser or domain) that has a brand word in its name
-# (`named`) or in ads of the period, unless a review has cleared it. `OFFSET 0` makes the planner
-# look up each alert separately.
-_SELECT_FINDINGS = text(f"""
-SELECT finding.*, used.* FROM brand_alerts brand
-CROSS JOIN LATERAL (SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0) finding
-CROSS JOIN LATERAL (
-    SELECT count(*) AS ads, count(*) FILTER (WHERE first_shown >= :start) AS new,
-        {archive_day_sql("min(coalesce(edited_at, first_shown))")} AS since,
-        bool_or(to_client) AS to_client,
-        -- One example, as the pair of brand word and quotation.
-        (array_agg(
-            jsonb_build_array(word, quote) ORDER BY from_picture, first_shown DESC, creative_id
-        ))[1] AS said
-    FROM brand_ads CROSS JOIN LATERAL (
-        SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
-            bool_or(domain = :client) AS to_client, max({EDITED_BEFORE_FOUND_SQL}) AS edited_at
-        FROM ads LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
-        WHERE advertiser_id = brand_ads.advertiser_id AND creative_id = brand_ads.creative_id
-    ) shown
-    WHERE alert_id = brand.id AND advertiser_id = finding.target
-        AND last_shown >= :start AND (first_shown >= :after) IS NOT true -- Or no start date.
-) used
-WHERE brand.domain = :client AND brand.id IN ({user_alerts_sql(":user")})
-    AND review IN {UNCLEARED_SQL}
-    AND (used.ads > 0 OR named IS NOT NULL AND finding.found_at < :after)
-ORDER BY used.ads, review = 'other'
-""")
-
-# Advertisers that any user marked as somebody else. The author's verdict is looked up afterwards.
-_SELECT_MARKED_OTHER = text(
-    f"SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = :client"
-)
-
-_SELECT_ARRIVALS = text(f"""
-SELECT advertiser_id FROM events
-WHERE domain = :client AND day > :recent AND day <= :until AND kind = '{Kind.ADVERTISER_ACTIVE}'
-""")
-
-# One row per given advertiser with ads to the client's site: ad counts and the newest headline.
-_SELECT_CLIENT_ADVERTISERS = text(f"""
-SELECT advertiser_id AS target, name, {archive_day_sql("first_shown")} AS since, counted.active,
-    counted.new, (
-        SELECT headline FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
-        WHERE domain = :client AND advertiser_id = paying.advertiser_id AND headline IS NOT NULL
-            AND ads.last_shown >= :start AND (ads.first_shown >= :after) IS NOT true
-        ORDER BY ads.first_shown DESC, creative_id LIMIT 1
-    ) AS headline
-FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
-CROSS JOIN LATERAL (
-    SELECT {RECENT_COUNTS_SQL} FROM ad_days
-    WHERE domain = :client AND advertiser_id = paying.advertiser_id AND day > :quiet
-) counted
-WHERE domain = :client AND advertiser_id = ANY(CAST(:advertisers AS text[])) AND counted.active > 0
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,15 +60,18 @@ def read_brand_uses(
     """
     if only is not None and not only:
         return []
-    # `options.values` binds :user and :client. `period.values` binds :until, the period's last day,
-    # and :recent and :quiet, which are both the day before the period.
-    period = options.period
-    parameters = (
-        options.values | period.values | {"start": period.start, "after": start_of(period.after)}
-    )
-    findings = {use.target: use for use in _read_findings(connection, parameters)}
-    arrived = set(connection.scalars(_SELECT_ARRIVALS, parameters))
-    targets = {*findings, *arrived, *connection.scalars(_SELECT_MARKED_OTHER, parameters)}
+    client, period = options.client.name, options.period
+    findings = {use.target: use for use in _read_findings(connection, options)}
+    query = t"""
+        SELECT advertiser_id FROM events
+        WHERE domain = {client} AND day > {period.day_before} AND day <= {period.last}
+            AND kind = {Kind.ADVERTISER_ACTIVE}
+    """
+    arrived = set(run_sql(connection, query).scalars())
+    # Advertisers that any user marked as somebody else. The author's verdict is looked up
+    # afterwards.
+    query = t"SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = {client}"
+    targets = {*findings, *arrived, *run_sql(connection, query).scalars()}
     if only is not None:
         targets &= set(only)
     verdicts = _read_verdicts(connection, options, targets)
@@ -139,9 +87,7 @@ def read_brand_uses(
         if verdict is Verdict.OTHER
         or (verdict is None and (advertiser in arrived or advertiser in uses))
     ]
-    for row in connection.execute(
-        _SELECT_CLIENT_ADVERTISERS, parameters | {"advertisers": third_parties}
-    ):
+    for row in _read_client_advertisers(connection, options, third_parties):
         use = uses.get(row.target) or BrandUse(row.target, finding_name(row), is_other=False)
         uses[row.target] = replace(
             use,
@@ -168,9 +114,74 @@ def _read_verdicts(
     return {advertiser: account.verdict for (_client, advertiser), account in accounts.items()}
 
 
-def _read_findings(connection: Connection, parameters: Mapping[str, object]) -> Iterator[BrandUse]:
+def _read_client_advertisers(
+    connection: Connection, options: ReportOptions, advertisers: list[str]
+) -> Sequence[Row[Any]]:
+    client, period = options.client.name, options.period
+    after = start_of(period.after)
+    # One row per given advertiser with ads to the client's site: ad counts and the newest headline.
+    query = t"""
+        SELECT advertiser_id AS target, name, {archive_day_sql(t"first_shown")} AS since,
+            counted.active,
+            counted.new, (
+                SELECT headline FROM ad_content JOIN ads USING (domain, advertiser_id, creative_id)
+                WHERE domain = {client} AND advertiser_id = paying.advertiser_id
+                    AND headline IS NOT NULL
+                    AND ads.last_shown >= {period.start}
+                    AND (ads.first_shown >= {after}) IS NOT true
+                ORDER BY ads.first_shown DESC, creative_id LIMIT 1
+            ) AS headline
+        FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
+        CROSS JOIN LATERAL (
+            SELECT {period.counts_sql} FROM ad_days
+            WHERE domain = {client} AND advertiser_id = paying.advertiser_id
+                AND day > {period.day_before}
+        ) counted
+        WHERE domain = {client} AND advertiser_id = ANY(CAST({advertisers} AS text[]))
+            AND counted.active > 0
+    """
+    return run_sql(connection, query).all()
+
+
+def _read_findings(connection: Connection, options: ReportOptions) -> Iterator[BrandUse]:
     """Yield one use per alert and target, the use with the most ads last so that it wins."""
-    for row in connection.execute(_SELECT_FINDINGS, parameters):
+    client, period = options.client.name, options.period
+    after = start_of(period.after)
+    # One row per brand alert and target (advertiser or domain) that has a brand word in its name
+    # (`named`) or in ads of the period, unless a review has cleared it. `OFFSET 0` makes the
+    # planner look up each alert separately.
+    query = t"""
+        SELECT finding.*, used.* FROM brand_alerts brand
+        CROSS JOIN LATERAL (
+            SELECT * FROM ({FINDINGS}) every WHERE alert_id = brand.id OFFSET 0
+        ) finding
+        CROSS JOIN LATERAL (
+            SELECT count(*) AS ads, count(*) FILTER (WHERE first_shown >= {period.start}) AS new,
+                {archive_day_sql(t"min(coalesce(edited_at, first_shown))")} AS since,
+                bool_or(to_client) AS to_client,
+                -- One example, as the pair of brand word and quotation.
+                (array_agg(
+                    jsonb_build_array(word, quote)
+                    ORDER BY from_picture, first_shown DESC, creative_id
+                ))[1] AS said
+            FROM brand_ads CROSS JOIN LATERAL (
+                SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
+                    bool_or(domain = {client}) AS to_client,
+                    max({EDITED_BEFORE_FOUND_SQL}) AS edited_at
+                FROM ads LEFT JOIN ad_content USING (domain, advertiser_id, creative_id)
+                WHERE advertiser_id = brand_ads.advertiser_id
+                    AND creative_id = brand_ads.creative_id
+            ) shown
+            WHERE alert_id = brand.id AND advertiser_id = finding.target
+                AND last_shown >= {period.start}
+                AND (first_shown >= {after}) IS NOT true -- Or no start date.
+        ) used
+        WHERE brand.domain = {client} AND brand.id IN ({user_alerts_sql(options.user_id)})
+            AND review IN {UNCLEARED_SQL}
+            AND (used.ads > 0 OR named IS NOT NULL AND finding.found_at < {after})
+        ORDER BY used.ads, review = 'other'
+    """
+    for row in run_sql(connection, query):
         word, quote = row.said or (row.named, "")
         yield BrandUse(
             target=row.target,

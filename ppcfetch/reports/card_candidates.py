@@ -12,7 +12,7 @@ from sqlalchemy import Connection
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.queries.owner_advertisers import read_period_advertisers
 from ppcfetch.news.queries.rough_days import AdKey
-from ppcfetch.reports.ad_samples import LONGEST_FIRST, NEWEST_FIRST, SampledAd, read_sample
+from ppcfetch.reports.ad_samples import SampledAd, read_longest_running, read_newest
 from ppcfetch.reports.period import ReportPeriod
 
 # More ads are shortlisted than shown, because a report's author may exclude some.
@@ -45,9 +45,9 @@ def read_candidates(
     The user `viewer` may have classified advertisers as the owner's or not. At the domains in
     `clients` (by default the viewer's), a new advertiser counts only once it is classified.
     """
-    newest = read_sample(connection, NEWEST_FIRST, domains, period)
+    newest = read_newest(connection, domains, period)
     if for_report:
-        longest = read_sample(connection, LONGEST_FIRST, domains, period)
+        longest = read_longest_running(connection, domains, period)
     else:  # Other pages show no longest-running ad, and no ad without content.
         newest, longest = [ad for ad in newest if ad.has_content], []
 

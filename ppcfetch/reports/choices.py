@@ -9,12 +9,13 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 import msgspec
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import listed_domains_sql
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.drafts import ReportDraft
 from ppcfetch.reports.edits import Edits, without_hidden_names
 from ppcfetch.reports.saved_form import (
@@ -26,30 +27,6 @@ from ppcfetch.reports.saved_form import (
     save_form,
 )
 from ppcfetch.verdicts.names import Likeness, brand_name, likeness
-
-# One row per client: the user's choices and most recently edited draft.
-_SELECT_CHOICES = text(f"""
-SELECT client, client_name, title, sender, unticked, ARRAY(
-    SELECT domain FROM ({listed_domains_sql(":user")}) listed
-    WHERE list_id = :list AND domain = ANY(rivals) ORDER BY domain
-) AS rivals, (
-    SELECT draft FROM report_drafts
-    WHERE user_id = :user AND list_id = :list AND client = chosen.client
-    ORDER BY edited_at DESC LIMIT 1
-) AS draft
-FROM report_choices chosen WHERE user_id = :user AND list_id = :list ORDER BY chosen_at DESC
-""")
-
-_SELECT_LATEST_SENDER = text("""
-SELECT sender FROM report_choices WHERE user_id = :user ORDER BY chosen_at DESC LIMIT 1
-""")
-
-_SELECT_BUSINESS_NAMES = text("""
-SELECT business FROM (
-    SELECT business FROM ad_content WHERE domain = :domain AND business IS NOT NULL LIMIT 200
-) some_ads
-GROUP BY business ORDER BY count(*) DESC, business
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,8 +52,21 @@ class ReportChoices:
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[Choices]:
         """Return a user's choices for each client of a list, the latest first."""
+        # One row per client: the user's choices and most recently edited draft.
+        query = t"""
+            SELECT client, client_name, title, sender, unticked, ARRAY(
+                SELECT domain FROM ({listed_domains_sql(user_id)}) listed
+                WHERE list_id = {list_id} AND domain = ANY(rivals) ORDER BY domain
+            ) AS rivals, (
+                SELECT draft FROM report_drafts
+                WHERE user_id = {user_id} AND list_id = {list_id} AND client = chosen.client
+                ORDER BY edited_at DESC LIMIT 1
+            ) AS draft
+            FROM report_choices chosen WHERE user_id = {user_id} AND list_id = {list_id}
+            ORDER BY chosen_at DESC
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            rows = connection.execute(_SELECT_CHOICES, {"list": list_id, "user": user_id}).all()
+            rows = run_sql(connection, query).all()
         return [
             Choices(
                 DomainName(row.client),
@@ -92,13 +82,24 @@ class ReportChoices:
 
     def latest_sender(self, user_id: int) -> str:
         """Return the sender of a user's latest report to any client."""
+        query = t"""
+            SELECT sender FROM report_choices WHERE user_id = {user_id} ORDER BY chosen_at DESC
+            LIMIT 1
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            return connection.scalar(_SELECT_LATEST_SENDER, {"user": user_id}) or ""
+            return run_sql(connection, query).scalar() or ""
 
     def suggest_name(self, client: DomainName) -> str:
         """Return a business name from the client's ads that matches its domain, if there is one."""
+        query = t"""
+            SELECT business FROM (
+                SELECT business FROM ad_content
+                WHERE domain = {client.name} AND business IS NOT NULL LIMIT 200
+            ) some_ads
+            GROUP BY business ORDER BY count(*) DESC, business
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            names = connection.scalars(_SELECT_BUSINESS_NAMES, {"domain": client.name}).all()
+            names = run_sql(connection, query).scalars().all()
         for business in names:
             if likeness(business, client) is Likeness.SAME:
                 name = sanitise_text(business)

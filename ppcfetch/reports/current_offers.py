@@ -12,13 +12,14 @@ from datetime import date
 from decimal import Decimal
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.queries.selection import read_tracking_began
 from ppcfetch.reports.edits import key_domain
 from ppcfetch.reports.offer_selection import OfferSelection
@@ -27,18 +28,6 @@ from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.pins import select_pinned
 from ppcfetch.reports.report import MAX_DETAILED_RIVALS, Report, ReportOptions
 from ppcfetch.text.prices.benefits import Benefit, measure_terms
-
-# `is_read` means that an empty list of offers can be trusted: the domain has no ads, has stored
-# offers, or has ad texts of which none still waits in `offer_queue`.
-_SELECT_CHECKED_DOMAINS = text(f"""
-SELECT domain, {DATES_AS_OF_SQL} AS checked_at,
-    ads = 0 AND NOT {IS_LOWER_BOUND_SQL}
-    OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain) OR (
-        EXISTS (SELECT FROM ad_versions WHERE domain = domains.domain)
-        AND NOT EXISTS (SELECT FROM offer_queue WHERE domain = domains.domain)
-    ) AS is_read
-FROM domains WHERE domain = ANY(CAST(:domains AS text[])) AND {DATES_AS_OF_SQL} >= :start
-""")
 
 MAIN_OFFERS_PER_BENEFIT = 1
 """A list's table shows this many offers per shop and benefit: the most advertised ones."""
@@ -222,10 +211,7 @@ def fill_shops(
 ) -> Sequence[Shop]:
     """Build each domain's shop from rows of `OfferSelection.current` and their loaded `offers`."""
     names = read_brand_names(connection, domains)
-    checked_rows = connection.execute(
-        _SELECT_CHECKED_DOMAINS, {"domains": list(map(str, domains)), "start": period.start}
-    )
-    checked = {row.domain: row for row in checked_rows}
+    checked = _read_checked_domains(connection, domains, period)
     tracked_since = read_tracking_began(connection, domains)
     by_topic = {(offer.domain.name, offer.topic): offer for offer in offers}
     rows_by_domain = defaultdict(list)
@@ -242,6 +228,25 @@ def fill_shops(
         shop = Shop(domain, name, checked_on, tracked_since.get(row.domain), row.is_read)
         shops.append(_with_offers(shop, rows_by_domain[domain.name], by_topic, period.last))
     return shops
+
+
+def _read_checked_domains(
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
+) -> dict[str, Row[Any]]:
+    names = list(map(str, domains))
+    # `is_read` means that an empty list of offers can be trusted: the domain has no ads, has stored
+    # offers, or has ad texts of which none still waits in `offer_queue`.
+    query = t"""
+        SELECT domain, {DATES_AS_OF_SQL} AS checked_at,
+            ads = 0 AND NOT {IS_LOWER_BOUND_SQL}
+            OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain) OR (
+                EXISTS (SELECT FROM ad_versions WHERE domain = domains.domain)
+                AND NOT EXISTS (SELECT FROM offer_queue WHERE domain = domains.domain)
+            ) AS is_read
+        FROM domains WHERE domain = ANY(CAST({names} AS text[]))
+            AND {DATES_AS_OF_SQL} >= {period.start}
+    """
+    return {row.domain: row for row in run_sql(connection, query)}
 
 
 def _with_offers(

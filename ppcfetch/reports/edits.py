@@ -10,11 +10,12 @@ from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import list_entry_sql
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.changes import RivalChange, RivalChanges
 from ppcfetch.reports.user_text import parse_line
 
@@ -23,25 +24,6 @@ MAX_NAME, MAX_WORDING = 60, 400
 MAX_PINS = 6
 """At most this many offers can be pinned per domain."""
 _MAX_REWORDED = 100
-
-_LOCK_HIDDEN_NAMES = text(
-    "SELECT pg_advisory_xact_lock_shared(hashtextextended('ppcfetch.hidden names', 0))"
-)
-
-# One row per text (`typed`) with its redacted form (`shown`). The subquery builds one regular
-# expression from the hidden names that occur at the list's domains; without any, there are no rows.
-_REDACT_HIDDEN_NAMES = text(f"""
-SELECT typed, without_name(typed, pattern) AS shown
-FROM unnest(CAST(:texts AS text[])) AS typed, (
-    SELECT string_agg(hidden_pattern(advertiser_id), '|') AS pattern
-    FROM (SELECT DISTINCT advertiser_id FROM hidden_names) hidden
-    WHERE EXISTS (
-        SELECT FROM unnest(domains_naming(advertiser_id)) naming (domain)
-        WHERE EXISTS ({list_entry_sql(":list", "naming.domain")})
-    )
-) hidden
-WHERE pattern IS NOT NULL
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,7 +107,8 @@ def check_pin_limit(pins: Collection[str], refusal: str) -> None:
 
 def lock_hidden_names(connection: Connection) -> None:
     """Block the hiding of names during this transaction, so that no new text escapes redaction."""
-    connection.execute(_LOCK_HIDDEN_NAMES)
+    query = t"SELECT pg_advisory_xact_lock_shared(hashtextextended('ppcfetch.hidden names', 0))"
+    run_sql(connection, query)
 
 
 def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> Edits:
@@ -140,8 +123,22 @@ def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> 
 
 def redact_texts(connection: Connection, list_id: int, typed: Collection[str]) -> Mapping[str, str]:
     """Map each text to a copy with the hidden names of the list's advertisers redacted."""
-    parameters = {"texts": list(typed), "list": list_id}
-    rows = connection.execute(_REDACT_HIDDEN_NAMES, parameters) if any(typed) else ()
+    # One row per text (`typed`) with its redacted form (`shown`). The subquery builds one regular
+    # expression from the hidden names that occur at the list's domains; without any, there are no
+    # rows.
+    query = t"""
+        SELECT typed, without_name(typed, pattern) AS shown
+        FROM unnest(CAST({list(typed)} AS text[])) AS typed, (
+            SELECT string_agg(hidden_pattern(advertiser_id), '|') AS pattern
+            FROM (SELECT DISTINCT advertiser_id FROM hidden_names) hidden
+            WHERE EXISTS (
+                SELECT FROM unnest(domains_naming(advertiser_id)) naming (domain)
+                WHERE EXISTS ({list_entry_sql(list_id, t"naming.domain")})
+            )
+        ) hidden
+        WHERE pattern IS NOT NULL
+    """
+    rows = run_sql(connection, query) if any(typed) else ()
     return {original: original for original in typed} | {row.typed: row.shown for row in rows}
 
 

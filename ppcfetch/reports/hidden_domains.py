@@ -9,36 +9,16 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import listed_domains_sql
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.report import ReportOptions, read_report_domains
 from ppcfetch.reports.saved_ads import SavedAd
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import read_given_verdicts
-
-_SELECT_UNREPORTED_DOMAINS = text(f"""
-SELECT domain FROM (
-    SELECT list_id, domain FROM ({listed_domains_sql(":user")}) listed
-    UNION SELECT list_id, domain FROM removed_list_domains
-) ever_listed
-WHERE list_id = :list AND domain <> :client AND domain <> ALL(CAST(:rivals AS text[]))
-""")
-
-_SELECT_ADVERTISED_DOMAINS = text("""
-SELECT domain, advertiser_id FROM domain_advertisers
-WHERE advertiser_id = ANY(CAST(:advertisers AS text[])) AND domain = ANY(CAST(:domains AS text[]))
-""")
-
-_SELECT_SHARED_ADVERTISERS = text("""
-SELECT advertiser_id, name FROM advertisers WHERE advertiser_id IN (
-    SELECT advertiser_id FROM domain_advertisers WHERE domain = ANY(CAST(:hidden AS text[]))
-    INTERSECT
-    SELECT advertiser_id FROM domain_advertisers WHERE domain = ANY(CAST(:shown AS text[]))
-)
-""")
 
 
 @dataclass(frozen=True)
@@ -59,7 +39,15 @@ class HiddenDomains:
             # What the client has received stays, except for rivals that have left the list since.
             still_listed = read_report_domains(self.connection, options)
             return [rival.name for rival in options.rivals if rival.name not in still_listed]
-        return self.connection.scalars(_SELECT_UNREPORTED_DOMAINS, options.values).all()
+        query = t"""
+            SELECT domain FROM (
+                SELECT list_id, domain FROM ({listed_domains_sql(options.user_id)}) listed
+                UNION SELECT list_id, domain FROM removed_list_domains
+            ) ever_listed
+            WHERE list_id = {options.list_id} AND domain <> {options.client.name}
+                AND domain <> ALL(CAST({options.rival_names} AS text[]))
+        """
+        return run_sql(self.connection, query).scalars().all()
 
     @cached_property
     def shown_domains(self) -> Sequence[DomainName]:
@@ -76,8 +64,17 @@ class HiddenDomains:
         """Return the names of the revealing advertisers that also have ads to a shown domain."""
         if not self.domains:
             return []
-        parameters = {"hidden": self.domains, "shown": list(map(str, self.shown_domains))}
-        shared = self.connection.execute(_SELECT_SHARED_ADVERTISERS, parameters).all()
+        shown = list(map(str, self.shown_domains))
+        query = t"""
+            SELECT advertiser_id, name FROM advertisers WHERE advertiser_id IN (
+                SELECT advertiser_id FROM domain_advertisers
+                WHERE domain = ANY(CAST({self.domains} AS text[]))
+                INTERSECT
+                SELECT advertiser_id FROM domain_advertisers
+                WHERE domain = ANY(CAST({shown} AS text[]))
+            )
+        """
+        shared = run_sql(self.connection, query).all()
         revealing = self.revealing_advertisers(row.advertiser_id for row in shared)
         return [row.name for row in shared if row.advertiser_id in revealing]
 
@@ -104,8 +101,12 @@ class HiddenDomains:
         """
         if not (advertiser_ids and domains):
             return {}
-        parameters = {"advertisers": list(advertiser_ids), "domains": domains}
-        rows = self.connection.execute(_SELECT_ADVERTISED_DOMAINS, parameters)
+        query = t"""
+            SELECT domain, advertiser_id FROM domain_advertisers
+            WHERE advertiser_id = ANY(CAST({list(advertiser_ids)} AS text[]))
+                AND domain = ANY(CAST({domains} AS text[]))
+        """
+        rows = run_sql(self.connection, query)
         accounts = sorted((row.domain, row.advertiser_id) for row in rows)
         verdicts = read_given_verdicts(self.connection, accounts, self.options.user_id)
         advertised: dict[str, list[str]] = {}

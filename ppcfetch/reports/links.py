@@ -15,7 +15,7 @@ from hashlib import sha256
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.domains.domain_name import DomainName
@@ -23,6 +23,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import listed_domains_sql, visible_lists_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.reports.corrections import Correction, correct_page
 from ppcfetch.reports.dependencies import read_copy_change_kinds
@@ -37,92 +38,6 @@ from ppcfetch.reports.withdrawals import read_invalid_parts
 
 MAX_LINKS = 200
 """A user can have this many links per domain list."""
-
-_LOCK_CLIENT_ENTRY = text(f"""
-SELECT true FROM ({listed_domains_sql(":user")}) listed
-WHERE list_id = :list AND domain = :client FOR SHARE
-""")
-
-_INSERT_LINK = text(f"""
-INSERT INTO reports (
-    user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
-    title, notes, findings, client_name, unticked, ticked, with_acts, edits
-)
-SELECT :user, :list, :client, :first, :last, CAST(:rivals AS text[]), :sender, :comment, :changes,
-    :title, CAST(:notes AS jsonb), CAST(:findings AS text[]), :client_name,
-    CAST(:unticked AS text[]), CAST(:ticked AS text[]), :acts, CAST(:edits AS jsonb)
-WHERE (SELECT count(*) FROM reports WHERE user_id = :user AND list_id = :list) < {MAX_LINKS}
-RETURNING id
-""")
-
-_ADD_STYLE = text("INSERT INTO report_styles VALUES (:style, :css) ON CONFLICT DO NOTHING")
-
-_ADD_PAGE = text("""
-INSERT INTO report_pages (report_id, style, markup, texts, moves)
-VALUES (:id, :style, :markup, CAST(:texts AS text[]), CAST(:moves AS jsonb))
-""")
-
-_ADD_PICTURES = text("""
-INSERT INTO report_pictures (report_id, picture, advertiser_id, user_id)
-SELECT DISTINCT CAST(:id AS bigint), picture, advertiser_id, CAST(:user AS bigint) FROM ad_content
-WHERE picture = ANY(CAST(:pictures AS bytea[]))
-    AND domain = ANY(CAST(:rivals AS text[]) || CAST(:client AS text))
-""")
-
-# Erases from the new link every advertiser name that an operator has hidden. The same SQL function
-# erases a name that is hidden later from existing links, including legacy links.
-_REDACT_HIDDEN_NAMES = text("""
-SELECT hide_in_links(advertiser_id, :id) FROM (SELECT DISTINCT advertiser_id FROM hidden_names) ids
-""")
-
-_SELECT_PAGE = text("""
-SELECT markup, texts, moves, style, ARRAY(
-    SELECT hash FROM report_pictures JOIN pictures ON hash = picture WHERE report_id = :id
-) AS pictures
-FROM report_pages WHERE report_id = :id
-""")
-
-_SELECT_STYLE = text("SELECT css FROM report_styles WHERE hash = :hash")
-
-_SELECT_USER_LINKS = text(
-    "SELECT * FROM reports WHERE user_id = :user AND list_id = :list ORDER BY id DESC"
-)
-
-# The user's links that may need a correction, so that the form need not open every link. Stored
-# HTML names the facts that it depends on by keys, which this query searches for. The key
-# `idle:oak.example/2026-09-22` means "no ads since that day". A misread ad's claim is `ad:<ID>`.
-_SELECT_AFFECTED_LINKS = text("""
-SELECT reports.* FROM reports JOIN report_pages ON report_id = id
-WHERE user_id = :user AND list_id = :list AND (EXISTS (
-    -- The page says "no ads since" a day, but the last day with ads has changed.
-    SELECT FROM regexp_matches(markup, 'idle:([^/]+)/([0-9-]+)', 'g') AS idle
-    JOIN domain_activity ON domain = idle[1]
-    WHERE last_shown_on IS DISTINCT FROM CAST(idle[2] AS date)
-) OR EXISTS (
-    -- A claim was revised after the link was created, less an hour as the report was read earlier.
-    SELECT FROM revised_claims revised
-    LEFT JOIN events ON events.id = CAST(substring(claim FROM ':([0-9]+)$') AS bigint)
-    WHERE revised.domain = ANY(rivals || client) AND revised_at > created_at - interval '1 hour'
-        AND CASE
-            -- A volume change by the end of the period always counts, since figures depend on it.
-            WHEN act IS NOT NULL THEN day <= last_day
-            -- A misread ad counts if the page quotes that rival naming the client.
-            WHEN starts_with(claim, 'ad:') THEN strpos(markup, 'mention:' || revised.domain) > 0
-            -- An event found after the link was created cannot be on the page.
-            WHEN known_at > created_at THEN false
-            -- Any other claim counts if the page has its key.
-            ELSE strpos(markup, coalesce('event:' || events.id, claim)) > 0
-        END
-))
-""")
-
-_SELECT_BY_HASH = text(f"""
-SELECT reports.* FROM reports JOIN users ON users.id = user_id AND disabled_at IS NULL
-WHERE sha256(decode(secret, 'escape')) = :hash
-    AND list_id IN (SELECT id FROM ({visible_lists_sql("reports.user_id")}) seen)
-""")
-
-_DELETE_LINK = text("DELETE FROM reports WHERE id = :id AND user_id = :user AND list_id = :list")
 
 
 @dataclass(frozen=True, slots=True)
@@ -161,37 +76,30 @@ class ReportLinks:
 
         Without a page, the link's report is rebuilt on each visit.
         """
-        edits = msgspec.json.encode(options.edits, order="sorted").decode()
-        parameters = {
-            **options.values,  # user, list, client, rivals
-            "sender": options.sender,
-            "comment": options.comment,
-            "changes": options.with_changes,
-            "acts": options.with_volume_changes,  # Whether launches and stops are listed.
-            "edits": edits if options.is_concise else None,  # NULL marks the older, longer layout.
-            "title": options.title,
-            "notes": json.dumps({ad.id: ad.note for ad in options.saved}),
-            "findings": sorted(options.findings),
-            "client_name": options.client_name,
-            # The keys of the rows that the author excluded, and of the opt-in rows they included.
-            "unticked": sorted(options.unticked),
-            "ticked": None if options.ticked is None else sorted(options.ticked),
-            "first": options.period.first,
-            "last": options.period.last,
-        }
         with translate_db_errors(), self._engine.begin() as connection:
             lock_hidden_names(connection)
             lock_user_limits(connection, options.user_id)
-            if not connection.scalar(_LOCK_CLIENT_ENTRY, parameters):
+            query = t"""
+                SELECT true FROM ({listed_domains_sql(options.user_id)}) listed
+                WHERE list_id = {options.list_id} AND domain = {options.client.name} FOR SHARE
+            """
+            if not run_sql(connection, query).scalar():
                 raise not_in_list_error(options.client)
             require_rivals(connection, options)
-            link_id = connection.scalar(_INSERT_LINK, parameters)
+            link_id = _insert_link(connection, options)
             if link_id is None:
                 sentence = _("You already have {} links for this list. Revoke one first.")
                 raise NotAllowedNow(sentence.format(MAX_LINKS))
             if page:
-                _add_page(connection, options.values | {"id": link_id}, page, css)
-            connection.execute(_REDACT_HIDDEN_NAMES, {"id": link_id})
+                _add_page(connection, link_id, options, page, css=css)
+            # Erases from the new link every advertiser name that an operator has hidden. The same
+            # SQL function erases a name that is hidden later from existing links, including legacy
+            # links.
+            query = t"""
+                SELECT hide_in_links(advertiser_id, {link_id})
+                FROM (SELECT DISTINCT advertiser_id FROM hidden_names) ids
+            """
+            run_sql(connection, query)
 
     def without_hidden_names(self, options: ReportOptions) -> ReportOptions:
         """Redact hidden advertiser names from the author's texts, as storing a link would."""
@@ -210,14 +118,17 @@ class ReportLinks:
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[ReportLink]:
         """Return a user's links for a list, newest first, without their saved ads."""
+        query = t"""
+            SELECT * FROM reports WHERE user_id = {user_id} AND list_id = {list_id} ORDER BY id DESC
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            rows = connection.execute(_SELECT_USER_LINKS, {"list": list_id, "user": user_id})
+            rows = run_sql(connection, query)
             return [ReportLink(row.id, _options_from_row(row), row.secret) for row in rows]
 
     def find(self, secret: str) -> ReportOptions | None:
         """Return a link's options; None if the link is unknown or its author has lost access."""
         with translate_db_errors(), self._engine.connect() as connection:
-            row = connection.execute(_SELECT_BY_HASH, {"hash": token_hash(secret)}).one_or_none()
+            row = _read_link(connection, secret)
             if row is None:
                 return None
             saved = read_saved(connection, row.list_id, row.user_id) if row.notes else ()
@@ -232,15 +143,13 @@ class ReportLinks:
     def open(self, secret: str) -> _OpenedLink | None:
         """Return a link's corrected page; None for a legacy link, or where `find` returns None."""
         with translate_db_errors(), self._engine.connect() as connection:
-            row = connection.execute(_SELECT_BY_HASH, {"hash": token_hash(secret)}).one_or_none()
+            row = _read_link(connection, secret)
             return _open_link(connection, row) if row else None
 
     def corrections_in(self, list_id: int, user_id: int) -> Mapping[int, Sequence[Correction]]:
         """Return the corrections in a user's links for a list, by link ID, where there are any."""
         with translate_db_errors(), self._engine.connect() as connection:
-            rows = connection.execute(
-                _SELECT_AFFECTED_LINKS, {"list": list_id, "user": user_id}
-            ).all()
+            rows = _read_affected_links(connection, list_id, user_id)
             opened = ((row.id, _open_link(connection, row)) for row in rows)
             return {
                 link_id: link.corrections for link_id, link in opened if link and link.corrections
@@ -248,19 +157,103 @@ class ReportLinks:
 
     def find_style(self, digest: bytes) -> str | None:
         """Return the stylesheet of stored pages that has this hash."""
+        query = t"SELECT css FROM report_styles WHERE hash = {digest}"
         with translate_db_errors(), self._engine.connect() as connection:
-            css: str | None = connection.scalar(_SELECT_STYLE, {"hash": digest})
+            css: str | None = run_sql(connection, query).scalar()
             return css
 
     def revoke(self, list_id: int, user_id: int, link_id: int) -> bool:
         """Delete one of a user's links; return whether it existed."""
+        query = t"""
+            DELETE FROM reports WHERE id = {link_id} AND user_id = {user_id} AND list_id = {list_id}
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            parameters = {"id": link_id, "list": list_id, "user": user_id}
-            return bool(connection.execute(_DELETE_LINK, parameters).rowcount)
+            return bool(run_sql(connection, query).rowcount)
+
+
+def _insert_link(connection: Connection, options: ReportOptions) -> int | None:
+    """Store a link's options and return its ID; None if the author has too many links."""
+    notes = json.dumps({ad.id: ad.note for ad in options.saved})
+    # The keys of the rows that the author excluded, and of the opt-in rows they included.
+    unticked = sorted(options.unticked)
+    ticked = None if options.ticked is None else sorted(options.ticked)
+    edits = None  # NULL marks the older, longer layout.
+    if options.is_concise:
+        edits = msgspec.json.encode(options.edits, order="sorted").decode()
+    # `with_acts` says whether launches and stops are listed.
+    query = t"""
+        INSERT INTO reports (
+            user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
+            title, notes, findings, client_name, unticked, ticked, with_acts, edits
+        )
+        SELECT {options.user_id}, {options.list_id}, {options.client.name}, {options.period.first},
+            {options.period.last}, CAST({options.rival_names} AS text[]), {options.sender},
+            {options.comment}, {options.with_changes}, {options.title}, CAST({notes} AS jsonb),
+            CAST({sorted(options.findings)} AS text[]), {options.client_name},
+            CAST({unticked} AS text[]), CAST({ticked} AS text[]), {options.with_volume_changes},
+            CAST({edits} AS jsonb)
+        WHERE (
+            SELECT count(*) FROM reports
+            WHERE user_id = {options.user_id} AND list_id = {options.list_id}
+        ) < {MAX_LINKS:literal}
+        RETURNING id
+    """
+    return run_sql(connection, query).scalar()
+
+
+def _read_link(connection: Connection, secret: str) -> Row[Any] | None:
+    query = t"""
+        SELECT reports.* FROM reports JOIN users ON users.id = user_id AND disabled_at IS NULL
+        WHERE sha256(decode(secret, 'escape')) = {token_hash(secret)}
+            AND list_id IN (SELECT id FROM ({visible_lists_sql(t"reports.user_id")}) seen)
+    """
+    return run_sql(connection, query).one_or_none()
+
+
+def _read_affected_links(connection: Connection, list_id: int, user_id: int) -> Sequence[Row[Any]]:
+    # The user's links that may need a correction, so that the form need not open every link. Stored
+    # HTML names the facts that it depends on by keys, which this query searches for. The key
+    # `idle:oak.example/2026-09-22` means "no ads since that day". A misread ad's claim is
+    # `ad:<ID>`.
+    query = t"""
+        SELECT reports.* FROM reports JOIN report_pages ON report_id = id
+        WHERE user_id = {user_id} AND list_id = {list_id} AND (EXISTS (
+            -- The page says "no ads since" a day, but the last day with ads has changed.
+            SELECT FROM regexp_matches(markup, 'idle:([^/]+)/([0-9-]+)', 'g') AS idle
+            JOIN domain_activity ON domain = idle[1]
+            WHERE last_shown_on IS DISTINCT FROM CAST(idle[2] AS date)
+        ) OR EXISTS (
+            -- A claim was revised after the link was created, less an hour as the report was read
+            -- earlier.
+            SELECT FROM revised_claims revised
+            LEFT JOIN events ON events.id = CAST(substring(claim FROM ':([0-9]+)$') AS bigint)
+            WHERE revised.domain = ANY(rivals || client)
+                AND revised_at > created_at - interval '1 hour' AND CASE
+                    -- A volume change by the end of the period always counts, since figures depend
+                    -- on it.
+                    WHEN act IS NOT NULL THEN day <= last_day
+                    -- A misread ad counts if the page quotes that rival naming the client.
+                    WHEN starts_with(claim, 'ad:')
+                        THEN strpos(markup, 'mention:' || revised.domain) > 0
+                    -- An event found after the link was created cannot be on the page.
+                    WHEN known_at > created_at THEN false
+                    -- Any other claim counts if the page has its key.
+                    ELSE strpos(markup, coalesce('event:' || events.id, claim)) > 0
+                END
+        ))
+    """
+    return run_sql(connection, query).all()
 
 
 def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
-    stored = connection.execute(_SELECT_PAGE, {"id": link.id}).one_or_none()
+    query = t"""
+        SELECT markup, texts, moves, style, ARRAY(
+            SELECT hash FROM report_pictures JOIN pictures ON hash = picture
+            WHERE report_id = {link.id}
+        ) AS pictures
+        FROM report_pages WHERE report_id = {link.id}
+    """
+    stored = run_sql(connection, query).one_or_none()
     if stored is None:
         return None
     page, options = StoredPage(stored.markup, stored.texts), _options_from_row(link)
@@ -273,20 +266,27 @@ def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
 
 
 def _add_page(
-    connection: Connection, link: Mapping[str, object], page: StoredPage, css: str
+    connection: Connection, link_id: int, options: ReportOptions, page: StoredPage, *, css: str
 ) -> None:
-    parameters = {
-        **link,
-        "style": sha256(css.encode()).digest(),
-        "css": css,
-        "markup": page.markup,
-        "texts": list(page.texts),
-        # Record what kind of change each event is now ("price_cut"), to detect later revisions.
-        "moves": json.dumps(read_copy_change_kinds(connection, page.dependencies)),
-        "pictures": list(page.pictures),
-    }
-    for statement in (_ADD_STYLE, _ADD_PAGE, _ADD_PICTURES):
-        connection.execute(statement, parameters)
+    style = sha256(css.encode()).digest()
+    # Record what kind of change each event is now ("price_cut"), to detect later revisions.
+    moves = json.dumps(read_copy_change_kinds(connection, page.dependencies))
+    run_sql(connection, t"INSERT INTO report_styles VALUES ({style}, {css}) ON CONFLICT DO NOTHING")
+    query = t"""
+        INSERT INTO report_pages (report_id, style, markup, texts, moves)
+        VALUES ({link_id}, {style}, {page.markup}, CAST({list(page.texts)} AS text[]),
+            CAST({moves} AS jsonb))
+    """
+    run_sql(connection, query)
+    query = t"""
+        INSERT INTO report_pictures (report_id, picture, advertiser_id, user_id)
+        SELECT DISTINCT CAST({link_id} AS bigint), picture, advertiser_id,
+            CAST({options.user_id} AS bigint) FROM ad_content
+        WHERE picture = ANY(CAST({list(page.pictures)} AS bytea[]))
+            AND domain
+                = ANY(CAST({options.rival_names} AS text[]) || CAST({options.client.name} AS text))
+    """
+    run_sql(connection, query)
 
 
 def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOptions:

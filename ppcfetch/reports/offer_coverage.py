@@ -7,49 +7,14 @@ A list's file, its rows in the API and the warning beside its offers use this, s
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
-from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
 from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL, WAS_EXACT_SQL
 from ppcfetch.days import archive_day_sql, end_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.period import ReportPeriod
-
-# One row per domain, with the fields of `OfferCoverage`.
-_SELECT_COVERAGE = text(f"""
-WITH read_ads AS MATERIALIZED (
-    SELECT domain, count(*) AS ads FROM (
-        SELECT domain, advertiser_id, creative_id FROM ads
-        -- Listing all formats lets the planner use the index `ads_by_last_shown`.
-        WHERE format = ANY(CAST(:formats AS smallint[])) AND domain = ANY(CAST(:domains AS text[]))
-            AND last_shown >= :start AND (first_shown > :end) IS NOT true
-        -- With a join instead, the planner scans the ads of the whole site.
-        INTERSECT
-        SELECT domain, advertiser_id, creative_id FROM ad_content
-        WHERE domain = ANY(CAST(:domains AS text[]))
-            -- The state 'none' means that the ad has nothing to read. A picture also needs OCR.
-            AND state IN ('read', 'none') AND NOT to_transcribe AND unread IS NULL
-    ) with_words
-    GROUP BY domain
-)
-SELECT name, shown.active, coalesce(read_ads.ads, 0), (
-    -- Offers are compared only as far as a check has read all running ads.
-    SELECT {WAS_EXACT_SQL} AND {DATES_AS_OF_SQL} >= :start AND (
-        shown.active = 0
-        -- Enough words must have been read and compared since the check that the period needs.
-        OR (SELECT all_read_on FROM phrase_rules WHERE domain = name)
-            >= least(:until, {archive_day_sql("checked_at")})
-    )
-    FROM domains WHERE domain = name
-) IS true
-FROM unnest(CAST(:domains AS text[])) AS name
-LEFT JOIN read_ads ON read_ads.domain = name
-CROSS JOIN LATERAL (
-    SELECT {RECENT_COUNTS_SQL} FROM ad_days
-    WHERE domain = name AND advertiser_id = '' AND day > :quiet
-) shown
-""")
 
 
 class OfferCoverage(NamedTuple):
@@ -67,11 +32,44 @@ def read_offer_coverage(
     connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
 ) -> Mapping[str, OfferCoverage]:
     """Return the coverage of each domain by name. The cost grows with the ads of the period."""
-    parameters = {
-        "domains": list(map(str, domains)),
-        "formats": sorted(FORMATS_BY_CODE),
-        "start": period.start,
-        "end": end_of(period.last),
-    }
-    rows = connection.execute(_SELECT_COVERAGE, parameters | period.values)
-    return {name: OfferCoverage(*fields) for name, *fields in rows}
+    names = list(map(str, domains))
+    formats = sorted(FORMATS_BY_CODE)
+    end = end_of(period.last)
+    # One row per domain, with the fields of `OfferCoverage`.
+    query = t"""
+        WITH read_ads AS MATERIALIZED (
+            SELECT domain, count(*) AS ads FROM (
+                SELECT domain, advertiser_id, creative_id FROM ads
+                -- Listing all formats lets the planner use the index `ads_by_last_shown`.
+                WHERE format = ANY(CAST({formats} AS smallint[]))
+                    AND domain = ANY(CAST({names} AS text[]))
+                    AND last_shown >= {period.start} AND (first_shown > {end}) IS NOT true
+                -- With a join instead, the planner scans the ads of the whole site.
+                INTERSECT
+                SELECT domain, advertiser_id, creative_id FROM ad_content
+                WHERE domain = ANY(CAST({names} AS text[]))
+                    -- The state 'none' means that the ad has nothing to read. A picture also needs
+                    -- OCR.
+                    AND state IN ('read', 'none') AND NOT to_transcribe AND unread IS NULL
+            ) with_words
+            GROUP BY domain
+        )
+        SELECT name, shown.active, coalesce(read_ads.ads, 0), (
+            -- Offers are compared only as far as a check has read all running ads.
+            SELECT {WAS_EXACT_SQL} AND {DATES_AS_OF_SQL} >= {period.start} AND (
+                shown.active = 0
+                -- Enough words must have been read and compared since the check that the period
+                -- needs.
+                OR (SELECT all_read_on FROM phrase_rules WHERE domain = name)
+                    >= least({period.last}, {archive_day_sql(t"checked_at")})
+            )
+            FROM domains WHERE domain = name
+        ) IS true
+        FROM unnest(CAST({names} AS text[])) AS name
+        LEFT JOIN read_ads ON read_ads.domain = name
+        CROSS JOIN LATERAL (
+            SELECT {period.counts_sql} FROM ad_days
+            WHERE domain = name AND advertiser_id = '' AND day > {period.day_before}
+        ) shown
+    """
+    return {name: OfferCoverage(*fields) for name, *fields in run_sql(connection, query)}

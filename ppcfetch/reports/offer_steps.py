@@ -16,7 +16,7 @@ from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.postgres.phrase_store import read_phrases_by_key
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day_sql
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.stories import chain_copy_changes
 from ppcfetch.news.queries.selection import read_events_by_id, read_tracking_began
@@ -27,75 +27,6 @@ from ppcfetch.text.prices.roles import AmountRole
 _MAX_STEPS = 8
 """A chart shows this many of the latest steps, and only counts earlier ones."""
 type _Phrases = Mapping[tuple[str, int], Phrase]
-
-# One row (a "sighting") per requested `OfferInAd`: the offer's phrase in that ad, and the days on
-# which it was shown. Here and below, `domain || ''` only steers the planner's choice of index.
-_SELECT_SIGHTINGS = planned_once(f"""
-SELECT offer_domain, advertiser, creative, offer_topic, phrase_id,
-    nullif(first_day, '-infinity') AS first_day, latest.last_day
-FROM unnest(
-    CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
-    CAST(:topics AS integer[])
-) AS requested (offer_domain, advertiser, creative, offer_topic)
-CROSS JOIN LATERAL (
-    -- The latest phrase with which this ad made the offer.
-    SELECT phrase_id, first_day FROM offer_ads
-    WHERE creative_id = creative AND advertiser_id = advertiser AND domain || '' = offer_domain
-        AND topic = offer_topic AND first_day <= :last
-    ORDER BY first_day DESC LIMIT 1
-) own
-CROSS JOIN LATERAL (
-    -- The last day on which any ad showed that phrase, in the same unbroken run of the offer.
-    SELECT coalesce(nullif(last_day, 'infinity'), greatest(first_day, (
-        SELECT {archive_day_sql("last_shown")} FROM ads
-        WHERE domain = offer_domain AND advertiser_id = advertiser
-            AND creative_id = same.creative_id
-    ))) AS last_day
-    FROM offer_ads same
-    WHERE domain = offer_domain AND topic = offer_topic AND advertiser_id = advertiser
-        AND phrase_id = own.phrase_id AND last_day <= (
-            SELECT max(last_day) FROM offer_runs
-            WHERE domain = offer_domain AND topic = offer_topic AND advertiser_id = advertiser
-                AND first_day <= own.first_day
-        )
-    ORDER BY same.last_day DESC LIMIT 1
-) latest
-""")
-
-# One row per requested `OfferInAd` and copy change that involves its ad or its phrase.
-_SELECT_CHANGES = planned_once("""
-SELECT offer_domain, advertiser, creative, offer_topic, own.id, ARRAY(
-    -- The events with the same text apart from the amount.
-    SELECT id FROM events
-    WHERE CAST(move ->> 'wording' AS bigint) = CAST(own.move ->> 'wording' AS bigint)
-        AND move ->> 'wording' <> '0' AND domain || '' = offer_domain
-        AND day > :first AND day <= :last AND advertiser_id = advertiser AND NOT is_withdrawn
-) AS related
-FROM unnest(
-    CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]),
-    CAST(:topics AS integer[]), CAST(:phrases AS integer[])
-) AS requested (offer_domain, advertiser, creative, offer_topic, phrase)
-CROSS JOIN LATERAL (
-    -- Changes to the offer, and then changes from it.
-    SELECT * FROM events
-    WHERE domain || '' = offer_domain AND CAST(move ->> 'topic' AS integer) = offer_topic
-        AND (creative = ANY(creative_ids) OR CAST(move ->> 'phrase_id' AS integer) = phrase)
-    UNION ALL
-    SELECT * FROM events
-    WHERE domain || '' = offer_domain AND CAST(move ->> 'old_topic' AS integer) = offer_topic
-        AND (creative = old_creative_id OR CAST(move ->> 'old_phrase_id' AS integer) = phrase)
-    OFFSET 0
-) own
-WHERE advertiser_id = advertiser AND day > :first AND day <= :last AND old_creative_id IS NOT NULL
-    AND NOT is_withdrawn
-ORDER BY day, id
-""")
-
-_SELECT_AD_TOPICS = planned_once("""
-SELECT unnest(offer_topics) FROM ad_versions
-WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creative
-    AND replaced_on IS NULL
-""")
 
 
 class OfferInAd(NamedTuple):
@@ -194,8 +125,12 @@ def read_steps_of_ad(
 ) -> Sequence[OfferSteps]:
     """Return the steps of those offers of an ad whose amount has changed in a period."""
     domain, ad = stored.domain.name, stored.ad
-    parameters = {"domain": domain, "advertiser": ad.advertiser_id, "creative": ad.creative_id}
-    topics = connection.scalars(_SELECT_AD_TOPICS, parameters)
+    query = t"""
+        SELECT unnest(offer_topics) FROM ad_versions
+        WHERE domain = {domain} AND advertiser_id = {ad.advertiser_id}
+            AND creative_id = {ad.creative_id} AND replaced_on IS NULL
+    """
+    topics = run_sql(connection, query, plan_once=True).scalars()
     offers = {OfferInAd(domain, ad.advertiser_id, ad.creative_id, topic): None for topic in topics}
     charts = read_steps(connection, offers, period).values()
     return [chart for chart in charts if len(chart.shown) > 1]
@@ -206,8 +141,44 @@ def _read_sightings(
 ) -> dict[OfferInAd, Row[Any]]:
     if not offers:
         return {}
-    rows = connection.execute(_SELECT_SIGHTINGS, _query_parameters(offers, period))
-    return {_offer_of(row): row for row in rows}
+    domains, advertisers, creatives, topics = map(list, zip(*offers, strict=True))
+    # One row (a "sighting") per requested `OfferInAd`: the offer's phrase in that ad, and the days
+    # on which it was shown. Here and below, `domain || ''` only steers the planner's choice of
+    # index.
+    query = t"""
+        SELECT offer_domain, advertiser, creative, offer_topic, phrase_id,
+            nullif(first_day, '-infinity') AS first_day, latest.last_day
+        FROM unnest(
+            CAST({domains} AS text[]), CAST({advertisers} AS text[]), CAST({creatives} AS text[]),
+            CAST({topics} AS integer[])
+        ) AS requested (offer_domain, advertiser, creative, offer_topic)
+        CROSS JOIN LATERAL (
+            -- The latest phrase with which this ad made the offer.
+            SELECT phrase_id, first_day FROM offer_ads
+            WHERE creative_id = creative AND advertiser_id = advertiser
+                AND domain || '' = offer_domain
+                AND topic = offer_topic AND first_day <= {period.last}
+            ORDER BY first_day DESC LIMIT 1
+        ) own
+        CROSS JOIN LATERAL (
+            -- The last day on which any ad showed that phrase, in the same unbroken run of the
+            -- offer.
+            SELECT coalesce(nullif(last_day, 'infinity'), greatest(first_day, (
+                SELECT {archive_day_sql(t"last_shown")} FROM ads
+                WHERE domain = offer_domain AND advertiser_id = advertiser
+                    AND creative_id = same.creative_id
+            ))) AS last_day
+            FROM offer_ads same
+            WHERE domain = offer_domain AND topic = offer_topic AND advertiser_id = advertiser
+                AND phrase_id = own.phrase_id AND last_day <= (
+                    SELECT max(last_day) FROM offer_runs
+                    WHERE domain = offer_domain AND topic = offer_topic
+                        AND advertiser_id = advertiser AND first_day <= own.first_day
+                )
+            ORDER BY same.last_day DESC LIMIT 1
+        ) latest
+    """
+    return {_offer_of(row): row for row in run_sql(connection, query, plan_once=True)}
 
 
 def _read_stories(
@@ -216,10 +187,7 @@ def _read_stories(
     """Return the changes before and after each offer, the oldest first, if it has any."""
     if not sightings:
         return {}
-    parameters = _query_parameters(list(sightings), period) | {
-        "phrases": [row.phrase_id for row in sightings.values()]
-    }
-    rows = connection.execute(_SELECT_CHANGES, parameters).all()
+    rows = _read_changes(connection, sightings, period)
     events = read_events_by_id(
         connection, {event_id for row in rows for event_id in (row.id, *row.related)}
     )
@@ -232,15 +200,43 @@ def _read_stories(
     return {_offer_of(row): chains[row.id] for row in rows if row.id in chains}
 
 
-def _query_parameters(offers: Sequence[OfferInAd], period: ReportPeriod) -> dict[str, object]:
-    return {
-        "first": period.first,
-        "last": period.last,
-        "domains": [offer.domain for offer in offers],
-        "advertisers": [offer.advertiser_id for offer in offers],
-        "creatives": [offer.creative_id for offer in offers],
-        "topics": [offer.topic for offer in offers],
-    }
+def _read_changes(
+    connection: Connection, sightings: Mapping[OfferInAd, Row[Any]], period: ReportPeriod
+) -> Sequence[Row[Any]]:
+    domains, advertisers, creatives, topics = map(list, zip(*sightings, strict=True))
+    phrases = [row.phrase_id for row in sightings.values()]
+    # One row per requested `OfferInAd` and copy change that involves its ad or its phrase.
+    query = t"""
+        SELECT offer_domain, advertiser, creative, offer_topic, own.id, ARRAY(
+            -- The events with the same text apart from the amount.
+            SELECT id FROM events
+            WHERE CAST(move ->> 'wording' AS bigint) = CAST(own.move ->> 'wording' AS bigint)
+                AND move ->> 'wording' <> '0' AND domain || '' = offer_domain
+                AND day > {period.first} AND day <= {period.last} AND advertiser_id = advertiser
+                AND NOT is_withdrawn
+        ) AS related
+        FROM unnest(
+            CAST({domains} AS text[]), CAST({advertisers} AS text[]), CAST({creatives} AS text[]),
+            CAST({topics} AS integer[]), CAST({phrases} AS integer[])
+        ) AS requested (offer_domain, advertiser, creative, offer_topic, phrase)
+        CROSS JOIN LATERAL (
+            -- Changes to the offer, and then changes from it.
+            SELECT * FROM events
+            WHERE domain || '' = offer_domain AND CAST(move ->> 'topic' AS integer) = offer_topic
+                AND (creative = ANY(creative_ids) OR CAST(move ->> 'phrase_id' AS integer) = phrase)
+            UNION ALL
+            SELECT * FROM events
+            WHERE domain || '' = offer_domain
+                AND CAST(move ->> 'old_topic' AS integer) = offer_topic
+                AND (creative = old_creative_id
+                    OR CAST(move ->> 'old_phrase_id' AS integer) = phrase)
+            OFFSET 0
+        ) own
+        WHERE advertiser_id = advertiser AND day > {period.first} AND day <= {period.last}
+            AND old_creative_id IS NOT NULL AND NOT is_withdrawn
+        ORDER BY day, id
+    """
+    return run_sql(connection, query, plan_once=True).all()
 
 
 def _offer_of(row: Row[Any]) -> OfferInAd:

@@ -2,7 +2,9 @@
 
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
+from string.templatelib import Template
 
+from ppcfetch.catalogue.figures import Cutoffs, recent_counts_sql
 from ppcfetch.days import ACTIVE_PERIOD, RECORDS_BEGIN, archive_day, start_of
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, day
@@ -79,6 +81,11 @@ class ReportPeriod:
         return start_of(self.first)
 
     @property
+    def day_before(self) -> date:
+        """The last day before the period."""
+        return self.first - DAY
+
+    @property
     def after(self) -> date:
         """The first day after the period."""
         return self.last + DAY
@@ -94,7 +101,9 @@ class ReportPeriod:
         return ReportPeriod(self.first - self.days * DAY, self.first - DAY)
 
     @property
-    def values(self) -> dict[str, date]:
-        """Parameters for `RECENT_COUNTS_SQL` to count the ads that ran or began in the period."""
-        before = self.first - DAY
-        return {"until": self.last, "recent": before, "quiet": before, "quieter": before}
+    def counts_sql(self) -> Template:
+        """Columns over `ad_days` that count the ads that ran (`active`) or began (`new`) in it."""
+        before = self.day_before
+        return recent_counts_sql(
+            Cutoffs(until=self.last, recent=before, quiet=before, quieter=before)
+        )

@@ -8,16 +8,18 @@ size is bounded, however long the user's domain list is.
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
+from string.templatelib import Template
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import Extent, read_extents
-from ppcfetch.catalogue.figures import RECENT_COUNTS_SQL
 from ppcfetch.days import start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import followed_domains_sql, listed_domains_sql
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.chapter import Chapter, read_chapter
 from ppcfetch.reports.edits import Edits
 from ppcfetch.reports.period import ReportPeriod
@@ -34,52 +36,6 @@ MAX_TITLE, MAX_SENDER, MAX_COMMENT = 100, 100, 2_000
 """Length limits, in characters."""
 ARCHIVE_RETENTION = timedelta(days=365)
 """How long the archive keeps an ad after it was last shown."""
-
-# The client and the chosen rivals (all if :rivals is NULL) that were in the list by :listed_by.
-# `is_known` means that the domain has been checked since the period began.
-_REPORT_DOMAINS_SQL = f"""
-SELECT domain, ads, created_at, checked_at, coalesce(checked_at >= :start, false) AS is_known
-FROM ({followed_domains_sql(":user", "CAST(:list AS bigint)")}) listed
-LEFT JOIN domains USING (domain)
-WHERE since <= coalesce(CAST(:listed_by AS timestamptz), 'infinity')
-    AND (domain = :client OR coalesce(domain = ANY(CAST(:rivals AS text[])), true))
-"""
-
-_COUNT_DOMAINS = text(f"""
-SELECT count(*) AS listed, count(*) FILTER (WHERE NOT is_known) AS unchecked,
-    (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_known))[1 : {MAX_UNCHECKED_SHOWN}]
-        AS names,
-    bool_or(domain = :client) AS has_client, now() AS made_at
-FROM ({_REPORT_DOMAINS_SQL}) listed
-""")
-
-# In `ad_days`, advertiser '' holds a domain's totals. :quiet is the day before the period.
-_COUNT_ADS = text(f"""
-SELECT domain, created_at, checked_at, counted.active, counted.new FROM (
-    SELECT * FROM ({_REPORT_DOMAINS_SQL}) listed WHERE is_known
-    ORDER BY domain = :client DESC, ads DESC, domain LIMIT {MAX_COMPARED}
-) compared
-CROSS JOIN LATERAL (
-    SELECT {RECENT_COUNTS_SQL} FROM ad_days
-    WHERE domain = compared.domain AND advertiser_id = '' AND day > :quiet
-) counted
-ORDER BY counted.active DESC, domain
-""")
-
-_COUNT_EARLIER_ADS = text(f"""
-SELECT domain, counted.active FROM unnest(CAST(:domains AS text[])) AS requested (domain)
-CROSS JOIN LATERAL (
-    SELECT {RECENT_COUNTS_SQL} FROM ad_days
-    WHERE domain = requested.domain AND advertiser_id = '' AND day > :quiet
-) counted
-""")
-
-_SELECT_DOMAINS = text(f"SELECT domain FROM ({_REPORT_DOMAINS_SQL}) listed")
-
-_SELECT_UNLISTED_RIVALS = text(f"""
-SELECT unnest(CAST(:rivals AS text[]))
-EXCEPT SELECT domain FROM ({listed_domains_sql(":user")}) listed WHERE list_id = :list
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,14 +77,11 @@ class ReportOptions:
     False in older legacy links: six rows, the newest ads, and no summary row for price changes."""
 
     @property
-    def values(self) -> dict[str, object]:
-        """The author, list, client and rivals as SQL parameters."""
-        return {
-            "user": self.user_id,
-            "list": self.list_id,
-            "client": self.client.name,
-            "rivals": None if self.rivals is None else [rival.name for rival in self.rivals],
-        }
+    def rival_names(self) -> list[str] | None:
+        """The domain names of `rivals`."""
+        if self.rivals is None:
+            return None
+        return [rival.name for rival in self.rivals]
 
 
 @dataclass(frozen=True, slots=True)
@@ -185,18 +138,19 @@ def read_report(connection: Connection, options: ReportOptions) -> Report:
 
 def read_base_report(connection: Connection, options: ReportOptions) -> Report:
     """Return a report with only the ad counts, and no chapters. Raises: NotAllowedNow."""
-    parameters = {
-        **options.values,
-        "listed_by": options.listed_by,
-        "start": start_of(options.period.first),
-        **options.period.values,
-    }
-    summary = connection.execute(_COUNT_DOMAINS, parameters).one()
+    query = t"""
+        SELECT count(*) AS listed, count(*) FILTER (WHERE NOT is_known) AS unchecked,
+            (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_known))
+                [1 : {MAX_UNCHECKED_SHOWN:literal}] AS names,
+            bool_or(domain = {options.client.name}) AS has_client, now() AS made_at
+        FROM ({_report_domains_sql(options)}) listed
+    """
+    summary = run_sql(connection, query).one()
     if not summary.has_client:
         raise not_in_list_error(options.client)
     if options.listed_by is None:
         require_rivals(connection, options)
-    rows = connection.execute(_COUNT_ADS, parameters).all()
+    rows = _count_ads(connection, options)
     # Compare with the previous period only if the archive still had its ads when tracking began.
     earlier = options.period.before
     extents = read_extents(connection, [DomainName(row.domain) for row in rows])
@@ -206,8 +160,15 @@ def read_base_report(connection: Connection, options: ReportOptions) -> Report:
         if row.created_at - ARCHIVE_RETENTION <= start_of(earlier.first)
         and not extents[DomainName(row.domain)].is_lower_bound
     ]
-    earlier_rows = connection.execute(_COUNT_EARLIER_ADS, {"domains": comparable, **earlier.values})
-    earlier_counts = {row.domain: row.active for row in earlier_rows}
+    query = t"""
+        SELECT domain, counted.active
+        FROM unnest(CAST({comparable} AS text[])) AS requested (domain)
+        CROSS JOIN LATERAL (
+            SELECT {earlier.counts_sql} FROM ad_days
+            WHERE domain = requested.domain AND advertiser_id = '' AND day > {earlier.day_before}
+        ) counted
+    """
+    earlier_counts = {row.domain: row.active for row in run_sql(connection, query)}
     standings = [
         DomainInPeriod(
             domain=DomainName(row.domain),
@@ -224,6 +185,39 @@ def read_base_report(connection: Connection, options: ReportOptions) -> Report:
     return Report(options, summary.made_at, standings, summary.listed, summary.unchecked, names)
 
 
+def _count_ads(connection: Connection, options: ReportOptions) -> Sequence[Row[Any]]:
+    period = options.period
+    # In `ad_days`, advertiser '' holds a domain's totals.
+    query = t"""
+        SELECT domain, created_at, checked_at, counted.active, counted.new FROM (
+            SELECT * FROM ({_report_domains_sql(options)}) listed WHERE is_known
+            ORDER BY domain = {options.client.name} DESC, ads DESC, domain
+            LIMIT {MAX_COMPARED:literal}
+        ) compared
+        CROSS JOIN LATERAL (
+            SELECT {period.counts_sql} FROM ad_days
+            WHERE domain = compared.domain AND advertiser_id = '' AND day > {period.day_before}
+        ) counted
+        ORDER BY counted.active DESC, domain
+    """
+    return run_sql(connection, query).all()
+
+
+def _report_domains_sql(options: ReportOptions) -> Template:
+    listed = followed_domains_sql(options.user_id, t"CAST({options.list_id} AS bigint)")
+    # The client and the chosen rivals (all if `rivals` is None) that were in the list by
+    # `listed_by`. `is_known` means that the domain has been checked since the period began.
+    return t"""
+        SELECT domain, ads, created_at, checked_at,
+            coalesce(checked_at >= {options.period.start}, false) AS is_known
+        FROM ({listed}) listed
+        LEFT JOIN domains USING (domain)
+        WHERE since <= coalesce(CAST({options.listed_by} AS timestamptz), 'infinity')
+            AND (domain = {options.client.name}
+                OR coalesce(domain = ANY(CAST({options.rival_names} AS text[])), true))
+    """
+
+
 def read_ticked_ads(connection: Connection, options: ReportOptions) -> Sequence[SavedAd]:
     """Return the ticked saved ads, except those of a rival that has left the list."""
     domains = read_report_domains(connection, options) if options.saved else set()
@@ -232,15 +226,20 @@ def read_ticked_ads(connection: Connection, options: ReportOptions) -> Sequence[
 
 def read_report_domains(connection: Connection, options: ReportOptions) -> set[str]:
     """Return the client and those rivals of a report that have not left the list."""
-    parameters = options.values | {"listed_by": options.listed_by, "start": options.period.start}
-    return set(connection.scalars(_SELECT_DOMAINS, parameters))
+    query = t"SELECT domain FROM ({_report_domains_sql(options)}) listed"
+    return set(run_sql(connection, query).scalars())
 
 
 def require_rivals(connection: Connection, options: ReportOptions) -> None:
     """Make sure that the rivals are in the list, and not too many. Raises: NotAllowedNow."""
     if len(options.rivals or ()) >= MAX_COMPARED:
         raise NotAllowedNow(_("Choose at most {} rivals.").format(MAX_COMPARED - 1))
-    if missing := connection.scalar(_SELECT_UNLISTED_RIVALS, options.values):
+    query = t"""
+        SELECT unnest(CAST({options.rival_names} AS text[]))
+        EXCEPT SELECT domain FROM ({listed_domains_sql(options.user_id)}) listed
+        WHERE list_id = {options.list_id}
+    """
+    if missing := run_sql(connection, query).scalar():
         raise not_in_list_error(DomainName(missing))
 
 

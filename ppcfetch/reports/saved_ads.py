@@ -7,9 +7,10 @@ account, but a user who inherits a list that was merely shared gets none of them
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.domains.domain_name import DomainName
@@ -17,6 +18,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import editable_lists_sql, listed_domains_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.editing import log_edit, require_editor
 from ppcfetch.reports.user_text import parse_lines
 
@@ -24,44 +26,6 @@ MAX_NOTE = 500
 """The length limit of a note, in characters."""
 MAX_SAVED = 200
 """A list can hold this many saved ads."""
-
-_MATCH_AD_SQL = "advertiser_id = :advertiser AND creative_id = :creative"
-
-_SELECT_SAVED_ADS = text(f"""
-SELECT saved_ads.*, email FROM saved_ads LEFT JOIN users ON users.id = saved_ads.user_id
-WHERE list_id = :list AND list_id IN (SELECT id FROM ({editable_lists_sql(":user")}) edited)
-ORDER BY saved_ads.id DESC
-""")
-
-_SELECT_EDITABLE_LISTS = text(f"""
-SELECT edited.id, name, note FROM ({editable_lists_sql(":user")}) edited
-LEFT JOIN saved_ads ON list_id = edited.id AND {_MATCH_AD_SQL}
-ORDER BY EXISTS (
-    SELECT FROM ({listed_domains_sql(":user")}) listed
-    WHERE listed.list_id = edited.id AND listed.domain = ANY(CAST(:domains AS text[]))
-) DESC, name, edited.id
-""")
-
-_COUNT_SAVED_ADS = text(f"""
-SELECT count(*) AS ads, bool_or({_MATCH_AD_SQL}) AS has_it FROM saved_ads WHERE list_id = :list
-""")
-
-# The archive may list one ad under several domains. Prefer a domain that is in the list.
-_INSERT_SAVED_AD = text(f"""
-INSERT INTO saved_ads (list_id, domain, advertiser_id, creative_id, note, user_id)
-SELECT :list, seen.domain, :advertiser, :creative, :note, :user
-FROM unnest(CAST(:domains AS text[])) WITH ORDINALITY AS seen (domain, place)
-LEFT JOIN ({listed_domains_sql(":user")}) listed
-    ON listed.list_id = :list AND listed.domain = seen.domain
-ORDER BY listed.domain IS NULL, place LIMIT 1
-""")
-
-_UPDATE_NOTE = text(f"""
-UPDATE saved_ads SET note = :note, user_id = CASE WHEN note = :note THEN user_id ELSE :user END
-WHERE list_id = :list AND {_MATCH_AD_SQL}
-""")
-
-_DELETE_SAVED_AD = text(f"DELETE FROM saved_ads WHERE list_id = :list AND {_MATCH_AD_SQL}")
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,52 +70,84 @@ class SavedAds:
 
     def places_for(self, ad: AdPage, user_id: int) -> Sequence[SaveDestination]:
         """Return the lists that a user can edit, starting with those that have the ad's domain."""
+        query = t"""
+            SELECT edited.id, name, note FROM ({editable_lists_sql(user_id)}) edited
+            LEFT JOIN saved_ads ON list_id = edited.id AND {_match_ad_sql(ad)}
+            ORDER BY EXISTS (
+                SELECT FROM ({listed_domains_sql(user_id)}) listed
+                WHERE listed.list_id = edited.id
+                    AND listed.domain = ANY(CAST({_domains_of(ad)} AS text[]))
+            ) DESC, name, edited.id
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            return [
-                SaveDestination(*row)
-                for row in connection.execute(_SELECT_EDITABLE_LISTS, _ad_parameters(ad, user_id))
-            ]
+            return [SaveDestination(*row) for row in run_sql(connection, query)]
 
     def save(self, list_id: int, user_id: int, ad: AdPage, note: str) -> None:
         """Add an ad to a list. Raises: NotFound, NotAllowedNow."""
-        parameters = _ad_parameters(ad, user_id) | {"list": list_id, "note": _parse_note(note)}
+        note = _parse_note(note)
         with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            existing = connection.execute(_COUNT_SAVED_ADS, parameters).one()
+            query = t"""
+                SELECT count(*) AS ads, bool_or({_match_ad_sql(ad)}) AS has_it FROM saved_ads
+                WHERE list_id = {list_id}
+            """
+            existing = run_sql(connection, query).one()
             if existing.has_it:
                 raise NotAllowedNow(_("This ad is already saved to that list."))
             if existing.ads >= MAX_SAVED:
                 sentence = _("That list already has {} saved ads. Remove one first.")
                 raise NotAllowedNow(sentence.format(MAX_SAVED))
-            connection.execute(_INSERT_SAVED_AD, parameters)
-            log_edit(connection, list_id, user_id, f"saved the ad {parameters['creative']}")
+            advertiser_id, creative_id = ad.newest.ad.advertiser_id, ad.newest.ad.creative_id
+            # The archive may list one ad under several domains. Prefer a domain that is in the
+            # list.
+            query = t"""
+                INSERT INTO saved_ads (list_id, domain, advertiser_id, creative_id, note, user_id)
+                SELECT {list_id}, seen.domain, {advertiser_id}, {creative_id}, {note}, {user_id}
+                FROM unnest(CAST({_domains_of(ad)} AS text[])) WITH ORDINALITY
+                    AS seen (domain, place)
+                LEFT JOIN ({listed_domains_sql(user_id)}) listed
+                    ON listed.list_id = {list_id} AND listed.domain = seen.domain
+                ORDER BY listed.domain IS NULL, place LIMIT 1
+            """
+            run_sql(connection, query)
+            log_edit(connection, list_id, user_id, f"saved the ad {creative_id}")
 
     def change_note(self, list_id: int, user_id: int, ad: AdPage, note: str) -> None:
         """Replace the note of a saved ad. Raises: NotFound, NotAllowedNow."""
-        parameters = _ad_parameters(ad, user_id) | {"list": list_id, "note": _parse_note(note)}
+        note = _parse_note(note)
         with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            if not connection.execute(_UPDATE_NOTE, parameters).rowcount:
+            query = t"""
+                UPDATE saved_ads
+                SET note = {note}, user_id = CASE WHEN note = {note} THEN user_id ELSE {user_id} END
+                WHERE list_id = {list_id} AND {_match_ad_sql(ad)}
+            """
+            if not run_sql(connection, query).rowcount:
                 raise NotAllowedNow(_("This ad is no longer saved to that list."))
-            log_edit(connection, list_id, user_id, f"changed the note on {parameters['creative']}")
+            log_edit(
+                connection, list_id, user_id, f"changed the note on {ad.newest.ad.creative_id}"
+            )
 
     def remove(self, list_id: int, user_id: int, ad: AdPage) -> None:
         """Take an ad out of a list, and so out of its reports. Raises: NotFound, NotAllowedNow."""
-        parameters = _ad_parameters(ad, user_id) | {"list": list_id}
         with translate_db_errors(), self._engine.begin() as connection:
             require_editor(connection, list_id, user_id)
-            if connection.execute(_DELETE_SAVED_AD, parameters).rowcount:
+            query = t"DELETE FROM saved_ads WHERE list_id = {list_id} AND {_match_ad_sql(ad)}"
+            if run_sql(connection, query).rowcount:
                 log_edit(
-                    connection, list_id, user_id, f"removed the saved ad {parameters['creative']}"
+                    connection, list_id, user_id, f"removed the saved ad {ad.newest.ad.creative_id}"
                 )
 
 
 def read_saved(connection: Connection, list_id: int, user_id: int) -> Sequence[SavedAd]:
     """Like `SavedAds.of_list`, on an existing connection whose database role may read notes."""
-    return [
-        _saved_ad_from_row(row)
-        for row in connection.execute(_SELECT_SAVED_ADS, {"list": list_id, "user": user_id})
-    ]
+    query = t"""
+        SELECT saved_ads.*, email FROM saved_ads LEFT JOIN users ON users.id = saved_ads.user_id
+        WHERE list_id = {list_id}
+            AND list_id IN (SELECT id FROM ({editable_lists_sql(user_id)}) edited)
+        ORDER BY saved_ads.id DESC
+    """
+    return [_saved_ad_from_row(row) for row in run_sql(connection, query)]
 
 
 def _saved_ad_from_row(row: Row[Any]) -> SavedAd:
@@ -161,17 +157,17 @@ def _saved_ad_from_row(row: Row[Any]) -> SavedAd:
     )
 
 
-def _ad_parameters(page: AdPage, user_id: int) -> dict[str, object]:
-    """Return an ad's SQL parameters. In `domains`, real domains precede advertiser IDs."""
+def _match_ad_sql(page: AdPage) -> Template:
+    ad = page.newest.ad
+    return t"advertiser_id = {ad.advertiser_id} AND creative_id = {ad.creative_id}"
+
+
+def _domains_of(page: AdPage) -> list[str]:
+    """Return the domains under which an ad is stored. Real domains precede advertiser IDs."""
     copies = sorted(
         [page.newest, *page.sightings], key=lambda copy: bool(copy.domain.advertiser_id)
     )
-    return {
-        "user": user_id,
-        "advertiser": page.newest.ad.advertiser_id,
-        "creative": page.newest.ad.creative_id,
-        "domains": [copy.domain.name for copy in copies],
-    }
+    return [copy.domain.name for copy in copies]
 
 
 def _parse_note(typed: str) -> str:

@@ -8,28 +8,14 @@ from enum import StrEnum
 from math import ceil
 from typing import Any, NamedTuple
 
-from sqlalchemy import Engine, Row, text
+from sqlalchemy import Engine, Row
 
 from ppcfetch.followed import editable_lists_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.editing import log_edit, require_owner
 
 _PAGE_SIZE = 30
-
-# `key` is the ID of a report, or of the user who created a CSV URL.
-_SELECT_LINKS = text(f"""
-SELECT kind, key, email AS author, made.created_at, client,
-    disabled_at IS NOT NULL AS is_suspended
-FROM (
-    SELECT 'report' AS kind, id AS key, user_id, created_at, client
-    FROM reports WHERE list_id = :list
-    UNION ALL
-    SELECT 'csv', user_id, user_id, created_at, NULL FROM offer_links WHERE list_id = :list
-) made JOIN users ON users.id = made.user_id
-WHERE EXISTS (SELECT FROM ({editable_lists_sql(":owner")}) own
-    WHERE id = :list AND user_id = :owner)
-ORDER BY made.created_at DESC NULLS LAST, kind, key
-""")
 
 
 class SecretUrlKind(StrEnum):
@@ -37,17 +23,6 @@ class SecretUrlKind(StrEnum):
 
     REPORT = "report"
     CSV = "csv"
-
-
-_DELETE_BY_KIND = {
-    SecretUrlKind.REPORT: text("""
-        DELETE FROM reports WHERE list_id = :list AND id = CAST(:key AS numeric) RETURNING user_id
-    """),
-    SecretUrlKind.CSV: text("""
-        DELETE FROM offer_links WHERE list_id = :list AND user_id = CAST(:key AS numeric)
-        RETURNING user_id
-    """),
-}
 
 
 class _Page(NamedTuple):
@@ -64,8 +39,23 @@ class ListSecretUrls:
 
     def page(self, list_id: int, user_id: int, number: int) -> _Page:
         """Return a page of a list's URLs, newest first. Only the list's owner gets any."""
+        # `key` is the ID of a report, or of the user who created a CSV URL.
+        query = t"""
+            SELECT kind, key, email AS author, made.created_at, client,
+                disabled_at IS NOT NULL AS is_suspended
+            FROM (
+                SELECT 'report' AS kind, id AS key, user_id, created_at, client
+                FROM reports WHERE list_id = {list_id}
+                UNION ALL
+                SELECT 'csv', user_id, user_id, created_at, NULL FROM offer_links
+                WHERE list_id = {list_id}
+            ) made JOIN users ON users.id = made.user_id
+            WHERE EXISTS (SELECT FROM ({editable_lists_sql(user_id)}) own
+                WHERE id = {list_id} AND user_id = {user_id})
+            ORDER BY made.created_at DESC NULLS LAST, kind, key
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            rows = connection.execute(_SELECT_LINKS, {"list": list_id, "owner": user_id}).all()
+            rows = run_sql(connection, query).all()
         pages = ceil(len(rows) / _PAGE_SIZE)
         number = max(min(number, pages), 1)
         return _Page(rows[(number - 1) * _PAGE_SIZE : number * _PAGE_SIZE], number, pages)
@@ -75,9 +65,20 @@ class ListSecretUrls:
 
         Raises: NotFound, NotAllowedNow.
         """
+        if kind == SecretUrlKind.REPORT:
+            query = t"""
+                DELETE FROM reports WHERE list_id = {list_id} AND id = CAST({key} AS numeric)
+                RETURNING user_id
+            """
+        else:
+            query = t"""
+                DELETE FROM offer_links
+                WHERE list_id = {list_id} AND user_id = CAST({key} AS numeric)
+                RETURNING user_id
+            """
         with translate_db_errors(), self._engine.begin() as connection:
             require_owner(connection, list_id, user_id)
-            author = connection.scalar(_DELETE_BY_KIND[kind], {"list": list_id, "key": key})
+            author = run_sql(connection, query).scalar()
             if author is not None:
                 log_edit(connection, list_id, user_id, f"revoked a {kind} address of user {author}")
         return author is not None

@@ -6,108 +6,50 @@ verdict that applies for a user is the first of these that exists:
 1. The latest *own* verdict. Operators and colleagues form a team, whose members count each other's
    shared verdicts (`by_team`) as their own, but only on domains in the team's lists.
 2. The latest verdict from an operator (`by_operator`).
-
-Functions that return SQL take SQL expressions such as `:user` as arguments, never values.
 """
 
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from datetime import datetime
+from string.templatelib import Template
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
-from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.rule import UserVerdict, Verdict
 from ppcfetch.verdicts.team import is_in_team, is_team_domain
 
 type AdvertiserKey = tuple[str, str]
 """A domain and the ID of an advertiser."""
 
-MARKED_OTHER = """
+MARKED_OTHER = t"""
 SELECT domain, advertiser_id, set_by, set_at, by_operator FROM verdicts WHERE verdict = 'other'
 """
 """Selects all "somebody else" verdicts, whoever gave them."""
-OWN_VERDICTS = """
-SELECT domain, advertiser_id, verdict, set_at FROM verdicts
-WHERE set_by = :user ORDER BY domain, advertiser_id
-"""
-"""Selects the verdicts that :user gave personally, without those of their team."""
 
-_SELECT_IS_OPERATOR = text("SELECT operator FROM users WHERE id = :user")
-_KEY_SQL = "domain = :domain AND advertiser_id = :advertiser"
-_SELECT_ADVERTISES = text(f"SELECT true FROM domain_advertisers WHERE {_KEY_SQL}")
-_DELETE_DIFFERING_VERDICTS = text(f"""
-DELETE FROM verdicts WHERE {_KEY_SQL}
-    AND verdict IS DISTINCT FROM :verdict  -- NULL matches every verdict.
-    AND set_by = coalesce(CAST(:user AS bigint), set_by)  -- NULL matches every author.
-RETURNING set_by, verdict
-""")
-_UPSERT_VERDICT = text(f"""
-INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator, by_team)
-VALUES (:domain, :advertiser, :verdict, :user, clock_timestamp(), :operator, {is_in_team(":user")})
-ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
-    verdict = excluded.verdict, set_at = excluded.set_at, by_operator = excluded.by_operator,
-    by_team = excluded.by_team
-WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
-    OR excluded.by_team  -- The latest verdict in a team wins, so repeating one renews its time.
-""")
-# A user who has left the team must not change the verdicts that the team relies on. So before their
-# shared verdict is deleted or rewritten, it is copied to the placeholder author 0.
-_COPY_VERDICT_TO_TEAM = text(f"""
-INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
-SELECT domain, advertiser_id, verdict, 0, set_at, true FROM verdicts
-WHERE {_KEY_SQL} AND set_by = :user AND by_team AND NOT {is_in_team(":user")}
-    AND {is_team_domain("verdicts.domain")}
-    AND (verdict IS DISTINCT FROM :verdict OR by_operator)  -- Either causes a rewrite.
-ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
-    verdict = excluded.verdict, set_at = excluded.set_at
-WHERE verdicts.set_at < excluded.set_at  -- A newer copy is never replaced.
-""")
-# Gives each user a private copy of the team's latest verdict on each advertiser of a domain.
-_COPY_TEAM_VERDICTS = text("""
-INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at)
-SELECT DISTINCT ON (domain, advertiser_id, user_id) domain, advertiser_id, verdict, user_id, set_at
-FROM unnest(CAST(:users AS bigint[]), CAST(:domains AS text[])) AS kept (user_id, domain)
-JOIN verdicts USING (domain)
-WHERE by_team ORDER BY domain, advertiser_id, user_id, set_at DESC
-ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
-    verdict = excluded.verdict, set_at = excluded.set_at
-WHERE verdicts.set_at < excluded.set_at AND verdicts.verdict <> excluded.verdict
-    AND NOT verdicts.by_operator  -- Everybody relies on it, so only its author may change it.
-""")
-_DELETE_MARKED_OTHER = text("""
-DELETE FROM verdicts WHERE advertiser_id = :advertiser AND verdict = 'other'
-RETURNING domain, set_by
-""")
-_SHARE_WITH_TEAM = text("UPDATE verdicts SET by_team = true WHERE set_by = :user AND NOT by_team")
+_VERDICT_BY_VALUE = {verdict.value: verdict for verdict in Verdict}
 
 
-def _user_or_team_sql(user: str) -> str:
+def _user_or_team_sql(user: int | Template) -> Template:
     """Return SQL that tests whether a verdict is the user's, or their team's on a team domain."""
-    return f"""(
+    return t"""(
         set_by = {user}
-        OR by_team AND {is_in_team(user)} AND {is_team_domain("verdicts.domain")}
+        OR by_team AND {is_in_team(user)} AND {is_team_domain(t"verdicts.domain")}
     )"""
 
 
-_SELECT_USER_OR_TEAM_VERDICTS = text(f"""
-SELECT DISTINCT ON (advertiser_id) * FROM verdicts
-WHERE domain = :domain AND {_user_or_team_sql(":user")} ORDER BY advertiser_id, set_at DESC
-""")
+def viewer_verdicts_sql(condition: Template, viewer: int | None) -> Template:
+    """Return SQL that selects the verdict that applies for a viewer, per domain and advertiser.
 
-
-def viewer_verdicts_sql(condition: str) -> str:
-    """Return SQL that selects the verdict that applies for `:viewer`, per domain and advertiser.
-
-    That is the latest from the viewer or their team, else an operator's. A null viewer is an
+    That is the latest from the viewer or their team, else an operator's. A viewer of None is an
     anonymous visitor. The column `is_trusted` is unused, and always true.
     """
-    is_theirs = _user_or_team_sql("CAST(:viewer AS bigint)")
-    return f"""
+    is_theirs = _user_or_team_sql(t"CAST({viewer} AS bigint)")
+    return t"""
     SELECT DISTINCT ON (domain, advertiser_id) domain, advertiser_id, verdict, set_by, set_at,
         by_operator, true AS is_trusted
     FROM verdicts WHERE ({condition}) AND (by_operator OR {is_theirs})
@@ -115,23 +57,15 @@ def viewer_verdicts_sql(condition: str) -> str:
     """
 
 
-_DOMAIN_VERDICTS_SQL = viewer_verdicts_sql("domain = ANY(CAST(:domains AS text[]))")
-_SELECT_VERDICTS = planned_once(_DOMAIN_VERDICTS_SQL)
-_SELECT_VERDICT_VALUES = planned_once(f"""
-SELECT domain, advertiser_id, verdict FROM ({_DOMAIN_VERDICTS_SQL}) seen
-""")
-_VERDICT_BY_VALUE = {verdict.value: verdict for verdict in Verdict}
-_SELECT_FLAGGED = planned_once("""
-SELECT DISTINCT domain, advertiser_id FROM verdicts
-WHERE domain = ANY(CAST(:domains AS text[])) AND verdict = 'other' AND set_by <> :viewer
-""")
+def _domain_verdicts_sql(domains: Collection[str], viewer: int | None) -> Template:
+    return viewer_verdicts_sql(t"domain = ANY(CAST({list(domains)} AS text[]))", viewer)
 
 
 def read_user_verdicts(
     connection: Connection, domains: Collection[str], viewer: int | None
 ) -> Mapping[AdvertiserKey, UserVerdict]:
     """Return the verdicts that the viewer sees (own, else an operator's), with author and time."""
-    rows = connection.execute(_SELECT_VERDICTS, {"domains": list(domains), "viewer": viewer}).all()
+    rows = run_sql(connection, _domain_verdicts_sql(domains, viewer), plan_once=True).all()
     return {
         (domain, advertiser): UserVerdict(_VERDICT_BY_VALUE[verdict], set_by, set_at, by_operator)
         for domain, advertiser, verdict, set_by, set_at, by_operator, _is_trusted in rows
@@ -145,8 +79,11 @@ def read_given_verdicts(
     requested = set(keys)
     if not requested:
         return {}
-    parameters = {"domains": list({domain for domain, _advertiser in requested}), "viewer": viewer}
-    rows = connection.execute(_SELECT_VERDICT_VALUES, parameters).all()
+    domains = {domain for domain, _advertiser in requested}
+    query = t"""
+        SELECT domain, advertiser_id, verdict FROM ({_domain_verdicts_sql(domains, viewer)}) seen
+    """
+    rows = run_sql(connection, query, plan_once=True).all()
     return {
         (domain, advertiser): _VERDICT_BY_VALUE[verdict]
         for domain, advertiser, verdict in rows
@@ -158,7 +95,12 @@ def read_flagged(
     connection: Connection, domains: Collection[str], viewer: int
 ) -> frozenset[AdvertiserKey]:
     """Return the domains' advertisers that other users have marked as "somebody else"."""
-    rows = connection.execute(_SELECT_FLAGGED, {"domains": list(domains), "viewer": viewer})
+    query = t"""
+        SELECT DISTINCT domain, advertiser_id FROM verdicts
+        WHERE domain = ANY(CAST({list(domains)} AS text[]))
+            AND verdict = 'other' AND set_by <> {viewer}
+    """
+    rows = run_sql(connection, query, plan_once=True)
     return frozenset((domain, advertiser) for domain, advertiser in rows.all())
 
 
@@ -166,14 +108,26 @@ def own_verdicts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Mapping[str, tuple[Verdict, datetime]]:
     """Map advertiser IDs to the user's own (verdict, time), with no fallback to an operator's."""
-    parameters = {"domain": domain.name, "user": user_id}
-    rows = connection.execute(_SELECT_USER_OR_TEAM_VERDICTS, parameters)
+    query = t"""
+        SELECT DISTINCT ON (advertiser_id) * FROM verdicts
+        WHERE domain = {domain.name} AND {_user_or_team_sql(user_id)}
+        ORDER BY advertiser_id, set_at DESC
+    """
+    rows = run_sql(connection, query)
     return {row.advertiser_id: (Verdict(row.verdict), row.set_at) for row in rows}
 
 
-def own_verdict_sql(domain: str, advertiser: str, user: str) -> str:
+def own_verdicts_sql(user_id: int) -> Template:
+    """Return a query of the verdicts that a user gave personally, without those of their team."""
+    return t"""
+    SELECT domain, advertiser_id, verdict, set_at FROM verdicts
+    WHERE set_by = {user_id} ORDER BY domain, advertiser_id
+    """
+
+
+def own_verdict_sql(domain: Template, advertiser: Template, user: int | Template) -> Template:
     """Return SQL for the latest verdict on an advertiser from a user or their team, or null."""
-    return f"""(
+    return t"""(
         SELECT verdict FROM verdicts
         WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
             AND {_user_or_team_sql(user)}
@@ -181,9 +135,9 @@ def own_verdict_sql(domain: str, advertiser: str, user: str) -> str:
     )"""
 
 
-def has_verdict_sql(domain: str, advertiser: str, user: str) -> str:
+def has_verdict_sql(domain: Template, advertiser: Template, user: int | Template) -> Template:
     """Return SQL that tests whether any verdict on an advertiser applies for a user."""
-    return f"""EXISTS (
+    return t"""EXISTS (
         SELECT FROM verdicts
         WHERE (verdicts.domain, verdicts.advertiser_id) = ({domain}, {advertiser})
             AND (by_operator OR {_user_or_team_sql(user)})
@@ -206,7 +160,11 @@ def change_own_verdicts(
 
 def remove_marks(connection: Connection, advertiser_id: str, action: OperatorAction) -> int:
     """Delete and audit all "somebody else" verdicts on an advertiser. Return how many, maybe 0."""
-    removed = connection.execute(_DELETE_MARKED_OTHER, {"advertiser": advertiser_id}).all()
+    query = t"""
+        DELETE FROM verdicts WHERE advertiser_id = {advertiser_id} AND verdict = 'other'
+        RETURNING domain, set_by
+    """
+    removed = run_sql(connection, query).all()
     for row in removed:
         audit_removed_mark(connection, action, (row.domain, advertiser_id), row.set_by)
     return len(removed)
@@ -224,23 +182,39 @@ def audit_removed_mark(
 
 def share_verdicts_with_team(connection: Connection, user_id: int) -> None:
     """Share a team member's existing verdicts with the team."""
-    connection.execute(_SHARE_WITH_TEAM, {"user": user_id})
+    query = t"UPDATE verdicts SET by_team = true WHERE set_by = {user_id} AND NOT by_team"
+    run_sql(connection, query)
 
 
-def overruled_verdicts_sql(user: str) -> str:
+def overruled_verdicts_sql(user: int | Template) -> Template:
     """Return a query for an operator's public verdicts that a verdict of their team overrules."""
-    return f"""
+    return t"""
     SELECT domain, advertiser_id FROM verdicts given
     WHERE set_by = {user} AND by_operator
-        AND verdict <> {own_verdict_sql("given.domain", "given.advertiser_id", user)}
+        AND verdict <> {own_verdict_sql(t"given.domain", t"given.advertiser_id", user)}
     """
 
 
 def copy_team_verdicts(connection: Connection, pairs: Collection[tuple[int, str]]) -> None:
     """Make the team's verdicts on a domain a user's own, for each (user ID, domain) pair."""
-    if pairs:
-        users, domains = map(list, zip(*pairs, strict=True))
-        connection.execute(_COPY_TEAM_VERDICTS, {"users": users, "domains": domains})
+    if not pairs:
+        return
+    users, domains = map(list, zip(*pairs, strict=True))
+    # Gives each user a private copy of the team's latest verdict on each advertiser of a domain.
+    query = t"""
+        INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at)
+        SELECT DISTINCT ON (domain, advertiser_id, user_id)
+            domain, advertiser_id, verdict, user_id, set_at
+        FROM unnest(CAST({users} AS bigint[]), CAST({domains} AS text[])) AS kept (user_id, domain)
+        JOIN verdicts USING (domain)
+        WHERE by_team ORDER BY domain, advertiser_id, user_id, set_at DESC
+        ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
+            verdict = excluded.verdict, set_at = excluded.set_at
+        WHERE verdicts.set_at < excluded.set_at AND verdicts.verdict <> excluded.verdict
+            -- Everybody relies on an operator's verdict, so only its author may change it.
+            AND NOT verdicts.by_operator
+    """
+    run_sql(connection, query)
 
 
 def verdicts_target(domain: DomainName) -> str:
@@ -248,9 +222,9 @@ def verdicts_target(domain: DomainName) -> str:
     return f"verdicts {domain.name}"
 
 
-def verdicts_version_sql(domain: str) -> str:
+def verdicts_version_sql(domain: Template) -> Template:
     """Return SQL for a string that changes with the verdicts that anonymous visitors see."""
-    return f"""(
+    return t"""(
         SELECT concat(count(*), ' ', sum(extract(epoch FROM set_at)))
         FROM verdicts WHERE verdicts.domain = {domain} AND by_operator
     )"""
@@ -284,8 +258,11 @@ class Verdicts:
         """Store a verdict for all (domain, advertiser ID) pairs atomically. Raises: NotFound."""
         with translate_db_errors(), self._engine.begin() as connection:
             for domain, advertiser_id in sorted(advertisers, key=lambda key: (key[0].name, key[1])):
-                parameters = {"domain": domain.name, "advertiser": advertiser_id}
-                if not connection.scalar(_SELECT_ADVERTISES, parameters):
+                query = t"""
+                    SELECT true FROM domain_advertisers
+                    WHERE domain = {domain.name} AND advertiser_id = {advertiser_id}
+                """
+                if not run_sql(connection, query).scalar():
                     raise NotFound(f"{advertiser_id} has no ads for {domain} here")
                 _write_verdict(connection, domain, advertiser_id, verdict=verdict, user_id=user_id)
 
@@ -299,20 +276,51 @@ def _write_verdict(
     user_id: int | None,
 ) -> None:
     """Replace a user's verdict, or delete it if `verdict` is None, and audit each change."""
-    parameters = {
-        "domain": domain.name,
-        "advertiser": advertiser_id,
-        "verdict": verdict.value if verdict else None,
-        "user": user_id,
-        "operator": bool(connection.scalar(_SELECT_IS_OPERATOR, {"user": user_id})),
-    }
-    connection.execute(_COPY_VERDICT_TO_TEAM, parameters)
+    query = t"SELECT operator FROM users WHERE id = {user_id}"
+    is_operator = bool(run_sql(connection, query).scalar())
+    is_member = is_in_team(t"{user_id}")
+
+    # A user who has left the team must not change the verdicts that the team relies on. So before
+    # their shared verdict is deleted or rewritten, it is copied to the placeholder author 0.
+    copy_to_team = t"""
+        INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
+        SELECT domain, advertiser_id, verdict, 0, set_at, true FROM verdicts
+        WHERE domain = {domain.name} AND advertiser_id = {advertiser_id} AND set_by = {user_id}
+            AND by_team AND NOT {is_member} AND {is_team_domain(t"verdicts.domain")}
+            AND (verdict IS DISTINCT FROM {verdict} OR by_operator)  -- Either causes a rewrite.
+        ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
+            verdict = excluded.verdict, set_at = excluded.set_at
+        WHERE verdicts.set_at < excluded.set_at  -- A newer copy is never replaced.
+    """
+    run_sql(connection, copy_to_team)
+
+    delete_differing = t"""
+        DELETE FROM verdicts WHERE domain = {domain.name} AND advertiser_id = {advertiser_id}
+            AND verdict IS DISTINCT FROM {verdict}  -- NULL matches every verdict.
+            AND set_by = coalesce(CAST({user_id} AS bigint), set_by)  -- NULL matches every author.
+        RETURNING set_by, verdict
+    """
     changes = [
         (AuditAction.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
-        for row in connection.execute(_DELETE_DIFFERING_VERDICTS, parameters)
+        for row in run_sql(connection, delete_differing)
     ]
-    if verdict and connection.execute(_UPSERT_VERDICT, parameters).rowcount:
+
+    upsert = t"""
+        INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator, by_team)
+        VALUES (
+            {domain.name}, {advertiser_id}, {verdict}, {user_id}, clock_timestamp(), {is_operator},
+            {is_member}
+        )
+        ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
+            verdict = excluded.verdict, set_at = excluded.set_at,
+            by_operator = excluded.by_operator, by_team = excluded.by_team
+        WHERE (verdicts.verdict, verdicts.by_operator) <> (excluded.verdict, excluded.by_operator)
+            -- The latest verdict in a team wins, so repeating one renews its time.
+            OR excluded.by_team
+    """
+    if verdict and run_sql(connection, upsert).rowcount:
         changes.append((AuditAction.SET_VERDICT, verdict.value))
+
     actor = "a program" if user_id is None else f"user {user_id}"
     for action, detail in changes:
         entry = OperatorAction(actor, action, f"{advertiser_id}: {detail}")

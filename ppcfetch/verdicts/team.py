@@ -1,17 +1,16 @@
-"""SQL conditions about the team: the site's operators and colleagues, who share domain lists.
+"""SQL conditions about the team: the site's operators and colleagues, who share domain lists."""
 
-Arguments are SQL expressions such as `:user`, never values.
-"""
+from string.templatelib import Template
 
 
-def is_in_team(person: str) -> str:
+def is_in_team(person: int | Template) -> Template:
     """Return the condition that a user is an operator or a colleague."""
-    return f"""EXISTS (
+    return t"""EXISTS (
         SELECT FROM users member
         WHERE member.id = {person} AND (member.operator OR member.colleague)
     )"""
 
 
-def is_team_domain(domain: str) -> str:
+def is_team_domain(domain: Template) -> Template:
     """Return the condition that a domain is in a list that is open to the team."""
-    return f"EXISTS (SELECT FROM team_domains WHERE team_domains.domain = {domain})"
+    return t"EXISTS (SELECT FROM team_domains WHERE team_domains.domain = {domain})"

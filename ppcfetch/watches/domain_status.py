@@ -7,84 +7,27 @@ An ad is *active* if it was shown within 30 days, and has *gone quiet* when it s
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.catalogue.titles import read_disambiguated_names, read_names
 from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, sanitise_text
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.sentences.descriptions import name_day
 
 STATUS_BATCH_SIZE = 500
 """The number of domains whose statuses are read per query."""
 
-MAY_BE_FAILING = """(
+MAY_BE_FAILING = t"""(
     domains.attempted_at IS DISTINCT FROM domains.checked_at
     OR domains.complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
 )"""
 """A cheap SQL pre-filter for the view `incomplete_checks`: the domain's last attempt did not
 complete, or found that almost all running ads had vanished (`shrunk`)."""
-
-# One row per domain: its latest complete check, its baseline (ID `base`, time `compared`), and
-# since when checks have failed. `is_only` is true if the baseline is the first and only check.
-_SELECT_COMPARED_CHECKS = text("""
-SELECT given.domain, latest.id AS latest, latest.checked_at, base.known AS base,
-    base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
-    base.id AS compared_id, failing.since AS failing_since
-FROM unnest(CAST(:domains AS text[])) AS given (domain)
-LEFT JOIN LATERAL (
-    SELECT id, checked_at FROM complete_checks WHERE domain = given.domain ORDER BY id DESC LIMIT 1
-) latest ON true
-LEFT JOIN LATERAL (
-    -- The baseline is the last check before `since` (choice 1), or else the first check (choice 2).
-    -- Then `known` is 0, which means that no ad was known before.
-    SELECT id, finished_at, choice, CASE WHEN choice = 2 THEN 0 ELSE id END AS known
-    FROM (
-        (
-            SELECT id, finished_at, 1 AS choice FROM complete_checks
-            WHERE domain = given.domain AND finished_at <= :since ORDER BY id DESC LIMIT 1
-        ) UNION ALL (
-            SELECT id, finished_at, 2 FROM complete_checks
-            WHERE domain = given.domain ORDER BY id LIMIT 1
-        )
-    ) either ORDER BY choice LIMIT 1
-) base ON true
-CROSS JOIN LATERAL (
-    SELECT min(finished_at) AS since FROM incomplete_checks
-    WHERE domain = given.domain AND id > coalesce(latest.id, 0)
-) failing
-""")
-
-# One row per domain: the ads that are active, have gone quiet since the baseline, or have started.
-# `then` and `now` are the days of the baseline and the latest check. `ad_days` counts the ads first
-# shown (`started`) and last shown (`ended`) on each day; advertiser '' holds the domain's totals.
-_COUNT_ADS_SINCE = text(f"""
-SELECT given.domain, counted.*
-FROM unnest(CAST(:domains AS text[]), CAST(:then AS date[]), CAST(:now AS date[]),
-    CAST(:bases AS bigint[])) AS given (domain, "then", now, base)
-CROSS JOIN LATERAL (
-    -- An ad is active if last shown after this day. `removals` has the days of takedowns.
-    SELECT greatest(now - {ACTIVE_PERIOD.days}, max(day)) AS quiet_until,
-        -- Ads that were taken down before the baseline are not counted.
-        coalesce(max(day) FILTER (WHERE day <= "then" AND base > 0), '-infinity') AS counted_after
-    FROM removals WHERE domain = given.domain
-) active
-CROSS JOIN LATERAL (
-    SELECT
-        CAST(coalesce(sum(ended) FILTER (WHERE day > quiet_until), 0) AS bigint) AS active,
-        CAST(coalesce(sum(ended) FILTER (WHERE day <= quiet_until), 0) AS bigint) AS quiet,
-        CAST(coalesce(sum(started) FILTER (WHERE day > "then" - {RECENT_PERIOD.days}), 0) AS bigint)
-            AS started
-    FROM ad_days
-    WHERE domain = given.domain AND advertiser_id = ''
-        AND day > "then" - {ACTIVE_PERIOD.days}
-            -- A first check also counts ads that went quiet in the week before, as its page does.
-            - CASE base WHEN 0 THEN {RECENT_PERIOD.days} ELSE 0 END
-        AND day > counted_after
-) counted
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -134,7 +77,7 @@ def read_domain_statuses(
 
 def read_now(connection: Connection) -> datetime:
     """Return the time by the database's clock, which also dates the checks."""
-    now: datetime = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
+    now: datetime = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
     return now
 
 
@@ -153,16 +96,9 @@ def describe_failing(when: datetime, now: datetime) -> str:
 def _read_status_batch(
     connection: Connection, domains: Sequence[DomainName], since: datetime
 ) -> Iterator[DomainStatus]:
-    parameters = {"domains": list(map(str, domains)), "since": since}
-    checks = connection.execute(_SELECT_COMPARED_CHECKS, parameters).all()
+    checks = _read_compared_checks(connection, domains, since)
     checked = [row for row in checks if row.latest is not None]
-    date_ranges = {
-        "domains": [row.domain for row in checked],
-        "bases": [row.base for row in checked],
-        "then": [archive_day(row.compared) for row in checked],
-        "now": [archive_day(row.checked_at) for row in checked],
-    }
-    figures = {row.domain: row for row in connection.execute(_COUNT_ADS_SINCE, date_ranges)}
+    figures = _count_ads_since_baselines(connection, checked)
     extents = read_extents(connection, domains)
     for check in checks:
         ad_counts = figures.get(check.domain)
@@ -177,3 +113,84 @@ def _read_status_batch(
             running_ads=extent.running_ads,
             extent=extent,
         )
+
+
+def _read_compared_checks(
+    connection: Connection, domains: Sequence[DomainName], since: datetime
+) -> Sequence[Row[Any]]:
+    names = list(map(str, domains))
+    # One row per domain: its latest complete check, its baseline (ID `base`, time `compared`), and
+    # since when checks have failed. `is_only` is true if the baseline is the first and only check.
+    query = t"""
+        SELECT given.domain, latest.id AS latest, latest.checked_at, base.known AS base,
+            base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
+            base.id AS compared_id, failing.since AS failing_since
+        FROM unnest(CAST({names} AS text[])) AS given (domain)
+        LEFT JOIN LATERAL (
+            SELECT id, checked_at FROM complete_checks WHERE domain = given.domain
+            ORDER BY id DESC LIMIT 1
+        ) latest ON true
+        LEFT JOIN LATERAL (
+            -- The baseline is the last check before `since` (choice 1), or else the first check
+            -- (choice 2). Then `known` is 0, which means that no ad was known before.
+            SELECT id, finished_at, choice, CASE WHEN choice = 2 THEN 0 ELSE id END AS known
+            FROM (
+                (
+                    SELECT id, finished_at, 1 AS choice FROM complete_checks
+                    WHERE domain = given.domain AND finished_at <= {since} ORDER BY id DESC LIMIT 1
+                ) UNION ALL (
+                    SELECT id, finished_at, 2 FROM complete_checks
+                    WHERE domain = given.domain ORDER BY id LIMIT 1
+                )
+            ) either ORDER BY choice LIMIT 1
+        ) base ON true
+        CROSS JOIN LATERAL (
+            SELECT min(finished_at) AS since FROM incomplete_checks
+            WHERE domain = given.domain AND id > coalesce(latest.id, 0)
+        ) failing
+    """
+    return run_sql(connection, query).all()
+
+
+def _count_ads_since_baselines(
+    connection: Connection, checks: Sequence[Row[Any]]
+) -> dict[str, Row[Any]]:
+    """Return the ad counts by domain, for rows of `_read_compared_checks`."""
+    domains = [row.domain for row in checks]
+    baseline_ids = [row.base for row in checks]
+    baseline_days = [archive_day(row.compared) for row in checks]
+    latest_days = [archive_day(row.checked_at) for row in checks]
+    # One row per domain: the ads that are active, have gone quiet since the baseline, or have
+    # started. `then` and `now` are the days of the baseline and the latest check. `ad_days` counts
+    # the ads first shown (`started`) and last shown (`ended`) on each day; advertiser '' holds the
+    # domain's totals.
+    query = t"""
+        SELECT given.domain, counted.*
+        FROM unnest(CAST({domains} AS text[]), CAST({baseline_days} AS date[]),
+            CAST({latest_days} AS date[]), CAST({baseline_ids} AS bigint[]))
+            AS given (domain, "then", now, base)
+        CROSS JOIN LATERAL (
+            -- An ad is active if last shown after this day. `removals` has the days of takedowns.
+            SELECT greatest(now - {ACTIVE_PERIOD.days:literal}, max(day)) AS quiet_until,
+                -- Ads that were taken down before the baseline are not counted.
+                coalesce(max(day) FILTER (WHERE day <= "then" AND base > 0), '-infinity')
+                    AS counted_after
+            FROM removals WHERE domain = given.domain
+        ) active
+        CROSS JOIN LATERAL (
+            SELECT
+                CAST(coalesce(sum(ended) FILTER (WHERE day > quiet_until), 0) AS bigint) AS active,
+                CAST(coalesce(sum(ended) FILTER (WHERE day <= quiet_until), 0) AS bigint) AS quiet,
+                CAST(coalesce(
+                    sum(started) FILTER (WHERE day > "then" - {RECENT_PERIOD.days:literal}), 0
+                ) AS bigint) AS started
+            FROM ad_days
+            WHERE domain = given.domain AND advertiser_id = ''
+                AND day > "then" - {ACTIVE_PERIOD.days:literal}
+                    -- A first check also counts ads that went quiet in the week before, as its page
+                    -- does.
+                    - CASE base WHEN 0 THEN {RECENT_PERIOD.days:literal} ELSE 0 END
+                AND day > counted_after
+        ) counted
+    """
+    return {row.domain: row for row in run_sql(connection, query)}

@@ -17,8 +17,10 @@ import json
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from string.templatelib import Template
+from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES, read_allowance
@@ -27,65 +29,18 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import _, duration, plural
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.share import DAY, stretch_factor_sql
 
 FIRST_RETRY = timedelta(hours=1)
 """The delay after a failed scheduled check. It doubles each time, up to a day or the interval."""
 DUE_SOON_MARGIN = timedelta(minutes=5)
 
-# `:every` is the interval of watches, null for never. In `domains`, `checked_at` is the time of the
-# last complete check, and `attempted_at` the end of the last check, complete or not.
-DUE_TIMES_SQL = f"""
-SELECT wanted.user_id, wanted.domain, wanted.every IS NULL AS is_watch, actual.every,
-    actual.stretch, greatest(regular.at, retry.at) AS due_at
-FROM ({WANTED_DOMAINS_SQL}) wanted
-LEFT JOIN domains ON domains.domain = wanted.domain
-CROSS JOIN LATERAL (
-    SELECT coalesce(wanted.every, CAST(:every AS interval)) * stretch AS every, stretch
-    FROM (SELECT {stretch_factor_sql("user_id", "wanted.every", "wanted.domain")} AS stretch) stored
-) actual
-CROSS JOIN LATERAL (
-    -- One interval after the last complete check.
-    SELECT CASE WHEN coalesce(domains.checked_at, wanted.since) {IN_THE_FUTURE} THEN '-infinity'
-            ELSE coalesce(domains.checked_at + actual.every, wanted.since, '-infinity') END
-        -- Jitter of 0 to 0.25 intervals, from a hash so that every round computes the same time.
-        + CASE WHEN domains.checked_at IS NULL THEN least(actual.every, interval '1 day')
-            ELSE actual.every END
-        * (abs(hashtextextended(wanted.domain, coalesce(domains.complete_fetch_id, 0)) % 1000)
-            / 4e3) AS at
-) regular
-CROSS JOIN LATERAL (
-    -- The earliest retry after incomplete checks. Stopped checks (`needs_consent`) cause no delay.
-    SELECT greatest(
-        -- Exponential backoff after scheduled checks.
-        max(finished_at) FILTER (WHERE reason = 'schedule') + least(
-            actual.every, interval '1 day', interval '{FIRST_RETRY.seconds} seconds'
-                * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
-        ),
-        -- A whole interval if the listing broke off and a retry has failed, or a loss must last.
-        CASE WHEN bool_or(broke_off) AND count(*) FILTER (WHERE reason = 'schedule') > 1
-                OR bool_or(is_doubted)
-            THEN max(finished_at) FILTER (WHERE reason = 'schedule') + actual.every END,
-        -- Up to a day after a cancellation.
-        max(finished_at) FILTER (WHERE reason <> 'schedule') + least(actual.every, interval '1 day')
-    ) AS at
-    FROM fetches
-    WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
-        AND fetches.domain = wanted.domain AND fetches.id > coalesce(domains.complete_fetch_id, 0)
-        AND NOT finished_at {IN_THE_FUTURE} AND NOT needs_consent
-        -- Count scheduled checks since the due time, and checks of this user that were cancelled.
-        AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
-            ELSE state = 'cancelled' AND asked_by = wanted.user_id END
-) retry
-WHERE actual.every IS NOT NULL
-"""
-"""One row per user, domain and reason to check it, with the interval and the due time."""
 
-UNFINISHED_CHECKS_SQL = """
+UNFINISHED_CHECKS_SQL = t"""
 SELECT fetches.domain, false AS needs_consent,
-    CASE WHEN wait_reason = ANY(CAST(:limits AS text[])) AND due_at > now() THEN wait_reason END
-        AS limited_by,
+    CASE WHEN wait_reason = ANY(CAST({PAYER_LIMIT_CODES} AS text[])) AND due_at > now()
+        THEN wait_reason END AS limited_by,
     fetches.id AS fetch_id
 FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active'
 UNION ALL
@@ -96,44 +51,9 @@ SELECT domain, true, NULL, id FROM stopped_checks
 `limited_by` is the spending limit that an active check waits for, if any.
 """
 
-_IS_PARTLY_READ = """(
+_IS_PARTLY_READ = t"""(
     SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
 )"""
-
-# One row that summarises a user's domains, each at its shortest interval; `NextCheck` explains the
-# columns. `needs_consent` is true for a stopped check, false for an active one, and otherwise null.
-# `:domains` holds the names as keys of a JSON object, which is faster to search than an array.
-_SELECT_NEXT_CHECK = planned_once(f"""
-SELECT greatest(
-        min(due_at) FILTER (WHERE needs_consent IS NOT true AND limited_by IS NULL), now()
-    ) AS at,
-    now() AS now, min(every) AS every,
-    max(every) FILTER (WHERE stretch > 1) AS stretched_to,
-    max(every) AS longest,
-    count(*) FILTER (WHERE NOT needs_consent AND limited_by IS NULL) AS active,
-    array_remove(array_agg(limited_by), NULL) AS limits,
-    count(*) FILTER (WHERE needs_consent) AS stopped, count(*) AS domains,
-    count(*) FILTER (WHERE (
-        SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
-        WHERE domains.domain = fastest.domain
-    )) AS postponed,
-    count(*) FILTER (WHERE needs_consent AND {_IS_PARTLY_READ}) AS partly_read,
-    count(*) FILTER (WHERE NOT needs_consent AND {_IS_PARTLY_READ}) AS completing,
-    count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
-        SELECT bool_or({IS_OUT_OF_ORDER})
-        FROM domains JOIN fetches ON fetches.id IN (complete_fetch_id, running.fetch_id)
-        WHERE domains.domain = fastest.domain AND checked_at IS NOT NULL
-    )) AS out_of_order
-FROM (
-    SELECT DISTINCT ON (domain) domain, stretch, every,
-        min(due_at) OVER (PARTITION BY domain) AS due_at
-    FROM ({DUE_TIMES_SQL}) times
-    WHERE user_id = :user
-        AND (CAST(:domains AS jsonb) IS NULL OR CAST(:domains AS jsonb) ? domain)
-    ORDER BY domain, every
-) fastest
-LEFT JOIN ({UNFINISHED_CHECKS_SQL}) running USING (domain)
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -251,6 +171,69 @@ class NextCheck:
         return _("Checked about every {}.").format(duration(self.every))
 
 
+def due_times_sql(every: timedelta | None) -> Template:
+    """Return a query with the interval and the due time per user, domain and reason to check it.
+
+    `every` is the interval of watches, None for never.
+    """
+    # In `domains`, `checked_at` is the time of the last complete check, and `attempted_at` the end
+    # of the last check, complete or not.
+    return t"""
+        SELECT wanted.user_id, wanted.domain, wanted.every IS NULL AS is_watch, actual.every,
+            actual.stretch, greatest(regular.at, retry.at) AS due_at
+        FROM ({WANTED_DOMAINS_SQL}) wanted
+        LEFT JOIN domains ON domains.domain = wanted.domain
+        CROSS JOIN LATERAL (
+            SELECT coalesce(wanted.every, CAST({every} AS interval)) * stretch AS every, stretch
+            FROM (
+                SELECT {stretch_factor_sql(t"user_id", t"wanted.every", t"wanted.domain")}
+                    AS stretch
+            ) stored
+        ) actual
+        CROSS JOIN LATERAL (
+            -- One interval after the last complete check.
+            SELECT CASE WHEN coalesce(domains.checked_at, wanted.since) {IN_THE_FUTURE}
+                    THEN '-infinity'
+                    ELSE coalesce(domains.checked_at + actual.every, wanted.since, '-infinity') END
+                -- Jitter of 0 to 0.25 intervals, from a hash so that every round computes
+                -- the same time.
+                + CASE WHEN domains.checked_at IS NULL THEN least(actual.every, interval '1 day')
+                    ELSE actual.every END
+                * (abs(hashtextextended(wanted.domain, coalesce(domains.complete_fetch_id, 0))
+                    % 1000) / 4e3) AS at
+        ) regular
+        CROSS JOIN LATERAL (
+            -- The earliest retry after incomplete checks. Stopped checks (`needs_consent`) cause no
+            -- delay.
+            SELECT greatest(
+                -- Exponential backoff after scheduled checks.
+                max(finished_at) FILTER (WHERE reason = 'schedule') + least(
+                    actual.every, interval '1 day', {FIRST_RETRY:literal}
+                        * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
+                ),
+                -- A whole interval if the listing broke off and a retry has failed, or a loss must
+                -- last.
+                CASE WHEN bool_or(broke_off) AND count(*) FILTER (WHERE reason = 'schedule') > 1
+                        OR bool_or(is_doubted)
+                    THEN max(finished_at) FILTER (WHERE reason = 'schedule') + actual.every END,
+                -- Up to a day after a cancellation.
+                max(finished_at) FILTER (WHERE reason <> 'schedule')
+                    + least(actual.every, interval '1 day')
+            ) AS at
+            FROM fetches
+            WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
+                AND fetches.domain = wanted.domain
+                AND fetches.id > coalesce(domains.complete_fetch_id, 0)
+                AND NOT finished_at {IN_THE_FUTURE} AND NOT needs_consent
+                -- Count scheduled checks since the due time, and checks of this user that were
+                -- cancelled.
+                AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
+                    ELSE state = 'cancelled' AND asked_by = wanted.user_id END
+        ) retry
+        WHERE actual.every IS NOT NULL
+    """
+
+
 def describe_limits(stopped: int, limits: Sequence[str]) -> str:
     """Describe how many checks have stopped, or wait for a share or an allowance; empty if none."""
     share_count = limits.count(WaitReason.SHARE)
@@ -286,9 +269,7 @@ def read_next_check(
 
     `every` is the interval of watches. Other users' watches are ignored, because they are private.
     """
-    names = None if domains is None else json.dumps({domain.name: None for domain in domains})
-    parameters = {"user": user_id, "every": every, "domains": names, "limits": PAYER_LIMIT_CODES}
-    row = connection.execute(_SELECT_NEXT_CHECK, parameters).one()
+    row = _read_schedule(connection, user_id, every, domains)
     if row.every is None:
         return None
     quota = read_quota(connection)
@@ -310,6 +291,53 @@ def read_next_check(
         out_of_order=row.out_of_order,
         is_completing=row.completing > 0,
     )
+
+
+def _read_schedule(
+    connection: Connection,
+    user_id: int,
+    every: timedelta | None,
+    domains: Collection[DomainName] | None,
+) -> Row[Any]:
+    """Return one row that summarises a user's domains, each at its shortest interval.
+
+    `NextCheck` explains the columns.
+    """
+    # The names are the keys of a JSON object, which is faster to search than an array.
+    names = None if domains is None else json.dumps({domain.name: None for domain in domains})
+    # `needs_consent` is true for a stopped check, false for an active one, and otherwise null.
+    query = t"""
+        SELECT greatest(
+                min(due_at) FILTER (WHERE needs_consent IS NOT true AND limited_by IS NULL), now()
+            ) AS at,
+            now() AS now, min(every) AS every,
+            max(every) FILTER (WHERE stretch > 1) AS stretched_to,
+            max(every) AS longest,
+            count(*) FILTER (WHERE NOT needs_consent AND limited_by IS NULL) AS active,
+            array_remove(array_agg(limited_by), NULL) AS limits,
+            count(*) FILTER (WHERE needs_consent) AS stopped, count(*) AS domains,
+            count(*) FILTER (WHERE (
+                SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
+                WHERE domains.domain = fastest.domain
+            )) AS postponed,
+            count(*) FILTER (WHERE needs_consent AND {_IS_PARTLY_READ}) AS partly_read,
+            count(*) FILTER (WHERE NOT needs_consent AND {_IS_PARTLY_READ}) AS completing,
+            count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
+                SELECT bool_or({IS_OUT_OF_ORDER})
+                FROM domains JOIN fetches ON fetches.id IN (complete_fetch_id, running.fetch_id)
+                WHERE domains.domain = fastest.domain AND checked_at IS NOT NULL
+            )) AS out_of_order
+        FROM (
+            SELECT DISTINCT ON (domain) domain, stretch, every,
+                min(due_at) OVER (PARTITION BY domain) AS due_at
+            FROM ({due_times_sql(every)}) times
+            WHERE user_id = {user_id}
+                AND (CAST({names} AS jsonb) IS NULL OR CAST({names} AS jsonb) ? domain)
+            ORDER BY domain, every
+        ) fastest
+        LEFT JOIN ({UNFINISHED_CHECKS_SQL}) running USING (domain)
+    """
+    return run_sql(connection, query, plan_once=True).one()
 
 
 def _why_plan_blocks(connection: Connection, quota: Quota, user_id: int) -> str:

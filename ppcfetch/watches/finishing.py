@@ -1,31 +1,10 @@
 """Estimate when the checks of a domain list will finish, and explain any that are waiting."""
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
-from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.permits.forecast import Forecast, read_forecast
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL, describe_limits
-
-# The two candidates to finish last: the last job in the queue, and the job with the most ads.
-_SELECT_SLOWEST_JOBS = text("""
-WITH checks AS MATERIALIZED (
-    SELECT jobs.id, jobs.pool, jobs.turn, fetches.total_upper
-    FROM list_domains
-    JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
-    JOIN jobs ON jobs.id = fetches.job_id AND jobs.due_at <= statement_timestamp()
-    WHERE list_id = :list
-)
-(SELECT id FROM checks ORDER BY pool = 'bulk' DESC, turn DESC, id DESC LIMIT 1)
-UNION
-(SELECT id FROM checks WHERE total_upper IS NOT NULL ORDER BY total_upper DESC LIMIT 1)
-""")
-
-_COUNT_WAITING_CHECKS = text(f"""
-SELECT count(*) FILTER (WHERE needs_consent AND partly_read_at IS NULL),
-    array_remove(array_agg(limited_by), NULL)
-FROM list_domains JOIN ({UNFINISHED_CHECKS_SQL}) running USING (domain) JOIN domains USING (domain)
-WHERE list_id = :list
-""")
 
 
 def describe_waiting_checks(
@@ -35,13 +14,32 @@ def describe_waiting_checks(
 
     A domain's stopped first check is omitted, because the domain's table row explains it.
     """
-    parameters = {"list": list_id, "limits": PAYER_LIMIT_CODES}
-    stopped_count, limits = connection.execute(_COUNT_WAITING_CHECKS, parameters).one()
+    query = t"""
+        SELECT count(*) FILTER (WHERE needs_consent AND partly_read_at IS NULL),
+            array_remove(array_agg(limited_by), NULL)
+        FROM list_domains
+        JOIN ({UNFINISHED_CHECKS_SQL}) running USING (domain) JOIN domains USING (domain)
+        WHERE list_id = {list_id}
+    """
+    stopped_count, limits = run_sql(connection, query).one()
     return describe_limits(stopped_count if with_stopped else 0, limits or ())
 
 
 def read_last_forecast(connection: Connection, list_id: int) -> Forecast | None:
     """Return the forecast of the list's check that ends last, if there is any."""
-    job_ids = connection.scalars(_SELECT_SLOWEST_JOBS, {"list": list_id}).all()
+    # The two candidates to finish last: the last job in the queue, and the job with the most ads.
+    slowest_jobs = t"""
+        WITH checks AS MATERIALIZED (
+            SELECT jobs.id, jobs.pool, jobs.turn, fetches.total_upper
+            FROM list_domains
+            JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
+            JOIN jobs ON jobs.id = fetches.job_id AND jobs.due_at <= statement_timestamp()
+            WHERE list_id = {list_id}
+        )
+        (SELECT id FROM checks ORDER BY pool = 'bulk' DESC, turn DESC, id DESC LIMIT 1)
+        UNION
+        (SELECT id FROM checks WHERE total_upper IS NOT NULL ORDER BY total_upper DESC LIMIT 1)
+    """
+    job_ids = run_sql(connection, slowest_jobs).scalars().all()
     forecasts = [read_forecast(connection, job_id) for job_id in job_ids]
     return max(filter(None, forecasts), key=lambda forecast: forecast.end, default=None)

@@ -6,50 +6,20 @@ gets at most one continuation and one repeat; `budget.fitting` chooses between t
 check that the watcher has agreed to is limited by the agreed maximum instead.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from datetime import timedelta
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
-from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_row
 from ppcfetch.errors import WaitReason
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.agreements import read_unagreed
 from ppcfetch.watches.budget.attempts import AgreedAttempt
 from ppcfetch.watches.budget.check_plan import DueDomain
-from ppcfetch.watches.due import DUE_TIMES_SQL, UNFINISHED_CHECKS_SQL
-
-# One row per stopped check. `limited_by` names the spending limit that it waits at, if any.
-# `is_read_all` means that a user has accepted its cost by clicking "Read all".
-_SELECT_STOPPED_CHECKS = text(f"""
-SELECT {CHECK_COLUMNS}, coalesce(
-    (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
-) AS payer, limited_by, (SELECT task ? 'confirmed_by' FROM jobs WHERE id = job_id) AS is_read_all,
-    -- A waiting check has not finished. It stopped at its last page, or when "Read all" renewed it.
-    coalesce(
-        finished_at,
-        (SELECT greatest(created_at, progressed_at) FROM jobs WHERE id = job_id)
-    ) AS stopped_at
-FROM ({UNFINISHED_CHECKS_SQL}) unfinished (name, is_at_ceiling, limited_by, fetch_id)
-JOIN fetches ON id = fetch_id
-WHERE is_at_ceiling OR limited_by IS NOT NULL
-""")
-
-# One row per watcher of a domain that is due, or whose first check has never finished.
-_SELECT_DUE_WATCHES = text(f"""
-SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
-    clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,  -- with the greatest jitter
-    -- No check of the domain has been continued within the last interval.
-    bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
-    -- Earlier checks have left a time from which a check can read just the recent ads.
-    bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
-FROM ({DUE_TIMES_SQL}) times JOIN domains USING (domain)
-WHERE domain = ANY(CAST(:domains AS text[]))
-    AND (due_at <= clock_timestamp() OR partly_read_at IS NOT NULL)
-GROUP BY user_id, domain ORDER BY min(due_at), domain, user_id
-""")
+from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL, due_times_sql
 
 
 def read_stopped_due(
@@ -59,13 +29,12 @@ def read_stopped_due(
 
     Continuable entries come first, then the longest overdue. `every` is the interval of watches.
     """
-    rows = connection.execute(_SELECT_STOPPED_CHECKS, {"limits": PAYER_LIMIT_CODES})
-    stopped = {row.domain: row for row in rows}
+    stopped = {row.domain: row for row in _read_stopped_checks(connection)}
     if not stopped:
         return []
     unagreed = read_unagreed(connection, stopped)
     agreed = {(attempt.user_id, attempt.check.domain): attempt for attempt in attempts}
-    watches = connection.execute(_SELECT_DUE_WATCHES, {"every": every, "domains": list(stopped)})
+    watches = _read_due_watches(connection, every, list(stopped))
     candidates = []
     for watch in watches:
         row = stopped[watch.domain]
@@ -87,6 +56,47 @@ def read_stopped_due(
         if candidate.may_continue or candidate.may_replace:
             candidates.append(candidate)
     return sorted(candidates, key=lambda candidate: not candidate.may_continue)
+
+
+def _read_stopped_checks(connection: Connection) -> Sequence[Row[Any]]:
+    # One row per stopped check. `limited_by` names the spending limit that it waits at, if any.
+    # `is_read_all` means that a user has accepted its cost by clicking "Read all".
+    query = t"""
+        SELECT {CHECK_COLUMNS}, coalesce(
+            (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
+        ) AS payer, limited_by,
+            (SELECT task ? 'confirmed_by' FROM jobs WHERE id = job_id) AS is_read_all,
+            -- A waiting check has not finished. It stopped at its last page, or when "Read all"
+            -- renewed it.
+            coalesce(
+                finished_at,
+                (SELECT greatest(created_at, progressed_at) FROM jobs WHERE id = job_id)
+            ) AS stopped_at
+        FROM ({UNFINISHED_CHECKS_SQL}) unfinished (name, is_at_ceiling, limited_by, fetch_id)
+        JOIN fetches ON id = fetch_id
+        WHERE is_at_ceiling OR limited_by IS NOT NULL
+    """
+    return run_sql(connection, query).all()
+
+
+def _read_due_watches(
+    connection: Connection, every: timedelta | None, domains: list[str]
+) -> Sequence[Row[Any]]:
+    # One row per watcher of a domain that is due, or whose first check has never finished.
+    query = t"""
+        SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
+            -- with the greatest jitter
+            clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,
+            -- No check of the domain has been continued within the last interval.
+            bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
+            -- Earlier checks have left a time from which a check can read just the recent ads.
+            bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
+        FROM ({due_times_sql(every)}) times JOIN domains USING (domain)
+        WHERE domain = ANY(CAST({domains} AS text[]))
+            AND (due_at <= clock_timestamp() OR partly_read_at IS NOT NULL)
+        GROUP BY user_id, domain ORDER BY min(due_at), domain, user_id
+    """
+    return run_sql(connection, query).all()
 
 
 def _may_replace(check: Row[Any], watch: Row[Any]) -> bool:

@@ -12,8 +12,9 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from functools import partial
 from math import inf
+from string.templatelib import Template
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.checks.billing.domain_size import read_sizes
@@ -23,12 +24,12 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.followed import WANTED_DOMAINS_SQL, WATCHED_SQL
 from ppcfetch.formatting import _, number
-from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.lists.cancelling import cancel_orphans
 from ppcfetch.lists.losses import require_no_paid_check
-from ppcfetch.lists.roles import SET_WATCH_ROLE, Role
+from ppcfetch.lists.roles import Role, set_watch_role
 from ppcfetch.watches.budget.agreements import agree_to_first_checks, record_agreement_prompts
 from ppcfetch.watches.budget.attempts import record_attempts
 from ppcfetch.watches.budget.check_plan import CheckBudget, CheckPlan, DueDomain
@@ -38,7 +39,7 @@ from ppcfetch.watches.budget.plan_share import update_plan_shares
 from ppcfetch.watches.budget.selection import CheckSelection
 from ppcfetch.watches.budget.share import record_deferred_users, total_daily_share
 from ppcfetch.watches.budget.watch_cost import record_watch_costs
-from ppcfetch.watches.due import DUE_TIMES_SQL
+from ppcfetch.watches.due import due_times_sql
 from ppcfetch.watches.lateness.standstills import record_standstill
 from ppcfetch.watches.stopped import read_stopped_due
 
@@ -67,81 +68,6 @@ class WatchCounts:
 MAX_WATCHES = 10_000
 """The maximum number of domains on one user's watchlist."""
 
-_INSERT_WATCH = text("""
-INSERT INTO watches (user_id, domain, is_rival)
-SELECT :user, :domain, :is_rival WHERE (SELECT count(*) FROM watches WHERE user_id = :user) < :most
-ON CONFLICT (user_id, domain) DO NOTHING
-""")
-
-_SELECT_WATCH = planned_once("SELECT true FROM watches WHERE user_id = :user AND domain = :domain")
-
-_SELECT_WATCHED_LIST = planned_once(f"""
-SELECT lists.id, lists.name FROM ({WATCHED_SQL}) watched JOIN lists ON lists.id = list_id
-WHERE watched.user_id = :user AND domain = :domain ORDER BY lists.id LIMIT 1
-""")
-
-_DELETE_WATCH = text("DELETE FROM watches WHERE user_id = :user AND domain = :domain")
-
-_SELECT_WATCHES = planned_once("""
-SELECT watches.domain, domains.checked_at, coalesce(domains.ads, 0) AS ads,
-    EXISTS (
-        SELECT FROM fetches WHERE fetches.domain = watches.domain AND fetches.state = 'active'
-    ) AS active
-FROM watches LEFT JOIN domains ON domains.domain = watches.domain
-WHERE watches.user_id = :user
-ORDER BY watches.domain LIMIT :count
-""")
-
-# A domain whose check is queued for another user but has not begun stays due, so that it can move
-# to a shorter queue. It is sorted last, or it would crowd out the user's other domains. Stopped
-# checks are left to `read_stopped_due`.
-_DUE_NOW_SQL = f"""
-SELECT user_id, domain, min(due_at) AS due_at FROM ({DUE_TIMES_SQL}) times
-WHERE due_at <= clock_timestamp() AND (is_watch OR NOT :only_watches) AND NOT EXISTS (
-    SELECT FROM fetches WHERE fetches.domain = times.domain AND fetches.state = 'active'
-        AND (pages > 0 OR reason IN ('person', 'command') OR asked_by = times.user_id)
-) AND domain NOT IN (SELECT domain FROM stopped_checks)
-GROUP BY user_id, domain
-"""
-
-# One row per domain to check, with the user to charge and the expected requests. Users are served
-# round-robin, so that nobody can fill the schedule.
-_SELECT_DUE = text(f"""
-WITH due AS (
-    -- `turn` numbers the domains of each user, the longest overdue first.
-    SELECT *, row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
-    FROM ({_DUE_NOW_SQL}) due_now, LATERAL (
-        SELECT EXISTS (SELECT FROM fetches WHERE domain = due_now.domain AND state = 'active')
-    ) active (is_queued)
-    -- Skip the users (`without`) and watches (`waiting`) that must wait, unless the check is free
-    -- because it is already queued for another user.
-    WHERE is_queued OR (user_id = ANY(CAST(:without AS bigint[]))) IS NOT true
-        AND NOT CAST(:waiting AS jsonb) ? (user_id || ' ' || domain)
-), capacity AS MATERIALIZED (
-    -- How many checks each user may start. The cost of a check is known only at its end, so a user
-    -- with an allowance has at most `count` active checks.
-    SELECT user_id, CASE WHEN CAST(:pages AS bigint) IS NULL THEN :count ELSE (
-        SELECT least(:pages - pages, :count - active)
-        FROM ({pages_used_sql("due.user_id", ":pages")}) used
-    ) END AS checks
-    FROM due WHERE turn = 1
-), charged AS (
-    -- A domain with several watchers goes to the one with the earliest turn.
-    SELECT DISTINCT ON (domain) * FROM due JOIN capacity USING (user_id) WHERE turn <= checks
-    ORDER BY domain, turn, checks DESC, user_id
-)
-SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE coalesce((
-    SELECT previous_requests FROM check_sizes WHERE domain = charged.domain
-), 1) END AS requests
-FROM charged ORDER BY turn, due_at, domain LIMIT :count
-""")
-
-_COUNT_WATCHES = text(f"""
-SELECT (SELECT count(DISTINCT domain) FROM ({WANTED_DOMAINS_SQL}) wanted
-    WHERE every IS NULL) AS watched,
-    (SELECT count(DISTINCT domain) FROM ({_DUE_NOW_SQL}) due_now) AS due
-""")
-
 
 class Watches:
     """Stores users' watchlists. The `reading` engine may be read-only."""
@@ -155,15 +81,21 @@ class Watches:
 
         Without a role, a new domain is a client, and one that is watched already keeps its role.
         """
-        parameters = {"user": user_id, "domain": domain.name, "is_rival": role is Role.RIVAL}
+        is_rival = role is Role.RIVAL
+        insert = t"""
+            INSERT INTO watches (user_id, domain, is_rival)
+            SELECT {user_id}, {domain.name}, {is_rival}
+            WHERE (SELECT count(*) FROM watches WHERE user_id = {user_id}) < {MAX_WATCHES}
+            ON CONFLICT (user_id, domain) DO NOTHING
+        """
         with translate_db_errors(), self._writing.begin() as connection:
             lock_user_limits(connection, user_id)
-            added = connection.execute(_INSERT_WATCH, parameters | {"most": MAX_WATCHES}).rowcount
-            if not added and connection.scalar(_SELECT_WATCH, parameters) is None:
+            added = run_sql(connection, insert).rowcount
+            if not added and not _has_watch(connection, user_id, domain):
                 sentence = _("You already watch {} domains, the maximum.")
                 raise NotAllowedNow(sentence.format(number(MAX_WATCHES)))
             if role and not added:
-                connection.execute(SET_WATCH_ROLE, parameters)
+                set_watch_role(connection, user_id, domain, role)
 
     def agree(
         self,
@@ -188,26 +120,40 @@ class Watches:
         with translate_db_errors(), self._writing.begin() as connection:
             if not accepts_losses:
                 require_no_paid_check(connection, user_id, domain)
-            connection.execute(_DELETE_WATCH, {"user": user_id, "domain": domain.name})
+            delete = t"DELETE FROM watches WHERE user_id = {user_id} AND domain = {domain.name}"
+            run_sql(connection, delete)
         cancel_orphans(self._writing, user_id, [domain.name])
 
     def has(self, user_id: int, domain: DomainName) -> bool:
         """Return whether a domain is on a user's watchlist."""
         with translate_db_errors(), self._reading.begin() as connection:
-            return bool(connection.scalar(_SELECT_WATCH, {"user": user_id, "domain": domain.name}))
+            return _has_watch(connection, user_id, domain)
 
     def list_of(self, user_id: int, domain: DomainName) -> tuple[int, str] | None:
         """Return the ID and name of a list through which a user watches a domain, if any."""
+        query = t"""
+            SELECT lists.id, lists.name FROM ({WATCHED_SQL}) watched
+            JOIN lists ON lists.id = list_id
+            WHERE watched.user_id = {user_id} AND domain = {domain.name} ORDER BY lists.id LIMIT 1
+        """
         with translate_db_errors(), self._reading.begin() as connection:
-            row = connection.execute(
-                _SELECT_WATCHED_LIST, {"user": user_id, "domain": domain.name}
-            ).first()
+            row = run_sql(connection, query, plan_once=True).first()
         return None if row is None else (row.id, row.name)
 
     def of(self, user_id: int, count: int) -> Sequence[WatchedDomain]:
         """Return the first `count` domains of a user's watchlist, sorted by name."""
+        query = t"""
+            SELECT watches.domain, domains.checked_at, coalesce(domains.ads, 0) AS ads,
+                EXISTS (
+                    SELECT FROM fetches
+                    WHERE fetches.domain = watches.domain AND fetches.state = 'active'
+                ) AS active
+            FROM watches LEFT JOIN domains ON domains.domain = watches.domain
+            WHERE watches.user_id = {user_id}
+            ORDER BY watches.domain LIMIT {count}
+        """
         with translate_db_errors(), self._reading.begin() as connection:
-            rows = connection.execute(_SELECT_WATCHES, {"user": user_id, "count": count}).all()
+            rows = run_sql(connection, query, plan_once=True).all()
         return [
             WatchedDomain(DomainName(row.domain), row.checked_at, row.ads, is_active=row.active)
             for row in rows
@@ -271,10 +217,20 @@ class Watches:
 
     def facts(self, every: timedelta | None) -> WatchCounts:
         """Count the domains that are watched and due."""
-        parameters = {"every": every, "only_watches": False}
+        due_now = _due_now_sql(every, only_watches=False)
+        query = t"""
+            SELECT (SELECT count(DISTINCT domain) FROM ({WANTED_DOMAINS_SQL}) wanted
+                WHERE every IS NULL) AS watched,
+                (SELECT count(DISTINCT domain) FROM ({due_now}) due_now) AS due
+        """
         with translate_db_errors(), self._reading.begin() as connection:
-            row = connection.execute(_COUNT_WATCHES, parameters).one()
+            row = run_sql(connection, query).one()
         return WatchCounts(row.watched, row.due if every else None)
+
+
+def _has_watch(connection: Connection, user_id: int, domain: DomainName) -> bool:
+    query = t"SELECT true FROM watches WHERE user_id = {user_id} AND domain = {domain.name}"
+    return bool(run_sql(connection, query, plan_once=True).scalar())
 
 
 def _plan_billed(
@@ -350,7 +306,57 @@ def _read_due(
     waiting: Sequence[str] = (),
 ) -> list[DueDomain]:
     """Return due domains, excluding the user IDs in `without` and the `watch_key`s in `waiting`."""
-    parameters = {"every": every, "count": count, "pages": pages, "only_watches": only_watches}
-    exclusions = {"without": list(without), "waiting": json.dumps(dict.fromkeys(waiting))}
-    rows = connection.execute(_SELECT_DUE, {**parameters, **exclusions})
+    due_now = _due_now_sql(every, only_watches=only_watches)
+    waiting_json = json.dumps(dict.fromkeys(waiting))
+    # One row per domain to check, with the user to charge and the expected requests. Users are
+    # served round-robin, so that nobody can fill the schedule.
+    query = t"""
+        WITH due AS (
+            -- `turn` numbers the domains of each user, the longest overdue first.
+            SELECT *,
+                row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
+            FROM ({due_now}) due_now, LATERAL (
+                SELECT EXISTS (
+                    SELECT FROM fetches WHERE domain = due_now.domain AND state = 'active'
+                )
+            ) active (is_queued)
+            -- Skip the users (`without`) and watches (`waiting`) that must wait, unless the check
+            -- is free because it is already queued for another user.
+            WHERE is_queued OR (user_id = ANY(CAST({list(without)} AS bigint[]))) IS NOT true
+                AND NOT CAST({waiting_json} AS jsonb) ? (user_id || ' ' || domain)
+        ), capacity AS MATERIALIZED (
+            -- How many checks each user may start. The cost of a check is known only at its end, so
+            -- a user with an allowance has at most `count` active checks.
+            SELECT user_id, CASE WHEN CAST({pages} AS bigint) IS NULL THEN {count} ELSE (
+                SELECT least({pages} - pages, {count} - active)
+                FROM ({pages_used_sql(t"due.user_id", pages)}) used
+            ) END AS checks
+            FROM due WHERE turn = 1
+        ), charged AS (
+            -- A domain with several watchers goes to the one with the earliest turn.
+            SELECT DISTINCT ON (domain) * FROM due JOIN capacity USING (user_id)
+            WHERE turn <= checks
+            ORDER BY domain, turn, checks DESC, user_id
+        )
+        SELECT domain, user_id, CASE WHEN is_queued THEN 0 ELSE coalesce((
+            SELECT previous_requests FROM check_sizes WHERE domain = charged.domain
+        ), 1) END AS requests
+        FROM charged ORDER BY turn, due_at, domain LIMIT {count}
+    """
+    rows = run_sql(connection, query)
     return [DueDomain(DomainName(row.domain), row.user_id, CheckPlan(row.requests)) for row in rows]
+
+
+def _due_now_sql(every: timedelta | None, *, only_watches: bool) -> Template:
+    """Return a query with one row per user and domain that is due now."""
+    # A domain whose check is queued for another user but has not begun stays due, so that it can
+    # move to a shorter queue. It is sorted last, or it would crowd out the user's other domains.
+    # Stopped checks are left to `read_stopped_due`.
+    return t"""
+        SELECT user_id, domain, min(due_at) AS due_at FROM ({due_times_sql(every)}) times
+        WHERE due_at <= clock_timestamp() AND (is_watch OR NOT {only_watches}) AND NOT EXISTS (
+            SELECT FROM fetches WHERE fetches.domain = times.domain AND fetches.state = 'active'
+                AND (pages > 0 OR reason IN ('person', 'command') OR asked_by = times.user_id)
+        ) AND domain NOT IN (SELECT domain FROM stopped_checks)
+        GROUP BY user_id, domain
+    """

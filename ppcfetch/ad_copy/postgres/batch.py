@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from datetime import date, datetime
 from typing import NamedTuple
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.detector import CopyChangeDetector
 from ppcfetch.ad_copy.event_log import CopyEvent
@@ -19,17 +19,8 @@ from ppcfetch.ad_copy.postgres.stored_history import StoredHistory
 from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL, WAS_EXACT_SQL
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.events.checks import BACKFILL_PERIOD
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
-
-_SELECT_DOMAIN = text(f"""
-SELECT domain, clock_timestamp() AS now, {DATES_AS_OF_SQL} AS checked_at,
-    began.day AS tracked_from, began.fetch_id AS first_check_id, complete_fetch_id AS last_check_id,
-    {WAS_EXACT_SQL} AS has_read_all_running, gap_before,
-    EXISTS (SELECT FROM takedowns WHERE domain = :domain) AS is_taken_down
-FROM domains JOIN events began USING (domain)
-WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
-LIMIT 1
-""")
 
 
 class LoadedVersions(NamedTuple):
@@ -109,5 +100,14 @@ class Batch:
 
 def begin_batch(connection: Connection, domain: str, limit: int) -> Batch | None:
     """Read a domain's state. Return None if it is not tracked yet."""
-    row = connection.execute(_SELECT_DOMAIN, {"domain": domain}).one_or_none()
+    domain_query = t"""
+        SELECT domain, clock_timestamp() AS now, {DATES_AS_OF_SQL} AS checked_at,
+            began.day AS tracked_from, began.fetch_id AS first_check_id,
+            complete_fetch_id AS last_check_id, {WAS_EXACT_SQL} AS has_read_all_running, gap_before,
+            EXISTS (SELECT FROM takedowns WHERE domain = {domain}) AS is_taken_down
+        FROM domains JOIN events began USING (domain)
+        WHERE domain = {domain} AND kind = {Kind.TRACKING_BEGAN} AND advertiser_id IS NULL
+        LIMIT 1
+    """
+    row = run_sql(connection, domain_query).one_or_none()
     return Batch(connection, limit, **row._asdict()) if row else None

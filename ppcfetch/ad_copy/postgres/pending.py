@@ -18,7 +18,7 @@ from dataclasses import replace
 from datetime import date, datetime, timedelta
 from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.postgres.older_ads import (
     NewAds,
@@ -27,6 +27,7 @@ from ppcfetch.ad_copy.postgres.older_ads import (
 )
 from ppcfetch.catalogue.figures import new_ad_cutoff
 from ppcfetch.days import archive_day, archive_day_sql
+from ppcfetch.infrastructure.database.sql import run_sql
 
 OCR_RETRY_TIMEOUT = timedelta(days=7)
 """How long versions wait for OCR to retry older pictures, in case the OCR worker has stopped."""
@@ -34,67 +35,6 @@ _PAST_TIMEOUT = timedelta(days=1)
 """How long `past` and `first` versions wait for the domain's other ads to be read."""
 INFERRED = frozenset({"past", "first"})
 """The values of `pending` whose copy changes no check has seen."""
-
-# One row per `pending` value and check. `base` is the previous check, which ended at `compared`.
-_SELECT_PENDING_GROUPS = text("""
-SELECT waiting.*, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared
-FROM (
-    SELECT pending, fetch_id, min(recorded_at) AS recorded_at FROM ad_versions
-    WHERE domain = :domain AND pending <> 'corrected' GROUP BY pending, fetch_id
-) waiting
-LEFT JOIN complete_checks own ON own.id = waiting.fetch_id
-LEFT JOIN LATERAL (
-    SELECT id, finished_at FROM complete_checks
-    WHERE domain = :domain AND id < waiting.fetch_id
-        AND (NOT has_recent_gap OR id = :first_check) -- As in `wording_queue`.
-    ORDER BY id DESC LIMIT 1
-) base ON true
-ORDER BY pending = 'past' DESC, fetch_id, pending
-""")
-
-# `OFFSET 0`, here and below, makes PostgreSQL run the subquery as one index lookup per row.
-_SELECT_OCR_MODELS = text("""
-SELECT DISTINCT split_part(read_by, '/', 1) FROM ad_versions
-CROSS JOIN LATERAL (
-    SELECT read_by FROM ad_content
-    WHERE domain = :domain AND advertiser_id = ad_versions.advertiser_id
-        AND creative_id = ad_versions.creative_id AND read_by IS NOT NULL
-    OFFSET 0
-) content
-WHERE domain = :domain AND pending = 'news' AND fetch_id = :fetch
-""")
-
-# Ignores the ads of an unfinished check, which cannot be older than any pending version.
-_HAS_UNRECORDED = text("""
-SELECT EXISTS (
-    SELECT FROM wording_queue queued
-    CROSS JOIN LATERAL (
-        SELECT FROM ads
-        WHERE domain = :domain AND advertiser_id = queued.advertiser_id
-            AND creative_id = queued.creative_id
-            AND first_fetch_id <= (
-                SELECT max(id) FROM complete_checks WHERE domain = :domain AND NOT has_recent_gap
-            )
-        OFFSET 0
-    ) checked
-    WHERE domain = :domain
-)
-""")
-
-# Selects the versions of one `PendingGroup`. `IS NOT false` lets a NULL `only_check` match any
-# check. The `coalesce` computes a version's `is_later`, which is false if there is no `news_check`.
-_SELECT_VERSION_IDS = text(f"""
-SELECT id FROM ad_versions
-CROSS JOIN LATERAL (
-    SELECT coalesce(edited_on, {archive_day_sql("first_shown")}, '-infinity') AS day FROM ads
-    WHERE domain = :domain AND advertiser_id = ad_versions.advertiser_id
-        AND creative_id = ad_versions.creative_id
-    OFFSET 0
-) ad
-WHERE domain = :domain AND pending = :pending AND (fetch_id = :only_check) IS NOT false
-    AND coalesce(fetch_id > :news_check AND day >= :news_day, false) = :is_later
-ORDER BY day, id LIMIT :most
-""")
 
 
 class PendingGroup(NamedTuple):
@@ -128,10 +68,9 @@ def read_readiness(
 
     `active_ads` has the domain's name, and cut-offs by which all its active ads count as older.
     """
-    parameters = {"domain": active_ads.domain, "first_check": first_check_id}
     # This mapping has an entry for the domain only if enough of its active ads are read.
     ready_domains = read_ready_domains(connection, [active_ads])
-    group_rows = connection.execute(_SELECT_PENDING_GROUPS, parameters).all()
+    group_rows = _select_pending_groups(connection, active_ads.domain, first_check_id)
     ready = list(
         _ready_groups(connection, group_rows, active_ads, now, is_all_read=bool(ready_domains))
     )
@@ -144,9 +83,49 @@ def read_readiness(
     )
 
 
+def _select_pending_groups(
+    connection: Connection, domain: str, first_check_id: int
+) -> Sequence[Row[Any]]:
+    # One row per `pending` value and check. `base` is the previous check, which ended at
+    # `compared`.
+    query = t"""
+        SELECT waiting.*, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared
+        FROM (
+            SELECT pending, fetch_id, min(recorded_at) AS recorded_at FROM ad_versions
+            WHERE domain = {domain} AND pending <> 'corrected' GROUP BY pending, fetch_id
+        ) waiting
+        LEFT JOIN complete_checks own ON own.id = waiting.fetch_id
+        LEFT JOIN LATERAL (
+            SELECT id, finished_at FROM complete_checks
+            WHERE domain = {domain} AND id < waiting.fetch_id
+                AND (NOT has_recent_gap OR id = {first_check_id}) -- As in `wording_queue`.
+            ORDER BY id DESC LIMIT 1
+        ) base ON true
+        ORDER BY pending = 'past' DESC, fetch_id, pending
+    """
+    return run_sql(connection, query).all()
+
+
 def has_unrecorded(connection: Connection, domain: str) -> bool:
     """Return whether the text of any checked ad still waits to be stored as a version."""
-    return bool(connection.scalar(_HAS_UNRECORDED, {"domain": domain}))
+    # Ignores the ads of an unfinished check, which cannot be older than any pending version.
+    statement = t"""
+        SELECT EXISTS (
+            SELECT FROM wording_queue queued
+            CROSS JOIN LATERAL (
+                SELECT FROM ads
+                WHERE domain = {domain} AND advertiser_id = queued.advertiser_id
+                    AND creative_id = queued.creative_id
+                    AND first_fetch_id <= (
+                        SELECT max(id) FROM complete_checks
+                        WHERE domain = {domain} AND NOT has_recent_gap
+                    )
+                OFFSET 0
+            ) checked
+            WHERE domain = {domain}
+        )
+    """
+    return bool(run_sql(connection, statement).scalar())
 
 
 def read_pending_ids(
@@ -154,8 +133,25 @@ def read_pending_ids(
 ) -> list[int]:
     """Return up to `limit` version IDs of a group, the earliest first."""
     only_check = None if group.pending in {"past", "corrected"} else group.check_id
-    parameters = group._asdict() | {"domain": domain, "only_check": only_check, "most": limit}
-    return list(connection.scalars(_SELECT_VERSION_IDS, parameters))
+    # Selects the versions of one `PendingGroup`. `IS NOT false` lets a NULL `only_check` match any
+    # check. The `coalesce` computes a version's `is_later`, which is false if there is no
+    # `news_check`.
+    version_ids_query = t"""
+        SELECT id FROM ad_versions
+        CROSS JOIN LATERAL (
+            SELECT coalesce(edited_on, {archive_day_sql(t"first_shown")}, '-infinity') AS day
+            FROM ads
+            WHERE domain = {domain} AND advertiser_id = ad_versions.advertiser_id
+                AND creative_id = ad_versions.creative_id
+            OFFSET 0
+        ) ad
+        WHERE domain = {domain} AND pending = {group.pending}
+            AND (fetch_id = {only_check}) IS NOT false
+            AND coalesce(fetch_id > {group.news_check} AND day >= {group.news_day}, false)
+                = {group.is_later}
+        ORDER BY day, id LIMIT {limit}
+    """
+    return list(run_sql(connection, version_ids_query).scalars())
 
 
 def _ready_groups(
@@ -177,10 +173,8 @@ def _ready_groups(
             break
         is_recent = (check.found_at or now) > now - OCR_RETRY_TIMEOUT
         if check.pending == "news" and is_recent:
-            models = connection.scalars(
-                _SELECT_OCR_MODELS, {"domain": active_ads.domain, "fetch": check.fetch_id}
-            )
-            if awaits_rereading(connection, active_ads.domain, models.all()):
+            models = _read_ocr_models(connection, active_ads.domain, check.fetch_id)
+            if awaits_rereading(connection, active_ads.domain, models):
                 break
         checks.append(check)
     # Inferred versions are the history that news is compared with, so a ready check frees them.
@@ -189,6 +183,21 @@ def _ready_groups(
     if checks or is_all_read or has_timed_out:
         yield from inferred
     yield from checks
+
+
+def _read_ocr_models(connection: Connection, domain: str, check_id: int) -> Sequence[str]:
+    # `OFFSET 0`, here and above, makes PostgreSQL run the subquery as one index lookup per row.
+    query = t"""
+        SELECT DISTINCT split_part(read_by, '/', 1) FROM ad_versions
+        CROSS JOIN LATERAL (
+            SELECT read_by FROM ad_content
+            WHERE domain = {domain} AND advertiser_id = ad_versions.advertiser_id
+                AND creative_id = ad_versions.creative_id AND read_by IS NOT NULL
+            OFFSET 0
+        ) content
+        WHERE domain = {domain} AND pending = 'news' AND fetch_id = {check_id}
+    """
+    return run_sql(connection, query).scalars().all()
 
 
 def _order_groups(

@@ -19,89 +19,11 @@ from ppcfetch.ad_copy.postgres.phrase_store import phrase_columns
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ARCHIVE_LAG, archive_day, archive_day_sql, start_of
 from ppcfetch.events.checks import PHRASE_END_AGE
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _LARGE_DOMAIN_ADS = 50_000
 """With more active ads than this, few have versions, so scanning the versions is quicker."""
 _DAY = timedelta(days=1)
-
-# One row per evaluated version whose stored dates are stale. `began` and `stopped` are the ad's
-# first and last day, and `until` is the version's last day. The last two are NULL while it runs.
-# `OFFSET 0` makes PostgreSQL run a subquery as one index lookup per row.
-_SELECT_CHANGED_DATES = text(f"""
-WITH changed_ads AS (
-    -- The ads that may have stopped or resumed.
-    SELECT stopped.* FROM unnest(CAST(:formats AS smallint[])) AS requested (format)
-    CROSS JOIN LATERAL (
-        SELECT advertiser_id, creative_id FROM ads
-        WHERE format = requested.format AND domain = :domain
-            AND last_shown >= :since AND last_shown < :running_from
-        OFFSET 0
-    ) stopped
-    UNION ALL
-    SELECT advertiser_id, creative_id FROM ads WHERE domain = :domain AND resumed_after >= :dated_at
-), wanted AS (
-    -- The versions to examine are those awaiting review, all of a large domain, and those of the
-    -- ads above.
-    SELECT * FROM ad_versions
-    WHERE domain = :domain AND review_on IS NOT NULL AND (shown_until IS NULL OR :is_after_check)
-    UNION ALL
-    SELECT * FROM ad_versions WHERE domain = :domain AND :is_every_version
-    UNION ALL
-    SELECT version.* FROM changed_ads
-    CROSS JOIN LATERAL (
-        SELECT * FROM ad_versions
-        WHERE domain = :domain AND creative_id = changed_ads.creative_id
-            AND advertiser_id = changed_ads.advertiser_id
-        OFFSET 0
-    ) version
-)
-SELECT DISTINCT id, began, stopped, until FROM wanted
-CROSS JOIN LATERAL (
-    SELECT {archive_day_sql("first_shown")} AS began, {archive_day_sql("last_shown")} AS shown
-    FROM ads
-    WHERE domain = :domain AND advertiser_id = wanted.advertiser_id
-        AND creative_id = wanted.creative_id
-    OFFSET 0
-) ad
-CROSS JOIN greatest(coalesce(edited_on, began), least(shown, replaced_on - 1)) AS last_day
-CROSS JOIN LATERAL (
-    SELECT CASE WHEN shown < :ended_before THEN shown END AS stopped,
-        CASE WHEN replaced_on IS NOT NULL OR last_day <= :stopped_by THEN last_day END AS until
-) days
-WHERE pending IS NULL AND (stopped, until) IS DISTINCT FROM (ad_stopped_on, shown_until)
-""")
-
-# Copying the ad's dates saves lists from looking up stopped ads, which in time are the majority. A
-# changed last day makes a review due today. If a stopped version has resumed, the days from its old
-# last day to the previous check (`checked_before`) count as a pause.
-_UPDATE_DATES = text("""
-WITH sighted AS (UPDATE sightings SET shown_until = :until WHERE version_id = :id)
-UPDATE ad_versions SET ad_began_on = :began, ad_stopped_on = :stopped, shown_until = :until,
-    review_on = CASE WHEN shown_until IS DISTINCT FROM :until THEN :today ELSE review_on END,
-    longest_pause = greatest(longest_pause, CASE WHEN (shown_until >= :until) IS NOT true
-        THEN CAST(:checked_before AS date) - shown_until END)
-WHERE id = :id
-""")
-
-_MARK_EVALUATED = text("""
-UPDATE ad_versions SET pending = NULL, review_on = :review_on,
-    named_ids = CAST(:named_ids AS integer[]), offer_topics = CAST(:offer_topics AS integer[]),
-    offer_phrase_ids = CAST(:offer_phrase_ids AS integer[])
-WHERE id = :id
-""")
-
-_INSERT_SIGHTINGS = text("""
-INSERT INTO sightings (domain, version_id, topic, advertiser_id)
-SELECT :domain, version_id, topic, advertiser_id
-FROM jsonb_populate_recordset(NULL::sightings, CAST(:rows AS jsonb))
-""")
-
-_SELECT_DUE_REVIEWS = text("""
-SELECT id FROM ad_versions WHERE domain = :domain AND review_on <= :today AND pending IS NULL
-ORDER BY review_on LIMIT :most
-""")
-
-_SET_NEXT_REVIEW = text("UPDATE ad_versions SET review_on = :review_on WHERE id = :id")
 
 
 def update_shown_dates(
@@ -121,20 +43,79 @@ def update_shown_dates(
     # Google reports late, so an ad last shown within `ARCHIVE_LAG` (3 days) may still be running.
     running_from = start_of(today - ARCHIVE_LAG + _DAY) if dated_at else FAR_FUTURE
     is_every_version = since is not None and active > _LARGE_DOMAIN_ADS
-    parameters = {
-        "domain": domain,
-        "formats": [] if since is None or is_every_version else sorted(FORMATS_BY_CODE),
-        "since": start_of(since or today),
-        "running_from": running_from,
-        "dated_at": dated_at,
-        "is_after_check": since is not None,
-        "is_every_version": is_every_version,
-        "stopped_by": today - ARCHIVE_LAG,
-        "ended_before": today - PHRASE_END_AGE,
-    }
-    if changed := connection.execute(_SELECT_CHANGED_DATES, parameters).mappings().all():
+    formats = [] if since is None or is_every_version else sorted(FORMATS_BY_CODE)
+    shown_from = start_of(since or today)
+    is_after_check = since is not None
+    stopped_by = today - ARCHIVE_LAG
+    ended_before = today - PHRASE_END_AGE
+    # One row per evaluated version whose stored dates are stale. `began` and `stopped` are the ad's
+    # first and last day, and `until` is the version's last day. The last two are NULL while it
+    # runs. `OFFSET 0` makes PostgreSQL run a subquery as one index lookup per row.
+    query = t"""
+        WITH changed_ads AS (
+            -- The ads that may have stopped or resumed.
+            SELECT stopped.* FROM unnest(CAST({formats} AS smallint[])) AS requested (format)
+            CROSS JOIN LATERAL (
+                SELECT advertiser_id, creative_id FROM ads
+                WHERE format = requested.format AND domain = {domain}
+                    AND last_shown >= {shown_from} AND last_shown < {running_from}
+                OFFSET 0
+            ) stopped
+            UNION ALL
+            SELECT advertiser_id, creative_id FROM ads
+            WHERE domain = {domain} AND resumed_after >= {dated_at}
+        ), wanted AS (
+            -- The versions to examine are those awaiting review, all of a large domain, and those
+            -- of the ads above.
+            SELECT * FROM ad_versions
+            WHERE domain = {domain} AND review_on IS NOT NULL
+                AND (shown_until IS NULL OR {is_after_check})
+            UNION ALL
+            SELECT * FROM ad_versions WHERE domain = {domain} AND {is_every_version}
+            UNION ALL
+            SELECT version.* FROM changed_ads
+            CROSS JOIN LATERAL (
+                SELECT * FROM ad_versions
+                WHERE domain = {domain} AND creative_id = changed_ads.creative_id
+                    AND advertiser_id = changed_ads.advertiser_id
+                OFFSET 0
+            ) version
+        )
+        SELECT DISTINCT id, began, stopped, until FROM wanted
+        CROSS JOIN LATERAL (
+            SELECT {archive_day_sql(t"first_shown")} AS began,
+                {archive_day_sql(t"last_shown")} AS shown
+            FROM ads
+            WHERE domain = {domain} AND advertiser_id = wanted.advertiser_id
+                AND creative_id = wanted.creative_id
+            OFFSET 0
+        ) ad
+        CROSS JOIN greatest(coalesce(edited_on, began), least(shown, replaced_on - 1)) AS last_day
+        CROSS JOIN LATERAL (
+            SELECT CASE WHEN shown < {ended_before} THEN shown END AS stopped,
+                CASE WHEN replaced_on IS NOT NULL OR last_day <= {stopped_by}
+                    THEN last_day END AS until
+        ) days
+        WHERE pending IS NULL AND (stopped, until) IS DISTINCT FROM (ad_stopped_on, shown_until)
+    """
+    if changed := run_sql(connection, query).mappings().all():
         days = {"today": today, "checked_before": dated_at and archive_day(dated_at)}
-        connection.execute(_UPDATE_DATES, [{**days, **row} for row in changed])
+        # Copying the ad's dates saves lists from looking up stopped ads, which in time are the
+        # majority. A changed last day makes a review due today. If a stopped version has resumed,
+        # the days from its old last day to the previous check (`checked_before`) count as a pause.
+        update_dates = """
+            WITH sighted AS (UPDATE sightings SET shown_until = :until WHERE version_id = :id)
+            UPDATE ad_versions
+            SET ad_began_on = :began, ad_stopped_on = :stopped, shown_until = :until,
+                review_on = CASE WHEN shown_until IS DISTINCT FROM :until
+                    THEN :today ELSE review_on END,
+                longest_pause = greatest(longest_pause, CASE
+                    WHEN (shown_until >= :until) IS NOT true
+                    THEN CAST(:checked_before AS date) - shown_until
+                END)
+            WHERE id = :id
+        """
+        connection.execute(text(update_dates), [{**days, **row} for row in changed])
 
 
 def mark_evaluated(
@@ -155,18 +136,32 @@ def mark_evaluated(
             for topic in dict(index_keys(version, history.phrases))
         )
     if rows:
-        connection.execute(_MARK_EVALUATED, rows)
-        connection.execute(
-            _INSERT_SIGHTINGS, {"domain": domain, "rows": msgspec.json.encode(sightings).decode()}
-        )
+        statement = """
+            UPDATE ad_versions SET pending = NULL, review_on = :review_on,
+                named_ids = CAST(:named_ids AS integer[]),
+                offer_topics = CAST(:offer_topics AS integer[]),
+                offer_phrase_ids = CAST(:offer_phrase_ids AS integer[])
+            WHERE id = :id
+        """
+        connection.execute(text(statement), rows)
+        sightings_json = msgspec.json.encode(sightings).decode()
+        insert_sightings = t"""
+            INSERT INTO sightings (domain, version_id, topic, advertiser_id)
+            SELECT {domain}, version_id, topic, advertiser_id
+            FROM jsonb_populate_recordset(NULL::sightings, CAST({sightings_json} AS jsonb))
+        """
+        run_sql(connection, insert_sightings)
         update_shown_dates(connection, domain, history.today)
 
 
 def read_due_reviews(connection: Connection, domain: str, today: date, limit: int) -> list[int]:
     """Return the IDs of up to `limit` versions whose review is due."""
-    return list(
-        connection.scalars(_SELECT_DUE_REVIEWS, {"domain": domain, "today": today, "most": limit})
-    )
+    due_reviews_query = t"""
+        SELECT id FROM ad_versions
+        WHERE domain = {domain} AND review_on <= {today} AND pending IS NULL
+        ORDER BY review_on LIMIT {limit}
+    """
+    return list(run_sql(connection, due_reviews_query).scalars())
 
 
 def mark_reviewed(
@@ -177,7 +172,8 @@ def mark_reviewed(
         {"id": version_id, "review_on": _next_review(version, history)}
         for version_id, version in versions.items()
     ]
-    connection.execute(_SET_NEXT_REVIEW, rows)
+    set_next_review = "UPDATE ad_versions SET review_on = :review_on WHERE id = :id"
+    connection.execute(text(set_next_review), rows)
 
 
 def _next_review(version: AdVersion, history: PhraseHistory) -> date | None:

@@ -9,8 +9,9 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import date, timedelta
 from functools import cache
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.detector import quote_offers
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
@@ -34,79 +35,9 @@ from ppcfetch.ad_copy.postgres.phrase_store import (
 )
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day_sql
 from ppcfetch.events.checks import BACKFILL_PERIOD
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _DAY = timedelta(days=1)
-
-# One row per requested version, with its ad's dates. `OFFSET 0` forces one index lookup per row.
-_SELECT_VERSIONS = text(f"""
-SELECT version.*, {archive_day_sql("first_shown")} AS first_day,
-    {archive_day_sql("last_shown")} AS last_day
-FROM unnest(CAST(:ids AS bigint[])) AS requested (number)
-CROSS JOIN LATERAL (
-    SELECT id, advertiser_id, creative_id, phrase_ids, named_ids, picture, edited_on, replaced_on,
-        pending, longest_pause
-    FROM ad_versions WHERE id = requested.number OFFSET 0
-) version
-CROSS JOIN LATERAL (
-    SELECT first_shown, last_shown FROM ads
-    WHERE domain = :domain AND advertiser_id = version.advertiser_id
-        AND creative_id = version.creative_id
-    OFFSET 0
-) ad
-""")
-
-_SELECT_IDS_BY_AD = text("""
-SELECT id FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    AS requested (advertiser, creative)
-CROSS JOIN LATERAL (
-    SELECT id FROM ad_versions
-    WHERE domain = :domain AND creative_id = creative AND advertiser_id = advertiser
-        AND pending IS NULL
-    ORDER BY id + 0 DESC LIMIT :most
-) latest
-""")
-
-# The IDs of the latest `most` versions per topic and advertiser. The recursion skips
-# through the index from one advertiser of a topic to the next.
-_SELECT_IDS_BY_TOPIC = text("""
-WITH RECURSIVE topic_advertisers (topic, advertiser) AS (
-    SELECT topic, CAST('' AS text) COLLATE "C" FROM unnest(CAST(:topics AS integer[])) AS topic
-    UNION ALL
-    SELECT topic, advertiser_id FROM topic_advertisers
-    CROSS JOIN LATERAL (
-        SELECT advertiser_id FROM sightings
-        WHERE domain = :domain AND topic = topic_advertisers.topic AND advertiser_id > advertiser
-        ORDER BY advertiser_id LIMIT 1
-    ) next
-)
-SELECT DISTINCT version_id FROM topic_advertisers
-CROSS JOIN LATERAL (
-    SELECT version_id FROM sightings
-    WHERE domain = :domain AND topic = topic_advertisers.topic AND advertiser_id = advertiser
-    ORDER BY shown_until DESC, version_id DESC LIMIT :most
-) latest
-WHERE advertiser <> ''
-""")
-
-# In `ad_days`, `started` and `ended` count the ads that were first and last shown on each day.
-_COUNT_ACTIVE_ADS = text("""
-SELECT advertiser, (
-    SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
-    WHERE domain = :domain AND advertiser_id = advertiser AND day > :after
-) AS ads
-FROM unnest(CAST(:advertisers AS text[])) AS advertiser
-""")
-
-_COUNT_ADS_ON_DAY = text("""
-SELECT CAST(coalesce(sum(ended), 0) - coalesce(sum(started) FILTER (WHERE day > :day), 0) AS bigint)
-FROM ad_days WHERE domain = :domain AND advertiser_id = :advertiser AND day >= :day
-""")
-
-_SELECT_FIRST_DAY = text("SELECT first_day FROM phrase_rules WHERE domain = :domain")
-
-_UPDATE_FIRST_DAY = text("""
-UPDATE phrase_rules SET first_day = :day WHERE domain = :domain AND (first_day <= :day) IS NOT true
-""")
 
 
 class StoredHistory:
@@ -124,8 +55,7 @@ class StoredHistory:
     def read_versions(self, ids: Collection[int]) -> dict[int, AdVersion]:
         """Return versions by their IDs, and load their phrases."""
         missing = [key for key in ids if key not in self._versions]
-        parameters = {"domain": self._domain, "ids": missing}
-        rows = self._connection.execute(_SELECT_VERSIONS, parameters).all() if missing else ()
+        rows = _select_versions(self._connection, self._domain, missing) if missing else ()
         for row in rows:
             # An undated ad gets a very early day, with room to subtract days without overflow.
             first = row.edited_on or row.first_day or date.min + BACKFILL_PERIOD
@@ -146,9 +76,20 @@ class StoredHistory:
 
     def read_ads(self, ads: Collection[tuple[str, str]], limit: int = 1) -> dict[int, AdVersion]:
         """Return up to `limit` latest evaluated versions per (advertiser ID, creative ID)."""
-        keys = {"advertisers": [ad[0] for ad in ads], "creatives": [ad[1] for ad in ads]}
-        parameters = {"domain": self._domain, "most": limit, **keys}
-        return self.read_versions(self._connection.scalars(_SELECT_IDS_BY_AD, parameters).all())
+        advertisers = [ad[0] for ad in ads]
+        creatives = [ad[1] for ad in ads]
+        ids_by_ad_query = t"""
+            SELECT id FROM unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))
+                AS requested (advertiser, creative)
+            CROSS JOIN LATERAL (
+                SELECT id FROM ad_versions
+                WHERE domain = {self._domain} AND creative_id = creative
+                    AND advertiser_id = advertiser
+                    AND pending IS NULL
+                ORDER BY id + 0 DESC LIMIT {limit}
+            ) latest
+        """
+        return self.read_versions(run_sql(self._connection, ids_by_ad_query).scalars().all())
 
     def quote_offers(self, versions: Mapping[int, AdVersion]) -> dict[int, AdVersion]:
         """Join the versions' offers with their headlines, store those, and return the versions."""
@@ -216,8 +157,11 @@ class StoredHistory:
 
     def store_first_day(self, history: PhraseHistory) -> None:
         """Store a history's first day, if it is earlier than the stored day."""
-        parameters = {"domain": self._domain, "day": history.first_day}
-        self._connection.execute(_UPDATE_FIRST_DAY, parameters)
+        update_first_day = t"""
+            UPDATE phrase_rules SET first_day = {history.first_day}
+            WHERE domain = {self._domain} AND (first_day <= {history.first_day}) IS NOT true
+        """
+        run_sql(self._connection, update_first_day)
 
     def _loaded_offers_in(self, wordings: Collection[int]) -> list[Phrase]:
         offers = (phrase for phrase in self.phrases.values() if phrase.terms)
@@ -254,24 +198,37 @@ class StoredHistory:
         return [self.phrases[phrase_id] for phrase_id in ids]
 
     def _count_ads(self, advertiser_id: str, day: date) -> int:
-        parameters = {"domain": self._domain, "advertiser": advertiser_id, "day": day}
-        return int(self._connection.execute(_COUNT_ADS_ON_DAY, parameters).scalar_one())
+        count_ads_on_day = t"""
+            SELECT CAST(
+                coalesce(sum(ended), 0) - coalesce(sum(started) FILTER (WHERE day > {day}), 0)
+                AS bigint
+            )
+            FROM ad_days
+            WHERE domain = {self._domain} AND advertiser_id = {advertiser_id} AND day >= {day}
+        """
+        return int(run_sql(self._connection, count_ads_on_day).scalar_one())
 
     def _load_topics(self, topics: set[int], limit: int = MAX_SIGHTINGS) -> None:
         """Load the latest versions for each topic, or negative key from `offer_keys`."""
         if missing := topics - self._topics:
             self._topics |= missing
-            parameters = {"domain": self._domain, "topics": list(missing), "most": limit}
-            self.read_versions(self._connection.scalars(_SELECT_IDS_BY_TOPIC, parameters).all())
+            self.read_versions(
+                _select_ids_by_topic(self._connection, self._domain, list(missing), limit)
+            )
 
     def _build_history(self) -> PhraseHistory:
         advertisers = list({version.advertiser_id for version in self._versions.values()})
-        parameters = {
-            "domain": self._domain,
-            "advertisers": advertisers,
-            "after": self._today - ACTIVE_PERIOD,
-        }
-        rows = self._connection.execute(_COUNT_ACTIVE_ADS, parameters)
+        after = self._today - ACTIVE_PERIOD
+        # In `ad_days`, `started` and `ended` count the ads that were first and last shown on each
+        # day.
+        count_active_ads = t"""
+            SELECT advertiser, (
+                SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
+                WHERE domain = {self._domain} AND advertiser_id = advertiser AND day > {after}
+            ) AS ads
+            FROM unnest(CAST({advertisers} AS text[])) AS advertiser
+        """
+        rows = run_sql(self._connection, count_active_ads)
         active = Counter({row.advertiser: row.ads for row in rows})
         history = PhraseHistory(
             self.phrases,
@@ -282,5 +239,58 @@ class StoredHistory:
         )
         for key in sorted(self._evaluated_ids):
             history.add(self._versions[key])
-        history.first_day = self._connection.scalar(_SELECT_FIRST_DAY, parameters) or date.max
+        first_day_query = t"SELECT first_day FROM phrase_rules WHERE domain = {self._domain}"
+        history.first_day = run_sql(self._connection, first_day_query).scalar() or date.max
         return history
+
+
+def _select_versions(connection: Connection, domain: str, ids: list[int]) -> Sequence[Row[Any]]:
+    # One row per requested version, with its ad's dates. `OFFSET 0` forces one index lookup per
+    # row.
+    query = t"""
+        SELECT version.*, {archive_day_sql(t"first_shown")} AS first_day,
+            {archive_day_sql(t"last_shown")} AS last_day
+        FROM unnest(CAST({ids} AS bigint[])) AS requested (number)
+        CROSS JOIN LATERAL (
+            SELECT id, advertiser_id, creative_id, phrase_ids, named_ids, picture, edited_on,
+                replaced_on, pending, longest_pause
+            FROM ad_versions WHERE id = requested.number OFFSET 0
+        ) version
+        CROSS JOIN LATERAL (
+            SELECT first_shown, last_shown FROM ads
+            WHERE domain = {domain} AND advertiser_id = version.advertiser_id
+                AND creative_id = version.creative_id
+            OFFSET 0
+        ) ad
+    """
+    return run_sql(connection, query).all()
+
+
+def _select_ids_by_topic(
+    connection: Connection, domain: str, topics: list[int], limit: int
+) -> Sequence[int]:
+    # The IDs of the latest `limit` versions per topic and advertiser. The recursion skips
+    # through the index from one advertiser of a topic to the next.
+    query = t"""
+        WITH RECURSIVE topic_advertisers (topic, advertiser) AS (
+            SELECT topic, CAST('' AS text) COLLATE "C"
+            FROM unnest(CAST({topics} AS integer[])) AS topic
+            UNION ALL
+            SELECT topic, advertiser_id FROM topic_advertisers
+            CROSS JOIN LATERAL (
+                SELECT advertiser_id FROM sightings
+                WHERE domain = {domain} AND topic = topic_advertisers.topic
+                    AND advertiser_id > advertiser
+                ORDER BY advertiser_id LIMIT 1
+            ) next
+        )
+        SELECT DISTINCT version_id FROM topic_advertisers
+        CROSS JOIN LATERAL (
+            SELECT version_id FROM sightings
+            WHERE domain = {domain} AND topic = topic_advertisers.topic
+                AND advertiser_id = advertiser
+            ORDER BY shown_until DESC, version_id DESC LIMIT {limit}
+        ) latest
+        WHERE advertiser <> ''
+    """
+    return run_sql(connection, query).scalars().all()

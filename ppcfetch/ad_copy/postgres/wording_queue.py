@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from datetime import date, datetime, timedelta
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.ad_copy.postgres.detection import write_copy_changes
 from ppcfetch.ad_copy.postgres.phrase_store import NewWords, ReportingMode, record_words
@@ -30,110 +30,18 @@ from ppcfetch.days import (
 )
 from ppcfetch.events.day_queue import (
     BACKOFF,
-    IS_DUE,
     MERGE_DAYS_SQL,
     DeferredErrors,
+    is_due_sql,
     process_day_queue,
     take_step,
 )
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
 
 BATCH = 2_000
 """At most this many ads of one domain are stored per transaction."""
-
-_SELECT_NOW = text("SELECT clock_timestamp()")
-
-# Takes a batch of the next due domain's rows, and sets their retry time in case processing fails.
-# The latest `retry_at` is tried too: it counts as due if it shows that the clock was set back.
-_TAKE_BATCH = text(f"""
-UPDATE wording_queue SET retry_at = {BACKOFF}
-WHERE id = ANY(ARRAY(
-    SELECT id FROM wording_queue
-    WHERE domain = (
-        SELECT domain FROM (
-            (SELECT domain, retry_at FROM wording_queue ORDER BY retry_at NULLS FIRST, id LIMIT 1)
-            UNION ALL
-            (SELECT domain, retry_at FROM wording_queue ORDER BY retry_at DESC NULLS LAST LIMIT 1)
-        ) first_and_last
-        WHERE {IS_DUE} LIMIT 1
-    )
-    ORDER BY {IS_DUE} DESC, retry_at NULLS FIRST, id LIMIT {BATCH}
-    FOR UPDATE SKIP LOCKED
-))
-RETURNING domain, id
-""")
-
-# Without the lock, two workers could both add the same new phrase. `fetch_id` is the first check.
-_LOCK_DOMAIN = text(f"""
-SELECT {DATES_AS_OF_SQL} AS checked_at, complete_fetch_id, clock_timestamp() AS now, began.fetch_id
-FROM domains JOIN events began USING (domain)
-WHERE domain = :domain AND kind = '{Kind.TRACKING_BEGAN}' AND advertiser_id IS NULL
-    AND pg_try_advisory_xact_lock(hashtextextended('ppcfetch.wordings ' || domain, 0))
-LIMIT 1
-""")
-
-# One row per queued ad. `fetch_id` is the first complete check since the ad was found, and ended at
-# `found_at`. `base` is the complete check before that, and ended at `compared`. A check with a
-# recent gap is normally neither, because it cannot tell which texts have stopped. `is_past` marks
-# text that cannot be news, such as a picture read again. `OFFSET 0` forces one lookup per ad.
-_SELECT_QUEUED_ADS = text("""
-SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past, first_shown,
-    last_shown, first_fetch_id,
-    least(queued_at, (SELECT coalesce(as_of, finished_at) FROM fetches WHERE id = last_fetch_id))
-        AS seen_at,
-    own.id AS fetch_id, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared,
-    base.has_recent_gap AS base_has_gap
-FROM wording_queue queued
-CROSS JOIN LATERAL (
-    SELECT * FROM ads
-    WHERE domain = queued.domain AND advertiser_id = queued.advertiser_id
-        AND creative_id = queued.creative_id
-    OFFSET 0
-) ad
-LEFT JOIN LATERAL (
-    SELECT id, finished_at, has_recent_gap FROM complete_checks
-    WHERE domain = ad.domain AND id < first_fetch_id
-        -- The first check counts even with a gap, or nothing after it would ever be news.
-        AND (NOT has_recent_gap OR id = :first_check)
-    ORDER BY id DESC LIMIT 1
-) base ON true
-LEFT JOIN LATERAL (
-    SELECT id, finished_at FROM complete_checks
-    WHERE domain = ad.domain AND id >= first_fetch_id AND NOT has_recent_gap
-    ORDER BY id LIMIT 1
-) own ON true
-WHERE queued.id = ANY(CAST(:ids AS bigint[]))
-ORDER BY is_past DESC, queued.id
-""")
-
-_QUEUE_DETECTION = text(f"""
-INSERT INTO event_queue (domain, task, first_day, last_day)
-VALUES (:domain, 'endings', :day, :day) {MERGE_DAYS_SQL}
-""")
-
-_RELEASE_INHERITED = text("""
-UPDATE wording_queue SET retry_at = NULL WHERE id = ANY(CAST(:ids AS bigint[])) AND is_inherited
-""")
-
-# An *inherited* ad was queued by a migration, and stored events may have reported its words.
-# If its versions from the latest check must wait, they cannot have been reported yet.
-# Those from earlier checks may have been reported, before an unread ad was listed.
-_MARK_AS_NEWS = text("""
-UPDATE ad_versions SET pending = 'news'
-WHERE domain = :domain AND pending = 'inherited'
-    AND fetch_id IN (SELECT id FROM fetches WHERE domain = :domain AND finished_at >= :checked_at)
-""")
-
-# Rows without `retry_at` come first, so setting it lets other domains overtake a large one.
-_DEFER_DOMAIN = text("""
-UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
-    SELECT id FROM wording_queue WHERE domain = :domain AND retry_at IS NULL AND NOT is_inherited
-    FOR UPDATE SKIP LOCKED
-))
-""")
-
-_DELETE_QUEUED = text("DELETE FROM wording_queue WHERE id = ANY(CAST(:ids AS bigint[]))")
 
 
 def process_wording_queue(engine: Engine, length: timedelta) -> int:
@@ -156,7 +64,7 @@ def process_wording_queue(engine: Engine, length: timedelta) -> int:
 def _drain_queue(connection: Connection, deadline: float, failures: DeferredErrors) -> int:
     processed = 0
     with connection.begin():
-        began = connection.scalar(_SELECT_NOW)
+        began = _read_clock(connection)
     while True:
         # Commit separately, so that a failing domain does not stay at the head of the queue.
         with connection.begin():
@@ -169,13 +77,51 @@ def _drain_queue(connection: Connection, deadline: float, failures: DeferredErro
             return processed
 
 
+def _read_clock(connection: Connection) -> datetime:
+    now: datetime = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
+    return now
+
+
 def take_next(
     connection: Connection, until: datetime | None = None
 ) -> tuple[str, Sequence[int]] | None:
     """Take a batch that is due by `until`; return its domain and queue row IDs, or None."""
-    rows = connection.execute(_TAKE_BATCH, {"until": until or connection.scalar(_SELECT_NOW)}).all()
+    until = until or _read_clock(connection)
+    # Takes a batch of the next due domain's rows, and sets their retry time in case processing
+    # fails. The latest `retry_at` is tried too: it counts as due if it shows that the clock was set
+    # back.
+    statement = t"""
+        UPDATE wording_queue SET retry_at = {BACKOFF}
+        WHERE id = ANY(ARRAY(
+            SELECT id FROM wording_queue
+            WHERE domain = (
+                SELECT domain FROM (
+                    (
+                        SELECT domain, retry_at FROM wording_queue
+                        ORDER BY retry_at NULLS FIRST, id LIMIT 1
+                    ) UNION ALL (
+                        SELECT domain, retry_at FROM wording_queue
+                        ORDER BY retry_at DESC NULLS LAST LIMIT 1
+                    )
+                ) first_and_last
+                WHERE {is_due_sql(until)} LIMIT 1
+            )
+            ORDER BY {is_due_sql(until)} DESC, retry_at NULLS FIRST, id LIMIT {BATCH:literal}
+            FOR UPDATE SKIP LOCKED
+        ))
+        RETURNING domain, id
+    """
+    rows = run_sql(connection, statement).all()
     if len(rows) == BATCH:
-        connection.execute(_DEFER_DOMAIN, {"domain": rows[0].domain})
+        # Rows without `retry_at` come first, so setting it lets other domains overtake a large one.
+        defer_domain = t"""
+            UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
+                SELECT id FROM wording_queue
+                WHERE domain = {rows[0].domain} AND retry_at IS NULL AND NOT is_inherited
+                FOR UPDATE SKIP LOCKED
+            ))
+        """
+        run_sql(connection, defer_domain)
     return (rows[0].domain, [row.id for row in rows]) if rows else None
 
 
@@ -184,14 +130,11 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
 
     An ad waits in the queue until a complete check has listed it.
     """
-    parameters = {"domain": domain, "ids": list(ids)}
-    domain_row = connection.execute(_LOCK_DOMAIN, parameters).one_or_none()
+    domain_row = _lock_domain(connection, domain)
     if domain_row is None:
-        connection.execute(_RELEASE_INHERITED, parameters)  # Notifications keep waiting for them.
+        _release_inherited(connection, ids)  # Notifications keep waiting for them.
         return 0
-    rows = connection.execute(
-        _SELECT_QUEUED_ADS, parameters | {"first_check": domain_row.fetch_id}
-    ).all()
+    rows = _select_queued_ads(connection, ids, domain_row.fetch_id)
     waiting = {
         row.id for row in rows if row.fetch_id is None and row.first_fetch_id > domain_row.fetch_id
     }
@@ -199,24 +142,106 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
     if not ready_ids:
         return 0
     if not _lock_for_new_words(connection, domain, archive_day(domain_row.checked_at)):
-        connection.execute(_RELEASE_INHERITED, parameters)
+        _release_inherited(connection, ids)
         return 0
     ads = [_classify_ad(row, domain_row) for row in rows if row.id not in waiting]
     record_words(connection, domain, ads)
-    connection.execute(_DELETE_QUEUED, {"ids": ready_ids})
+    run_sql(connection, t"DELETE FROM wording_queue WHERE id = ANY(CAST({ready_ids} AS bigint[]))")
     take_step(connection, {"task": "endings", "domain": domain}, write_copy_changes)
     if any(row.is_inherited for row in rows):
-        connection.execute(_MARK_AS_NEWS, {"domain": domain, "checked_at": domain_row.checked_at})
+        # An *inherited* ad was queued by a migration, and stored events may have reported its
+        # words. If its versions from the latest check must wait, they cannot have been reported
+        # yet. Those from earlier checks may have been reported, before an unread ad was listed.
+        mark_as_news = t"""
+            UPDATE ad_versions SET pending = 'news'
+            WHERE domain = {domain} AND pending = 'inherited' AND fetch_id IN (
+                SELECT id FROM fetches
+                WHERE domain = {domain} AND finished_at >= {domain_row.checked_at}
+            )
+        """
+        run_sql(connection, mark_as_news)
     return len(ready_ids)
+
+
+def _lock_domain(connection: Connection, domain: str) -> Row[Any] | None:
+    # Without the lock, two workers could both add the same new phrase. `fetch_id` is the first
+    # check.
+    statement = t"""
+        SELECT {DATES_AS_OF_SQL} AS checked_at, complete_fetch_id, clock_timestamp() AS now,
+            began.fetch_id
+        FROM domains JOIN events began USING (domain)
+        WHERE domain = {domain} AND kind = {Kind.TRACKING_BEGAN} AND advertiser_id IS NULL
+            AND pg_try_advisory_xact_lock(hashtextextended('ppcfetch.wordings ' || domain, 0))
+        LIMIT 1
+    """
+    return run_sql(connection, statement).one_or_none()
+
+
+def _release_inherited(connection: Connection, ids: Sequence[int]) -> None:
+    statement = t"""
+        UPDATE wording_queue SET retry_at = NULL
+        WHERE id = ANY(CAST({list(ids)} AS bigint[])) AND is_inherited
+    """
+    run_sql(connection, statement)
+
+
+def _select_queued_ads(
+    connection: Connection, ids: Sequence[int], first_check_id: int
+) -> Sequence[Row[Any]]:
+    # One row per queued ad. `fetch_id` is the first complete check since the ad was found, and
+    # ended at `found_at`. `base` is the complete check before that, and ended at `compared`. A
+    # check with a recent gap is normally neither, because it cannot tell which texts have stopped.
+    # `is_past` marks text that cannot be news, such as a picture read again. `OFFSET 0` forces one
+    # lookup per ad.
+    query = t"""
+        SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past,
+            first_shown, last_shown, first_fetch_id,
+            least(
+                queued_at,
+                (SELECT coalesce(as_of, finished_at) FROM fetches WHERE id = last_fetch_id)
+            ) AS seen_at,
+            own.id AS fetch_id, own.finished_at AS found_at, base.id AS base,
+            base.finished_at AS compared, base.has_recent_gap AS base_has_gap
+        FROM wording_queue queued
+        CROSS JOIN LATERAL (
+            SELECT * FROM ads
+            WHERE domain = queued.domain AND advertiser_id = queued.advertiser_id
+                AND creative_id = queued.creative_id
+            OFFSET 0
+        ) ad
+        LEFT JOIN LATERAL (
+            SELECT id, finished_at, has_recent_gap FROM complete_checks
+            WHERE domain = ad.domain AND id < first_fetch_id
+                -- The first check counts even with a gap, or nothing after it would ever be news.
+                AND (NOT has_recent_gap OR id = {first_check_id})
+            ORDER BY id DESC LIMIT 1
+        ) base ON true
+        LEFT JOIN LATERAL (
+            SELECT id, finished_at FROM complete_checks
+            WHERE domain = ad.domain AND id >= first_fetch_id AND NOT has_recent_gap
+            ORDER BY id LIMIT 1
+        ) own ON true
+        WHERE queued.id = ANY(CAST({list(ids)} AS bigint[]))
+        ORDER BY is_past DESC, queued.id
+    """
+    return run_sql(connection, query).all()
 
 
 def _lock_for_new_words(connection: Connection, domain: str, today: date) -> bool:
     """Lock the domain's `event_queue` row; return False if a rules upgrade is unfinished."""
-    connection.execute(_QUEUE_DETECTION, {"domain": domain, "day": today})
+    _queue_detection(connection, domain, today)
     if read_rules(connection, domain).is_upgrading:
         take_step(connection, {"task": "endings", "domain": domain}, write_copy_changes)
-        connection.execute(_QUEUE_DETECTION, {"domain": domain, "day": today})
+        _queue_detection(connection, domain, today)
     return not read_rules(connection, domain).is_upgrading
+
+
+def _queue_detection(connection: Connection, domain: str, today: date) -> None:
+    statement = t"""
+        INSERT INTO event_queue (domain, task, first_day, last_day)
+        VALUES ({domain}, 'endings', {today}, {today}) {MERGE_DAYS_SQL}
+    """
+    run_sql(connection, statement)
 
 
 def _classify_ad(row: Row[Any], domain_row: Row[Any]) -> NewWords:

@@ -15,7 +15,7 @@ from datetime import datetime, timedelta
 from enum import StrEnum
 
 import msgspec
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.only_country import country_phrase
 from ppcfetch.archive.sources.source import Source
@@ -27,42 +27,7 @@ from ppcfetch.infrastructure.database.facts import (
     write_fact_if_missing,
 )
 from ppcfetch.infrastructure.database.restored import RestoreNotice
-
-_SELECT_ORIGIN = text("""
-SELECT clock_timestamp() AS now,
-    (SELECT value FROM facts WHERE name = 'kind of ads') AS kind,
-    (SELECT value FROM facts WHERE name = 'drill') AS drill,
-    (SELECT value FROM facts WHERE name = 'restore notice') AS restore_notice,
-    (SELECT value FROM facts WHERE name = 'only country') AS only_country,
-    (SELECT value FROM facts WHERE name = 'source of workers') AS source
-""")
-
-# Only the emulator has ads for the reserved `.example` domains. google.com and advertiser IDs
-# (which have no dot) are skipped, because they occur in both the emulator and the real archive.
-_INFER_KINDS = text("""
-SELECT DISTINCT CASE WHEN domain LIKE '%.example' THEN 'invented' ELSE 'real' END
-FROM domains WHERE ads > 0 AND domain LIKE '%.%' AND domain <> 'google.com'
-""")
-
-# Stores which workers might write invented ads, so that the database is not relabelled as real
-# while they run. All registered workers are listed. That misses no worker with the emulator,
-# because each registers before it runs this statement.
-_PROCESSES_SQL = "(SELECT CAST(coalesce(array_agg(process), '{}') AS text) FROM workers)"
-_RECORD_DEMO_WORKERS = text(upsert_fact_sql("'demo workers'", _PROCESSES_SQL))
-
-_IS_DEMO_IN_USE = text("""
-SELECT EXISTS (SELECT FROM ads) OR EXISTS (SELECT FROM domains WHERE ads > 0) OR EXISTS (
-    SELECT FROM workers
-    WHERE expires_at > clock_timestamp()
-        AND process = ANY(CAST((SELECT value FROM facts WHERE name = 'demo workers') AS text[]))
-)
-""")
-
-_SOURCE_SQL = """json_build_object(
-    'name', CAST(:name AS text), 'title', CAST(:title AS text), 'kind', CAST(:kind AS text),
-    'at', clock_timestamp(), 'only_country', CAST(:only_country AS text)
-)::text"""
-_RECORD_SOURCE = text(upsert_fact_sql("'source of workers'", _SOURCE_SQL))
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _COUNTRY_ADVICE = _(
     "Remove PPCFETCH_ONLY_COUNTRY and start it again. Until the first check, ppcfetch setup can"
@@ -172,7 +137,15 @@ def require_same_country(stored: str | None, wanted: str | None) -> None:
 
 def read_origin(connection: Connection) -> DataOrigin:
     """Return the kind of the stored ads and the workers' source."""
-    row = connection.execute(_SELECT_ORIGIN).one()
+    query = t"""
+        SELECT clock_timestamp() AS now,
+            (SELECT value FROM facts WHERE name = 'kind of ads') AS kind,
+            (SELECT value FROM facts WHERE name = 'drill') AS drill,
+            (SELECT value FROM facts WHERE name = 'restore notice') AS restore_notice,
+            (SELECT value FROM facts WHERE name = 'only country') AS only_country,
+            (SELECT value FROM facts WHERE name = 'source of workers') AS source
+    """
+    row = run_sql(connection, query).one()
     kind = AdKind(row.kind) if row.kind else None
     drill = RestoreNotice.parse(row.drill)
     notice = RestoreNotice.parse(row.restore_notice)
@@ -188,13 +161,28 @@ def read_kind(connection: Connection) -> AdKind | None:
     """Return the recorded kind of ads, or else infer it from the domains; None if ambiguous."""
     if kind := read_origin(connection).kind:
         return kind
-    kinds = connection.scalars(_INFER_KINDS).all()
+    # Only the emulator has ads for the reserved `.example` domains. google.com and advertiser IDs
+    # (which have no dot) are skipped, because they occur in both the emulator and the real archive.
+    query = t"""
+        SELECT DISTINCT CASE WHEN domain LIKE '%.example' THEN 'invented' ELSE 'real' END
+        FROM domains WHERE ads > 0 AND domain LIKE '%.%' AND domain <> 'google.com'
+    """
+    kinds = run_sql(connection, query).scalars().all()
     return AdKind(kinds[0]) if len(kinds) == 1 else None
 
 
 def is_demo_in_use(connection: Connection) -> bool:
     """Return whether the database has invented ads, or a running worker that may store some."""
-    return read_kind(connection) is AdKind.INVENTED and bool(connection.scalar(_IS_DEMO_IN_USE))
+    query = t"""
+        SELECT EXISTS (SELECT FROM ads) OR EXISTS (SELECT FROM domains WHERE ads > 0) OR EXISTS (
+            SELECT FROM workers
+            WHERE expires_at > clock_timestamp()
+                AND process = ANY(
+                    CAST((SELECT value FROM facts WHERE name = 'demo workers') AS text[])
+                )
+        )
+    """
+    return read_kind(connection) is AdKind.INVENTED and bool(run_sql(connection, query).scalar())
 
 
 def record_source(connection: Connection, source: Source) -> DataOrigin:
@@ -207,18 +195,19 @@ def record_source(connection: Connection, source: Source) -> DataOrigin:
     kind = AdKind.of(source)
     write_fact_if_missing(connection, "kind of ads", str(read_kind(connection) or kind))
     if kind is AdKind.INVENTED:
-        connection.execute(_RECORD_DEMO_WORKERS)
+        # Store which workers might write invented ads, so that the database is not relabelled as
+        # real while they run. All registered workers are listed. That misses no worker with the
+        # emulator, because each registers before it runs this statement.
+        processes = t"(SELECT CAST(coalesce(array_agg(process), '{{}}') AS text) FROM workers)"
+        run_sql(connection, upsert_fact_sql(t"'demo workers'", processes))
     elif not is_demo_in_use(connection):
         set_kind(connection, kind)
-    connection.execute(
-        _RECORD_SOURCE,
-        {
-            "name": source.name,
-            "title": source.title,
-            "kind": str(kind),
-            "only_country": source.only_country,
-        },
-    )
+    source_json = t"""json_build_object(
+        'name', CAST({source.name} AS text), 'title', CAST({source.title} AS text),
+        'kind', CAST({kind} AS text), 'at', clock_timestamp(),
+        'only_country', CAST({source.only_country} AS text)
+    )::text"""
+    run_sql(connection, upsert_fact_sql(t"'source of workers'", source_json))
     return read_origin(connection)
 
 

@@ -7,9 +7,10 @@ impressions, come from its own page in the archive, which a job downloads on req
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.archive.details import AdDetails
@@ -19,44 +20,12 @@ from ppcfetch.catalogue.transcriber import read_transcriber
 from ppcfetch.catalogue.views import AdQuery, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import public_error
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_RELATED_ADS = 60
 """This many of the advertiser's newest ads are searched for duplicates and related ads."""
 
 _EXTRA_FIELDS = ("display_url", "business", "call_to_action")
-
-_SELECT_CHECK_TIMES = planned_once(
-    "SELECT id, finished_at FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))"
-)
-
-# `earlier` is a JSON list of previous texts. `to_transcribe` means that OCR is pending.
-_SELECT_CONTENT = planned_once("""
-SELECT earlier, asked_at, priority, to_transcribe AND picture IS NOT NULL AS lacks_words
-FROM ad_content
-WHERE domain = :domain AND advertiser_id = :advertiser AND creative_id = :creative
-""")
-
-DETAILS_FAILURE = """
-SELECT coalesce(checkpoint ->> 'failure', error) FROM jobs
-WHERE kind = 'details' AND (state = 'dead' OR checkpoint ? 'failure') AND subject = :creative
-    AND finished_at > now() - interval '1 hour'
-ORDER BY finished_at DESC LIMIT 1
-"""
-"""Selects the error of a details download that failed in the last hour, which blocks a retry."""
-
-# The stored details, if any, and the status of their download. `VALUES (1)` guarantees one row.
-# Details over a day old may be requested again. `kind <> 'walk'` only matches a partial index.
-_SELECT_DETAILS = text(f"""
-SELECT stored.details, EXISTS (
-    SELECT FROM jobs
-    WHERE kind = 'details' AND subject = :creative AND state IN ('queued', 'running')
-        AND kind <> 'walk'
-) AS is_active, CASE WHEN read_at < now() - interval '1 day' THEN read_at END AS old_at,
-    ({DETAILS_FAILURE}) AS failure
-FROM (VALUES (1)) one (row)
-LEFT JOIN ad_details stored ON advertiser_id = :advertiser AND creative_id = :creative
-""")  # noqa: S608 -- our own text
 
 
 @dataclass(frozen=True, slots=True)
@@ -112,9 +81,15 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
     check_ids = {
         check_id for record in records for check_id in (record.first_check_id, record.last_check_id)
     }
-    key = {"advertiser": advertiser_id, "creative": creative_id, "domain": newest.domain.name}
-    details_row = connection.execute(_SELECT_DETAILS, key).one()
-    content = connection.execute(_SELECT_CONTENT, key).one_or_none()
+    details_row = _read_details(connection, advertiser_id, creative_id)
+    # `earlier` is a JSON list of previous texts. `to_transcribe` means that OCR is pending.
+    content_query = t"""
+        SELECT earlier, asked_at, priority, to_transcribe AND picture IS NOT NULL AS lacks_words
+        FROM ad_content
+        WHERE domain = {newest.domain.name} AND advertiser_id = {advertiser_id}
+            AND creative_id = {creative_id}
+    """
+    content = run_sql(connection, content_query, plan_once=True).one_or_none()
     lacks_words = bool(content and content.lacks_words and read_transcriber(connection))
     # Opening an ad sets `asked_at` for the download, and priority 0 for OCR.
     has_download_priority = content and content.asked_at
@@ -128,11 +103,7 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
     return AdPage(
         sightings=[record for record in records if not record.domain.advertiser_id],
         newest=newest,
-        checks={
-            row.id: row.finished_at
-            for row in connection.execute(_SELECT_CHECK_TIMES, {"ids": list(check_ids)})
-            if row.finished_at
-        },
+        checks=_read_check_times(connection, list(check_ids)),
         earlier=[_earlier_words(version) for version in content.earlier] if content else [],
         same=same,
         looked_at=len(recent_ads),
@@ -145,6 +116,40 @@ def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdP
         awaits_content=bool(has_download_priority or has_ocr_priority),
         advertiser=read_profiles(connection, [advertiser_id]).get(advertiser_id),
     )
+
+
+def details_failure_sql(creative_id: str) -> Template:
+    """Return a query for the error of a details download in the last hour, which blocks a retry."""
+    return t"""
+        SELECT coalesce(checkpoint ->> 'failure', error) FROM jobs
+        WHERE kind = 'details' AND (state = 'dead' OR checkpoint ? 'failure')
+            AND subject = {creative_id} AND finished_at > now() - interval '1 hour'
+        ORDER BY finished_at DESC LIMIT 1
+    """
+
+
+def _read_details(connection: Connection, advertiser_id: str, creative_id: str) -> Row[Any]:
+    """Return an ad's stored details, if any, and the status of their download."""
+    # `VALUES (1)` guarantees one row. Details over a day old may be requested again.
+    # `kind <> 'walk'` only matches a partial index.
+    query = t"""
+        SELECT stored.details, EXISTS (
+            SELECT FROM jobs
+            WHERE kind = 'details' AND subject = {creative_id} AND state IN ('queued', 'running')
+                AND kind <> 'walk'
+        ) AS is_active, CASE WHEN read_at < now() - interval '1 day' THEN read_at END AS old_at,
+            ({details_failure_sql(creative_id)}) AS failure
+        FROM (VALUES (1)) one (row)
+        LEFT JOIN ad_details stored
+            ON advertiser_id = {advertiser_id} AND creative_id = {creative_id}
+    """
+    return run_sql(connection, query).one()
+
+
+def _read_check_times(connection: Connection, check_ids: list[int]) -> Mapping[int, datetime]:
+    query = t"SELECT id, finished_at FROM fetches WHERE id = ANY(CAST({check_ids} AS bigint[]))"
+    rows = run_sql(connection, query, plan_once=True)
+    return {row.id: row.finished_at for row in rows if row.finished_at}
 
 
 def _earlier_words(version: Mapping[str, Any]) -> EarlierWords:

@@ -10,7 +10,7 @@ from datetime import datetime
 from operator import attrgetter
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, newest_ads, stored_ad
 from ppcfetch.catalogue.extent import IS_PARTIAL_SQL, Extent, read_extents
@@ -23,6 +23,7 @@ from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import NotFound
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.text.folding import fold_text
 
 MAX_PAID_DOMAINS = 50
@@ -34,74 +35,6 @@ DOMAINS_WITH_NEWEST = 4
 MAX_LATEST_ADS = 60
 """At most this many newest ads are read from those domains together."""
 MAX_NAMESAKES = 10
-
-# One row: the advertiser's name, and its totals over all domains. The `domain` column can also hold
-# an advertiser's ID, which `is_domain_sql` excludes. OFFSET 0 forces one index look-up per row.
-_SELECT_ADVERTISER = text(f"""
-SELECT advertiser.advertiser_id, advertiser.name, CAST(coalesce(sum(paid.ads), 0) AS bigint) AS ads,
-    count(paid.domain) AS domains,
-    count(paid.domain) FILTER (
-        WHERE {archive_day_sql("paid.last_shown")} > {ACTIVE_AFTER}
-    ) AS active_domains,
-    bool_or(domains.is_partial) IS true AS is_partial,
-    clock_timestamp() AS now
-FROM advertisers advertiser
-LEFT JOIN domain_advertisers paid ON paid.advertiser_id = advertiser.advertiser_id
-    AND {is_domain_sql("paid.domain")}
-LEFT JOIN LATERAL (
-    SELECT domain, checked_at, {IS_PARTIAL_SQL} AS is_partial FROM domains
-    WHERE domain = paid.domain OFFSET 0
-) domains ON true
-WHERE advertiser.advertiser_id = :advertiser
-GROUP BY advertiser.advertiser_id
-""")  # noqa: S608 -- our own names
-
-# One row for each of the :count domains on which the advertiser has the most ads. The wording and
-# the countries come from a sample of :looked_at ads.
-_SELECT_PAID_DOMAINS = text(f"""
-WITH paid AS MATERIALIZED (
-    SELECT domain, ads, first_shown, last_shown FROM domain_advertisers
-    WHERE advertiser_id = :advertiser AND {is_domain_sql("domain")}
-    ORDER BY ads DESC, domain LIMIT :count
-)
-SELECT paid.domain AS paid_domain, paid.ads AS paid_ads, paid.first_shown AS since,
-    paid.last_shown AS until, EXISTS (
-        -- The daily counters file ads without a start date under minus infinity.
-        SELECT FROM ad_days WHERE domain = paid.domain AND advertiser_id = :advertiser
-            AND day = '-infinity' AND started > 0
-    ) AS undated, (
-        -- The sum of the counts per format, or NULL if the JSON is left over from an older check.
-        SELECT (
-            SELECT coalesce(sum(CAST(value AS integer)), 0)
-            FROM json_each_text(running -> 'ads' -> CAST(:advertiser AS text))
-        ) FROM domain_activity
-        WHERE domain = paid.domain AND CAST(running ->> 'fetch_id' AS bigint) = fetch_id
-    ) AS running_ads, places.found AS places, kept.*, advertisers.name, {CONTENT_COLUMNS}
-FROM paid
-LEFT JOIN LATERAL (
-    -- The most frequent wording.
-    SELECT wording, min(creative_id) AS creative_id FROM (
-        SELECT wording, creative_id FROM ad_content
-        WHERE domain = paid.domain AND advertiser_id = :advertiser LIMIT :looked_at
-    ) newest
-    WHERE wording IS NOT NULL GROUP BY wording ORDER BY count(*) DESC, wording LIMIT 1
-) usual ON true
-LEFT JOIN LATERAL (
-    -- The countries.
-    SELECT array_agg(DISTINCT place) AS found FROM (
-        SELECT countries FROM ad_content
-        WHERE domain = paid.domain AND advertiser_id = :advertiser LIMIT :looked_at
-    ) newest CROSS JOIN LATERAL unnest(countries) AS place
-) places ON true
-LEFT JOIN LATERAL (
-    -- One ad with the most frequent wording.
-    SELECT * FROM ads WHERE domain = paid.domain AND advertiser_id = :advertiser
-        AND creative_id = usual.creative_id
-    OFFSET 0
-) kept ON true
-LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{JOIN_CONTENT_SQL}
-""")  # noqa: S608 -- our own names
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,15 +81,10 @@ class AdvertiserPage:
 
 def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPage:
     """Return an advertiser with the domains that have most of its ads. Raises: NotFound."""
-    parameters = {
-        "advertiser": advertiser_id,
-        "count": MAX_PAID_DOMAINS,
-        "looked_at": SAMPLE_ADS_PER_DOMAIN,
-    }
-    advertiser = connection.execute(_SELECT_ADVERTISER, parameters).one_or_none()
+    advertiser = _read_totals(connection, advertiser_id)
     if advertiser is None:
         raise NotFound(f"there is no advertiser {advertiser_id} here")
-    rows = connection.execute(_SELECT_PAID_DOMAINS, parameters).all()
+    rows = _read_paid_domains(connection, advertiser_id)
     names = [DomainName(row.paid_domain) for row in rows]
     figures = read_figures_by_domain(connection, names, advertiser_id)
     extents = read_extents(connection, names)
@@ -179,6 +107,86 @@ def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPag
         namesakes=_find_namesakes(connection, advertiser),
         is_partial=advertiser.is_partial,
     )
+
+
+def _read_totals(connection: Connection, advertiser_id: str) -> Row[Any] | None:
+    """Return the advertiser's name, and its totals over all domains."""
+    # The `domain` column can also hold an advertiser's ID, which `is_domain_sql` excludes. OFFSET 0
+    # forces one index look-up per row.
+    query = t"""
+        SELECT advertiser.advertiser_id, advertiser.name,
+            CAST(coalesce(sum(paid.ads), 0) AS bigint) AS ads,
+            count(paid.domain) AS domains,
+            count(paid.domain) FILTER (
+                WHERE {archive_day_sql(t"paid.last_shown")} > {ACTIVE_AFTER}
+            ) AS active_domains,
+            bool_or(domains.is_partial) IS true AS is_partial,
+            clock_timestamp() AS now
+        FROM advertisers advertiser
+        LEFT JOIN domain_advertisers paid ON paid.advertiser_id = advertiser.advertiser_id
+            AND {is_domain_sql(t"paid.domain")}
+        LEFT JOIN LATERAL (
+            SELECT domain, checked_at, {IS_PARTIAL_SQL} AS is_partial FROM domains
+            WHERE domain = paid.domain OFFSET 0
+        ) domains ON true
+        WHERE advertiser.advertiser_id = {advertiser_id}
+        GROUP BY advertiser.advertiser_id
+    """
+    return run_sql(connection, query).one_or_none()
+
+
+def _read_paid_domains(connection: Connection, advertiser_id: str) -> Sequence[Row[Any]]:
+    """Return a row for each of the domains on which the advertiser has the most ads.
+
+    The wording and the countries come from a sample of its ads.
+    """
+    query = t"""
+        WITH paid AS MATERIALIZED (
+            SELECT domain, ads, first_shown, last_shown FROM domain_advertisers
+            WHERE advertiser_id = {advertiser_id} AND {is_domain_sql(t"domain")}
+            ORDER BY ads DESC, domain LIMIT {MAX_PAID_DOMAINS}
+        )
+        SELECT paid.domain AS paid_domain, paid.ads AS paid_ads, paid.first_shown AS since,
+            paid.last_shown AS until, EXISTS (
+                -- The daily counters file ads without a start date under minus infinity.
+                SELECT FROM ad_days WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
+                    AND day = '-infinity' AND started > 0
+            ) AS undated, (
+                -- The sum over all formats, or NULL if the JSON is left over from an older check.
+                SELECT (
+                    SELECT coalesce(sum(CAST(value AS integer)), 0)
+                    FROM json_each_text(running -> 'ads' -> CAST({advertiser_id} AS text))
+                ) FROM domain_activity
+                WHERE domain = paid.domain AND CAST(running ->> 'fetch_id' AS bigint) = fetch_id
+            ) AS running_ads, places.found AS places, kept.*, advertisers.name, {CONTENT_COLUMNS}
+        FROM paid
+        LEFT JOIN LATERAL (
+            -- The most frequent wording.
+            SELECT wording, min(creative_id) AS creative_id FROM (
+                SELECT wording, creative_id FROM ad_content
+                WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
+                LIMIT {SAMPLE_ADS_PER_DOMAIN}
+            ) newest
+            WHERE wording IS NOT NULL GROUP BY wording ORDER BY count(*) DESC, wording LIMIT 1
+        ) usual ON true
+        LEFT JOIN LATERAL (
+            -- The countries.
+            SELECT array_agg(DISTINCT place) AS found FROM (
+                SELECT countries FROM ad_content
+                WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
+                LIMIT {SAMPLE_ADS_PER_DOMAIN}
+            ) newest CROSS JOIN LATERAL unnest(countries) AS place
+        ) places ON true
+        LEFT JOIN LATERAL (
+            -- One ad with the most frequent wording.
+            SELECT * FROM ads WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
+                AND creative_id = usual.creative_id
+            OFFSET 0
+        ) kept ON true
+        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        {JOIN_CONTENT_SQL}
+    """
+    return run_sql(connection, query).all()
 
 
 def _build_paid_domain(

@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.extent import IS_PARTIAL_SQL, Extent, read_extents
 from ppcfetch.catalogue.words import count_ads
@@ -18,6 +18,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import ads_once_sql, is_domain_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.planner import without_table_scans
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.text.folding import edit_distance
 
 MAX_CANDIDATES = 200
@@ -65,60 +66,6 @@ class AdvertiserHit:
         return _("at least {}").format(ads) if self.is_partial else ads
 
 
-# One row per domain whose label is :part, or whose name begins with or contains it. `title` is the
-# Unicode form of an international name, and :last the highest character.
-_SEARCH_DOMAINS = text(f"""
-WITH containing AS MATERIALIZED (
-    -- Without materialising, the planner would read all names in order to feed the UNION.
-    SELECT domain, title, ads, checked_at FROM domains
-    WHERE pieces(coalesce(title, domain)) @> CAST(:pieces AS text[])
-        AND strpos(lower(coalesce(title, domain)), :part) > 0 AND {is_domain_sql("domain")}
-    LIMIT :most
-)
-SELECT domain, ads, checked_at FROM (
-    (
-        SELECT domain, title, ads, checked_at FROM domains
-        -- The index range of this label. The slash is the character after the dot.
-        WHERE domain > CAST(:part AS text) || '.' AND domain < CAST(:part AS text) || '/'
-        ORDER BY domain LIMIT :most
-    ) UNION (
-        SELECT domain, title, ads, checked_at FROM domains
-        WHERE domain >= :part AND domain < CAST(:part AS text) || :last
-        ORDER BY domain LIMIT :most
-    ) UNION
-    SELECT * FROM containing
-) named
-ORDER BY split_part(coalesce(title, domain), '.', 1) = :part DESC, ads DESC, domain
-LIMIT :count
-""")  # noqa: S608 -- our own names
-
-# Finds all labels with one typo, and a few with two. `shortened` returns a word and its variants
-# with one letter removed; words that are one typo apart have a variant in common.
-_SELECT_SIMILAR_DOMAINS = text("""
-SELECT domain, ads, checked_at FROM domains
-WHERE shortened(split_part(domain, '.', 1)) && shortened(:label) AND ads > 0
-""")
-
-# One row per advertiser whose name contains all :parts. The trigrams only narrow the candidates.
-_SEARCH_ADVERTISERS = text(f"""
-SELECT named.advertiser_id, named.name, {ads_once_sql("own")} AS ads,
-    count(*) FILTER (WHERE {is_domain_sql("own.domain")}) AS domains,
-    max(own.last_shown) AS last_shown,
-    EXISTS (
-        SELECT FROM unnest(array_agg(own.domain)) AS paid (name)
-        WHERE (SELECT {IS_PARTIAL_SQL} FROM domains WHERE domain = paid.name)
-    ) AS is_partial
-FROM (
-    SELECT advertiser_id, name FROM advertisers
-    WHERE pieces(coalesce(name, '')) @> CAST(:pieces AS text[])
-        AND NOT EXISTS (
-            SELECT FROM unnest(CAST(:parts AS text[])) AS part WHERE strpos(lower(name), part) = 0
-        )
-    LIMIT :most
-) named LEFT JOIN domain_advertisers own USING (advertiser_id)
-GROUP BY 1, 2 ORDER BY ads DESC, 1 LIMIT :count
-""")  # noqa: S608 -- our own names
-
 _LABEL_END_PATTERN = re.compile(r"[^\w-]")
 _LAST_CHARACTER = chr(0x10FFFF)
 
@@ -143,14 +90,29 @@ def find_advertisers(connection: Connection, words: str, count: int) -> Sequence
     trigrams = {trigram for part in parts for trigram in _trigrams(part)}
     # Words under three letters are used for the index only if there is no longer word.
     full_trigrams = [trigram for trigram in trigrams if len(trigram) == TRIGRAM_LENGTH]
-    parameters = {
-        "parts": parts,
-        "pieces": full_trigrams or list(trigrams),
-        "most": MAX_CANDIDATES,
-        "count": count,
-    }
+    pieces = full_trigrams or list(trigrams)
+    # One row per advertiser whose name contains all parts. The trigrams only narrow the candidates.
+    query = t"""
+        SELECT named.advertiser_id, named.name, {ads_once_sql(t"own")} AS ads,
+            count(*) FILTER (WHERE {is_domain_sql(t"own.domain")}) AS domains,
+            max(own.last_shown) AS last_shown,
+            EXISTS (
+                SELECT FROM unnest(array_agg(own.domain)) AS paid (name)
+                WHERE (SELECT {IS_PARTIAL_SQL} FROM domains WHERE domain = paid.name)
+            ) AS is_partial
+        FROM (
+            SELECT advertiser_id, name FROM advertisers
+            WHERE pieces(coalesce(name, '')) @> CAST({pieces} AS text[])
+                AND NOT EXISTS (
+                    SELECT FROM unnest(CAST({parts} AS text[])) AS part
+                    WHERE strpos(lower(name), part) = 0
+                )
+            LIMIT {MAX_CANDIDATES}
+        ) named LEFT JOIN domain_advertisers own USING (advertiser_id)
+        GROUP BY 1, 2 ORDER BY ads DESC, 1 LIMIT {count}
+    """
     with without_table_scans(connection):
-        return [AdvertiserHit(*row) for row in connection.execute(_SEARCH_ADVERTISERS, parameters)]
+        return [AdvertiserHit(*row) for row in run_sql(connection, query)]
 
 
 def similar_domains(connection: Connection, typed: str, count: int) -> Sequence[DomainHit]:
@@ -158,8 +120,14 @@ def similar_domains(connection: Connection, typed: str, count: int) -> Sequence[
     label = _LABEL_END_PATTERN.split(typed.lower())[0]
     if not MIN_LENGTH <= len(label) <= MAX_LENGTH:
         return []
+    # Finds all labels with one typo, and a few with two. `shortened` returns a word and its
+    # variants with one letter removed; words that are one typo apart have a variant in common.
+    query = t"""
+        SELECT domain, ads, checked_at FROM domains
+        WHERE shortened(split_part(domain, '.', 1)) && shortened({label}) AND ads > 0
+    """
     with without_table_scans(connection):
-        rows = connection.execute(_SELECT_SIMILAR_DOMAINS, {"label": label}).all()
+        rows = run_sql(connection, query).all()
     hits = {
         _hit_from_row(row)
         for row in rows
@@ -190,19 +158,37 @@ def _with_extents(connection: Connection, hits: Sequence[DomainHit]) -> Sequence
 
 
 def _domains_containing(connection: Connection, part: str, count: int) -> Iterator[DomainHit]:
+    """Return the domains whose label is `part`, or whose name begins with or contains it."""
+    pieces = sorted(_trigrams(part))
+    # `title` is the Unicode form of an international name.
+    query = t"""
+        WITH containing AS MATERIALIZED (
+            -- Without materialising, the planner would read all names in order to feed the UNION.
+            SELECT domain, title, ads, checked_at FROM domains
+            WHERE pieces(coalesce(title, domain)) @> CAST({pieces} AS text[])
+                AND strpos(lower(coalesce(title, domain)), {part}) > 0
+                AND {is_domain_sql(t"domain")}
+            LIMIT {MAX_CANDIDATES}
+        )
+        SELECT domain, ads, checked_at FROM (
+            (
+                SELECT domain, title, ads, checked_at FROM domains
+                -- The index range of this label. The slash is the character after the dot.
+                WHERE domain > CAST({part} AS text) || '.' AND domain < CAST({part} AS text) || '/'
+                ORDER BY domain LIMIT {MAX_CANDIDATES}
+            ) UNION (
+                SELECT domain, title, ads, checked_at FROM domains
+                WHERE domain >= {part} AND domain < CAST({part} AS text) || {_LAST_CHARACTER}
+                ORDER BY domain LIMIT {MAX_CANDIDATES}
+            ) UNION
+            SELECT * FROM containing
+        ) named
+        ORDER BY split_part(coalesce(title, domain), '.', 1) = {part} DESC, ads DESC, domain
+        LIMIT {count}
+    """
     with without_table_scans(connection):
-        rows = connection.execute(_SEARCH_DOMAINS, _domain_parameters(part, count)).all()
+        rows = run_sql(connection, query).all()
     return map(_hit_from_row, rows)
-
-
-def _domain_parameters(part: str, count: int) -> dict[str, object]:
-    return {
-        "part": part,
-        "pieces": sorted(_trigrams(part)),
-        "last": _LAST_CHARACTER,
-        "most": MAX_CANDIDATES,
-        "count": count,
-    }
 
 
 def _trigrams(part: str) -> set[str]:

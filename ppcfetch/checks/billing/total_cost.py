@@ -4,24 +4,14 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.checks.billing.domain_size import read_sizes
 from ppcfetch.checks.billing.price import CheckPrice, describe_price, price_check
-from ppcfetch.checks.lifecycle.check import RECENTLY_STOPPED_SQL, Check, CheckDepth
+from ppcfetch.checks.lifecycle.check import Check, CheckDepth, recently_stopped_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
-
-# The domains with no active check, and no check that was completed or reached its ceiling within
-# `:window`. `IS NOT true` also keeps domains that were never checked.
-_SELECT_OUTDATED = text(f"""
-SELECT given.domain FROM unnest(CAST(:domains AS text[])) AS given (domain)
-LEFT JOIN domains ON domains.domain = given.domain
-WHERE (checked_at > now() - CAST(:window AS interval)) IS NOT true
-    AND NOT EXISTS (SELECT FROM fetches WHERE fetches.domain = given.domain AND state = 'active')
-    AND NOT EXISTS (SELECT FROM ({RECENTLY_STOPPED_SQL}) stopped WHERE domain = given.domain)
-""")
-_SELECT_QUEUED = text("SELECT domain FROM fetches WHERE state = 'active' AND pages = 0")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _UNKNOWN_DOMAIN_SEARCHES = 2
 
@@ -65,7 +55,7 @@ def read_cost(
     """
     names = [domain.name for domain in domains]
     if window is not None:
-        names = list(connection.scalars(_SELECT_OUTDATED, {"domains": names, "window": window}))
+        names = _outdated_domains(connection, names, window)
     sizes = read_sizes(connection, names).values()
     prices = [price_check(size, depth or CheckDepth()) for size in sizes]
     return Cost(
@@ -84,9 +74,27 @@ def read_cost(
     )
 
 
+def _outdated_domains(connection: Connection, domains: list[str], window: timedelta) -> list[str]:
+    """Return the domains with no active check, and none completed or stopped within `window`."""
+    # `IS NOT true` also keeps domains that were never checked.
+    query = t"""
+        SELECT given.domain FROM unnest(CAST({domains} AS text[])) AS given (domain)
+        LEFT JOIN domains ON domains.domain = given.domain
+        WHERE (checked_at > now() - CAST({window} AS interval)) IS NOT true
+            AND NOT EXISTS (
+                SELECT FROM fetches WHERE fetches.domain = given.domain AND state = 'active'
+            )
+            AND NOT EXISTS (
+                SELECT FROM ({recently_stopped_sql(window)}) stopped WHERE domain = given.domain
+            )
+    """
+    return list(run_sql(connection, query).scalars())
+
+
 def read_queued_cost(connection: Connection, depth: CheckDepth) -> Cost:
     """Return the expected cost of the checks that are queued and have not begun."""
-    domains = [DomainName(name) for name in connection.scalars(_SELECT_QUEUED)]
+    query = t"SELECT domain FROM fetches WHERE state = 'active' AND pages = 0"
+    domains = [DomainName(name) for name in run_sql(connection, query).scalars()]
     return read_cost(connection, domains, depth=depth)
 
 

@@ -14,166 +14,17 @@ background work, or pays for a part of it; `handover.py` explains how its pages 
 
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
+from string.templatelib import Template
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.lifecycle.request import TooManyActive
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, format_moment, plural
+from ppcfetch.infrastructure.database.sql import run_sql
 
 ALLOWANCE_RESERVED = _("Your waiting requests need the rest of your allowance. Try later.")
-
-# The maximum charge for one look-up. It is null, which `least` ignores, if there is no allowance.
-_LOOK_UP_CAP = """(
-    SELECT greatest(CAST({per_day} AS bigint) / 4, 1) WHERE CAST({per_day} AS bigint) IS NOT NULL
-)"""
-
-# The next three statements are the parts of `_UNBILLED_CHARGES_SQL`. In all of this module's SQL,
-# OFFSET 0 keeps the planner from merging a subquery, so that each job is found by its index.
-
-# One row for each check that the user requested in the last day, or that still runs at their cost.
-_OWN_CHECKS_SQL = f"""
-SELECT asked_at AS charged_at, state = 'active' AND last_page IS NULL AS is_active,
-    least(
-        least(own.pages, last_page) - coalesce(earlier_pages, 0),
-        CASE WHEN reason = 'person' THEN {_LOOK_UP_CAP} END
-    ) AS pages
-FROM fetches AS own
-LEFT JOIN LATERAL (
-    -- The user pays for the pages after earlier_pages, up to last_page. Both are usually null.
-    SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS last_page,
-        CAST(task -> 'resumed' ->> 'pages' AS bigint) AS earlier_pages
-    FROM jobs WHERE jobs.id = own.job_id OFFSET 0
-) split ON true
-WHERE asked_by = {{person}} AND (state = 'active' OR asked_at > now() - interval '1 day')
-    AND (last_page IS NULL OR asked_at > now() - interval '1 day')
-"""
-
-# One row for each search of the last day: for advertisers by name, or by country or platform.
-_OTHER_SEARCHES_SQL = """
-SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
-WHERE searched.user_id = {person} AND charged AND searched.asked_at > now() - interval '1 day'
-UNION ALL
-SELECT search_job.created_at, false, greatest(search_job.pages, 1) FROM jobs AS search_job
-WHERE search_job.kind = 'countries'
-    AND search_job.task ->> 'person' = CAST(CAST({person} AS bigint) AS text)
-    AND search_job.created_at > now() - interval '1 day'
-"""
-
-# One row for each check that the user has promoted, or has paid a part of, in the last day.
-_SHARED_CHECKS_SQL = f"""
-SELECT promoted_at, false, CASE
-    -- The user has taken the check over.
-    WHEN task -> 'handover' ->> 'to' = CAST(promoted_by AS text) THEN least(
-        greatest(pages - CAST(task -> 'handover' ->> 'pages' AS bigint), 1), {_LOOK_UP_CAP}
-    )
-    -- The user paid until the check was continued as a scheduled check.
-    WHEN promoted_at < asked_at AND task -> 'resumed' ->> 'charge' IS NOT NULL THEN least(
-        CAST(task -> 'resumed' ->> 'charge' AS bigint),
-        CASE WHEN task -> 'resumed' ->> 'was_look_up' = 'true' THEN {_LOOK_UP_CAP} END
-    )
-    WHEN promoted_by = asked_by THEN 0  -- It is already charged as their own check.
-    -- The user has promoted the check of somebody else, and cannot stop it.
-    ELSE least(greatest(pages, 1), 20, {_LOOK_UP_CAP})
-END
-FROM fetches AS promoted
-LEFT JOIN LATERAL (SELECT task FROM jobs WHERE jobs.id = promoted.job_id OFFSET 0) job ON true
-WHERE promoted_by = {{person}} AND promoted_at > now() - interval '1 day'
-"""
-
-# One row (charged_at, is_active, pages) for each charge of a user, if there is no provider.
-_UNBILLED_CHARGES_SQL = (
-    f"{_OWN_CHECKS_SQL}UNION ALL{_OTHER_SEARCHES_SQL}UNION ALL{_SHARED_CHECKS_SQL}"
-)
-
-# One row for each charge of a user with a provider, and for each job that has more to charge.
-_BILLED_CHARGES_SQL = """
-SELECT sent_at AS charged_at, false AS is_active, searches AS pages, false AS reserves_page
-FROM spending
-WHERE spending.user_id = {person} AND sent_at BETWEEN now() - interval '1 day' AND now()
-UNION ALL
--- An active check counts for the user who requested it, unless somebody has taken it over.
-SELECT asked_at, true, 0,
-    searches = 0 OR state = 'queued'  -- a continued check inherits its earlier searches
-FROM (
-    SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
-    WHERE asked_by = {person} AND state = 'active'
-    UNION
-    SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
-    WHERE promoted_by = {person} AND state = 'active'
-) checks, LATERAL (
-    SELECT payer, searches, state FROM jobs WHERE jobs.id = checks.job_id OFFSET 0
-) job
-WHERE CASE payer
-    WHEN 'command' THEN NULL
-    WHEN CAST(promoted_by AS text) THEN promoted_by
-    ELSE asked_by
-END = {person}
-UNION ALL
--- Searches by name, country or platform that have not begun.
-SELECT created_at, false, 0, true FROM jobs
-WHERE pool IN ('interactive', 'bulk') AND state IN ('queued', 'running')
-    AND requester IN (
-        'suggestions:' || CAST({person} AS bigint), 'previews:' || CAST({person} AS bigint)
-    )
-    AND kind IN ('suggestions', 'countries') AND searches = 0
-"""
-
-# A row in `quota` shows that a provider bills us. A charge that `reserves_page` needs at least one
-# page of the allowance, even if it has used none yet.
-_CHARGES_SQL = f"""
-SELECT * FROM ({_BILLED_CHARGES_SQL}) billed WHERE EXISTS (SELECT FROM quota)
-UNION ALL
-SELECT *, is_active FROM ({_UNBILLED_CHARGES_SQL}) unbilled WHERE NOT EXISTS (SELECT FROM quota)
-"""
-
-_USER_CHARGES_SQL = _CHARGES_SQL.format(person=":user", per_day=":per_day")
-
-_SELECT_CHARGES = text(f"""
-SELECT charged_at, pages FROM ({_USER_CHARGES_SQL}) charges
-WHERE pages > 0 AND charged_at > now() - interval '1 day'
-""")
-
-_SUM_CHARGES = text(f"""
-SELECT CAST(coalesce(sum(pages), 0) AS bigint) FROM ({_SELECT_CHARGES.text}) today
-""")
-
-_SUM_CHARGES_AND_WAITING_SEARCHES = text(f"""
-SELECT coalesce(sum(pages) FILTER (WHERE pages > 0 AND charged_at > now() - interval '1 day'), 0)
-    -- Searches by name, country or platform that a provider has yet to bill.
-    + count(*) FILTER (WHERE reserves_page AND NOT is_active)
-FROM ({_USER_CHARGES_SQL}) charges
-""")
-
-# True if a job is blocked by a spending limit of somebody other than :payer. It can be null.
-_WAITS_FOR_OTHER_PAYER = """(
-    wait_reason = ANY(CAST(:limits AS text[])) AND coalesce(payer, CAST(asked_by AS text)) <> :payer
-)"""
-
-_SELECT_WAITS_FOR_OTHER_PAYER = text(f"""
-SELECT {_WAITS_FOR_OTHER_PAYER} FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.id = :fetch
-""")
-
-# Counts the active checks that the user started, promoted or pays for.
-_COUNT_ACTIVE_CHECKS = text(f"""
-WITH requested AS (
-    SELECT fetch_id FROM followers WHERE user_id = :user
-), candidates AS (
-    SELECT fetch_id AS id FROM requested
-    UNION
-    SELECT id FROM fetches WHERE promoted_by = :user
-)
-SELECT count(*) FROM candidates JOIN fetches USING (id) JOIN jobs ON jobs.id = job_id
-WHERE fetches.state = 'active'
-    AND (asked_by = :user AND reason = 'person' OR payer = :payer
-        OR promoted_by = :user AND promoted_at >= asked_at)  -- else a watcher has taken it over
-    -- After the user has withdrawn, a check does not count, though its pages are still charged.
-    -- But a promoted check continues for its list or import, so it counts while it is interactive.
-    AND (fetches.id IN (SELECT fetch_id FROM requested) OR pool = 'interactive')
-    -- The user cannot end a wait for the limit of another payer.
-    AND {_WAITS_FOR_OTHER_PAYER} IS NOT true
-""")
 
 
 class BudgetUsed(NotAllowedNow):
@@ -185,21 +36,23 @@ def pages_read(connection: Connection, user_id: int, per_day: int | None = None)
 
     Without `per_day`, every look-up counts in full.
     """
-    parameters = {"user": user_id, "per_day": per_day}
-    pages: int = connection.execute(_SUM_CHARGES, parameters).scalar_one()
+    query = t"""
+        SELECT CAST(coalesce(sum(pages), 0) AS bigint)
+        FROM ({_recent_charges_sql(user_id, per_day)}) today
+    """
+    pages: int = run_sql(connection, query).scalar_one()
     return pages
 
 
-def pages_used_sql(person: str, per_day: str = "NULL") -> str:
+def pages_used_sql(person: int | Template, per_day: int | None) -> Template:
     """Return SQL that selects a user's number of `active` checks and of charged `pages`.
 
-    The arguments are SQL expressions for the user's ID and daily allowance. A check that has not
-    begun counts as one page, its minimum.
+    `per_day` is the daily allowance. A check that has not begun counts as one page, its minimum.
     """
-    return f"""
+    return t"""
     SELECT count(*) FILTER (WHERE is_active) AS active,
         CAST(coalesce(sum(greatest(pages, CAST(reserves_page AS int))), 0) AS bigint) AS pages
-    FROM ({_CHARGES_SQL.format(person=person, per_day=per_day)}) charges
+    FROM ({_charges_sql(person, per_day)}) charges
     """
 
 
@@ -207,8 +60,7 @@ def checks_left(connection: Connection, user_id: int | None, per_day: int | None
     """Return how many more one-page checks fit the daily allowance; None if unlimited."""
     if user_id is None or per_day is None:
         return None
-    statement = text(pages_used_sql(":user", ":per_day"))
-    used: int = connection.execute(statement, {"user": user_id, "per_day": per_day}).one().pages
+    used: int = run_sql(connection, pages_used_sql(user_id, per_day)).one().pages
     return max(0, per_day - used)
 
 
@@ -219,8 +71,15 @@ def require_allowance(connection: Connection, user_id: int | None, per_day: int 
     """
     if user_id is None or per_day is None:
         return
-    parameters = {"user": user_id, "per_day": per_day}
-    if connection.execute(_SUM_CHARGES_AND_WAITING_SEARCHES, parameters).scalar_one() >= per_day:
+    query = t"""
+        SELECT coalesce(
+            sum(pages) FILTER (WHERE pages > 0 AND charged_at > now() - interval '1 day'), 0
+        )
+            -- Searches by name, country or platform that a provider has yet to bill.
+            + count(*) FILTER (WHERE reserves_page AND NOT is_active)
+        FROM ({_charges_sql(user_id, per_day)}) charges
+    """
+    if run_sql(connection, query).scalar_one() >= per_day:
         message = describe_used_allowance(connection, user_id, per_day)
         raise BudgetUsed(message or ALLOWANCE_RESERVED)
 
@@ -257,9 +116,8 @@ def read_used_up_until(
     """Return when a user's unexpired charges fall below `per_day`; None if they already have."""
     if user_id is None or per_day is None:
         return None
-    charges: Iterable[tuple[datetime, int]] = connection.execute(
-        _SELECT_CHARGES, {"user": user_id, "per_day": per_day}
-    )
+    query = _recent_charges_sql(user_id, per_day)
+    charges: Iterable[tuple[datetime, int]] = run_sql(connection, query)
     # Add up from the newest charge. The one that reaches the allowance has to expire.
     total = 0
     for charged_at, pages in sorted(charges, reverse=True):
@@ -271,8 +129,11 @@ def read_used_up_until(
 
 def waits_for_other_payer(connection: Connection, check_id: int, user_id: int) -> bool:
     """Return whether a check is blocked by the spending limit of a different user."""
-    parameters = {"fetch": check_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
-    return bool(connection.scalar(_SELECT_WAITS_FOR_OTHER_PAYER, parameters))
+    query = t"""
+        SELECT {_waits_for_other_payer_sql(user_id)}
+        FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.id = {check_id}
+    """
+    return bool(run_sql(connection, query).scalar())
 
 
 def limit_reached(
@@ -288,8 +149,7 @@ def limit_reached(
         return error
     if at_once is None or user_id is None:
         return None
-    parameters = {"user": user_id, "payer": str(user_id), "limits": PAYER_LIMIT_CODES}
-    active = connection.execute(_COUNT_ACTIVE_CHECKS, parameters).scalar_one()
+    active = _count_active_checks(connection, user_id)
     if active < at_once:
         return None
     return TooManyActive(
@@ -299,3 +159,169 @@ def limit_reached(
             "You have {} checks running, the maximum. This one can start when one has ended.",
         )
     )
+
+
+def _count_active_checks(connection: Connection, user_id: int) -> int:
+    """Count the active checks that a user started, promoted or pays for."""
+    query = t"""
+        WITH requested AS (
+            SELECT fetch_id FROM followers WHERE user_id = {user_id}
+        ), candidates AS (
+            SELECT fetch_id AS id FROM requested
+            UNION
+            SELECT id FROM fetches WHERE promoted_by = {user_id}
+        )
+        SELECT count(*) FROM candidates JOIN fetches USING (id) JOIN jobs ON jobs.id = job_id
+        WHERE fetches.state = 'active'
+            AND (asked_by = {user_id} AND reason = 'person' OR payer = {str(user_id)}
+                -- If it was promoted earlier, a watcher has taken it over.
+                OR promoted_by = {user_id} AND promoted_at >= asked_at)
+            -- After the user has withdrawn, a check does not count, though its pages are still
+            -- charged. But a promoted check continues for its list or import, so it counts while it
+            -- is interactive.
+            AND (fetches.id IN (SELECT fetch_id FROM requested) OR pool = 'interactive')
+            -- The user cannot end a wait for the limit of another payer.
+            AND {_waits_for_other_payer_sql(user_id)} IS NOT true
+    """
+    count: int = run_sql(connection, query).scalar_one()
+    return count
+
+
+def _charges_sql(person: int | Template, per_day: int | None) -> Template:
+    """Return a query with one row (charged_at, is_active, pages, reserves_page) for each charge.
+
+    A charge that `reserves_page` needs at least one page of the allowance, even if it has used none
+    yet. In the query's parts, OFFSET 0 keeps the planner from merging a subquery, so that each job
+    is found by its index.
+    """
+    # A row in `quota` shows that a provider bills us.
+    return t"""
+        SELECT * FROM ({_billed_charges_sql(person)}) billed WHERE EXISTS (SELECT FROM quota)
+        UNION ALL
+        SELECT *, is_active FROM (
+            {_own_checks_sql(person, per_day)}
+            UNION ALL {_other_searches_sql(person)}
+            UNION ALL {_shared_checks_sql(person, per_day)}
+        ) unbilled WHERE NOT EXISTS (SELECT FROM quota)
+    """
+
+
+def _billed_charges_sql(person: int | Template) -> Template:
+    """Return a query of a user's charges at a provider, and of jobs that have more to charge."""
+    return t"""
+        SELECT sent_at AS charged_at, false AS is_active, searches AS pages, false AS reserves_page
+        FROM spending
+        WHERE spending.user_id = {person} AND sent_at BETWEEN now() - interval '1 day' AND now()
+        UNION ALL
+        -- An active check counts for the user who requested it, unless somebody has taken it over.
+        SELECT asked_at, true, 0,
+            searches = 0 OR state = 'queued'  -- a continued check inherits its earlier searches
+        FROM (
+            SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
+            WHERE asked_by = {person} AND state = 'active'
+            UNION
+            SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
+            WHERE promoted_by = {person} AND state = 'active'
+        ) checks, LATERAL (
+            SELECT payer, searches, state FROM jobs WHERE jobs.id = checks.job_id OFFSET 0
+        ) job
+        WHERE CASE payer
+            WHEN 'command' THEN NULL
+            WHEN CAST(promoted_by AS text) THEN promoted_by
+            ELSE asked_by
+        END = {person}
+        UNION ALL
+        -- Searches by name, country or platform that have not begun.
+        SELECT created_at, false, 0, true FROM jobs
+        WHERE pool IN ('interactive', 'bulk') AND state IN ('queued', 'running')
+            AND requester IN (
+                'suggestions:' || CAST({person} AS bigint), 'previews:' || CAST({person} AS bigint)
+            )
+            AND kind IN ('suggestions', 'countries') AND searches = 0
+    """
+
+
+def _own_checks_sql(person: int | Template, per_day: int | None) -> Template:
+    """Return a query of the checks that a user requested in the last day, or still pays for."""
+    cap = _look_up_cap_sql(per_day)
+    return t"""
+        SELECT asked_at AS charged_at, state = 'active' AND last_page IS NULL AS is_active,
+            least(
+                least(own.pages, last_page) - coalesce(earlier_pages, 0),
+                CASE WHEN reason = 'person' THEN {cap} END
+            ) AS pages
+        FROM fetches AS own
+        LEFT JOIN LATERAL (
+            -- The user pays for the pages after earlier_pages, up to last_page. Both are usually
+            -- null.
+            SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS last_page,
+                CAST(task -> 'resumed' ->> 'pages' AS bigint) AS earlier_pages
+            FROM jobs WHERE jobs.id = own.job_id OFFSET 0
+        ) split ON true
+        WHERE asked_by = {person} AND (state = 'active' OR asked_at > now() - interval '1 day')
+            AND (last_page IS NULL OR asked_at > now() - interval '1 day')
+    """
+
+
+def _other_searches_sql(person: int | Template) -> Template:
+    """Return a query of the last day's searches: by advertiser name, country or platform."""
+    return t"""
+        SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
+        WHERE searched.user_id = {person} AND charged
+            AND searched.asked_at > now() - interval '1 day'
+        UNION ALL
+        SELECT search_job.created_at, false, greatest(search_job.pages, 1) FROM jobs AS search_job
+        WHERE search_job.kind = 'countries'
+            AND search_job.task ->> 'person' = CAST(CAST({person} AS bigint) AS text)
+            AND search_job.created_at > now() - interval '1 day'
+    """
+
+
+def _shared_checks_sql(person: int | Template, per_day: int | None) -> Template:
+    """Return a query of the checks that a user has promoted, or partly paid, in the last day."""
+    cap = _look_up_cap_sql(per_day)
+    return t"""
+        SELECT promoted_at, false, CASE
+            -- The user has taken the check over.
+            WHEN task -> 'handover' ->> 'to' = CAST(promoted_by AS text) THEN least(
+                greatest(pages - CAST(task -> 'handover' ->> 'pages' AS bigint), 1), {cap}
+            )
+            -- The user paid until the check was continued as a scheduled check.
+            WHEN promoted_at < asked_at AND task -> 'resumed' ->> 'charge' IS NOT NULL THEN least(
+                CAST(task -> 'resumed' ->> 'charge' AS bigint),
+                CASE WHEN task -> 'resumed' ->> 'was_look_up' = 'true' THEN {cap} END
+            )
+            WHEN promoted_by = asked_by THEN 0  -- It is already charged as their own check.
+            -- The user has promoted the check of somebody else, and cannot stop it.
+            ELSE least(greatest(pages, 1), 20, {cap})
+        END
+        FROM fetches AS promoted
+        LEFT JOIN LATERAL (
+            SELECT task FROM jobs WHERE jobs.id = promoted.job_id OFFSET 0
+        ) job ON true
+        WHERE promoted_by = {person} AND promoted_at > now() - interval '1 day'
+    """
+
+
+def _look_up_cap_sql(per_day: int | None) -> Template:
+    """Return SQL for the most that a look-up costs. Without an allowance, `least` ignores it."""
+    return t"""(
+        SELECT greatest(CAST({per_day} AS bigint) / 4, 1)
+        WHERE CAST({per_day} AS bigint) IS NOT NULL
+    )"""
+
+
+def _recent_charges_sql(user_id: int, per_day: int | None) -> Template:
+    """Return a query of the time and pages of each charge of the last day."""
+    return t"""
+        SELECT charged_at, pages FROM ({_charges_sql(user_id, per_day)}) charges
+        WHERE pages > 0 AND charged_at > now() - interval '1 day'
+    """
+
+
+def _waits_for_other_payer_sql(user_id: int) -> Template:
+    """Return the condition that a job is blocked by another user's spending limit; can be null."""
+    return t"""(
+        wait_reason = ANY(CAST({PAYER_LIMIT_CODES} AS text[]))
+        AND coalesce(payer, CAST(asked_by AS text)) <> {str(user_id)}
+    )"""

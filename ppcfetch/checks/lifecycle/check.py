@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from enum import StrEnum
+from string.templatelib import Template
 from typing import Any
 
 from ppcfetch.archive.ad import TotalRange
@@ -194,14 +195,19 @@ class Check:
         return not self.in_order and (self.pages > 1 or self.state is not CheckState.DONE)
 
 
-IS_OUT_OF_ORDER = "(NOT fetches.in_order AND (fetches.pages > 1 OR fetches.state <> 'done'))"
+IS_OUT_OF_ORDER = t"(NOT fetches.in_order AND (fetches.pages > 1 OR fetches.state <> 'done'))"
 """`Check.is_out_of_order` in SQL."""
 
-RECENTLY_STOPPED_SQL = """
-SELECT id, domain FROM stopped_checks
-WHERE finished_at > statement_timestamp() - CAST(:window AS interval)
-"""
-"""The stopped checks that requests reuse, because a new check would pay for the same pages."""
+
+def recently_stopped_sql(window: timedelta) -> Template:
+    """Return a query of the checks that stopped within `window`.
+
+    Requests reuse them, because a new check would pay for the same pages.
+    """
+    return t"""
+        SELECT id, domain FROM stopped_checks
+        WHERE finished_at > statement_timestamp() - CAST({window} AS interval)
+    """
 
 
 @dataclass(frozen=True, slots=True)
@@ -229,7 +235,7 @@ def _is_recent(when: datetime | None, now: datetime, max_age: timedelta) -> bool
     return when is not None and -_CLOCK_TOLERANCE <= now - when < max_age
 
 
-IN_THE_FUTURE = f"> clock_timestamp() + interval '{_CLOCK_TOLERANCE.seconds} seconds'"
+IN_THE_FUTURE = t"> clock_timestamp() + {_CLOCK_TOLERANCE:literal}"
 """SQL to append to a timestamp column: true if the clock has been set back since it was written."""
 
 

@@ -15,11 +15,11 @@ from datetime import datetime
 from ppcfetch.checks.lifecycle.coverage import Coverage
 from ppcfetch.checks.lifecycle.remainder import Remainder
 
-HAS_GAP_SQL = "(stays_short OR gap_after IS NOT NULL)"
+HAS_GAP_SQL = t"(stays_short OR gap_after IS NOT NULL)"
 """`Gaps.exist` for a row of `domains`: the domain's counts are only lower bounds."""
-DATES_AS_OF_SQL = "coalesce(gap_after, checked_at)"
+DATES_AS_OF_SQL = t"coalesce(gap_after, checked_at)"
 """For a row of `domains`, the time up to which an ad's last-shown date proves that it stopped."""
-WAS_EXACT_SQL = """(gap_after IS NULL OR EXISTS (
+WAS_EXACT_SQL = t"""(gap_after IS NULL OR EXISTS (
     SELECT FROM complete_checks exact WHERE exact.domain = domains.domain AND NOT has_recent_gap
 ))"""
 """For a row of `domains`, whether any of its complete checks has read all running ads."""

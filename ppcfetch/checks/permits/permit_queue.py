@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.archive.pace import PaceLimits, RequestKind
 from ppcfetch.archive.postgres.quota import read_quota
@@ -26,6 +26,7 @@ from ppcfetch.checks.permits.hourly_limit import (
 from ppcfetch.checks.permits.rule import PermitRequest, PermitTurns, Urgency, user_of
 from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
 from ppcfetch.infrastructure.database.facts import upsert_fact_sql
+from ppcfetch.infrastructure.database.sql import fragment_text, run_sql
 from ppcfetch.pool import Pool
 
 WAKE_TIMEOUT = timedelta(seconds=3)
@@ -44,64 +45,6 @@ SELECT id FROM jobs WHERE needs_permit AND state IN ('queued', 'running')
 ORDER BY pool, requester, turn, id LIMIT 1
 """
 
-_SELECT_TURNS = text("""
-SELECT clock_timestamp() AS now, (SELECT value FROM facts WHERE name = 'permits') AS turns
-""")
-
-# One row for each of the first waiting jobs of every requester, and for each active job in :also.
-_SELECT_FRONT_JOBS = text("""
-WITH RECURSIVE requesters AS (
-    -- Jump through the index from one requester to the next, so that a long backlog costs nothing.
-    (
-        SELECT pool, requester FROM jobs WHERE needs_permit AND state IN ('queued', 'running')
-        ORDER BY pool, requester LIMIT 1
-    )
-    UNION ALL
-    SELECT following.pool, following.requester FROM requesters CROSS JOIN LATERAL (
-        SELECT pool, requester FROM jobs
-        WHERE needs_permit AND state IN ('queued', 'running')
-            AND (pool, requester) > (requesters.pool, requesters.requester)
-        ORDER BY pool, requester LIMIT 1
-    ) following
-), chosen AS (
-    -- The first jobs of each requester.
-    SELECT first.id FROM requesters CROSS JOIN LATERAL (
-        SELECT id FROM jobs
-        WHERE needs_permit AND state IN ('queued', 'running')
-            AND pool = requesters.pool AND requester = requesters.requester
-        ORDER BY turn, id
-        LIMIT CASE requesters.pool WHEN 'bulk' THEN :bulk ELSE :interactive END
-    ) first
-    UNION
-    SELECT unnest(CAST(:also AS bigint[]))
-)
-SELECT id, kind, subject, pool, requester, turn, pages, state, admitted, needs_permit, due_at,
-    searches, max_searches, payer, (SELECT reason FROM fetches WHERE job_id = jobs.id) AS reason,
-    -- The users who wait for the job.
-    ARRAY(
-        SELECT user_id FROM followers
-        WHERE fetch_id = (SELECT id FROM fetches WHERE job_id = jobs.id)
-    ) AS followers,
-    -- Whether it has read at most one page of a domain that is new to us.
-    CASE WHEN kind = 'walk' AND pages <= 1 THEN (
-        SELECT coalesce(checked_at, partly_read_at) IS NULL FROM domains WHERE domain = jobs.subject
-    ) END AS begins_first_check
-FROM jobs WHERE id = ANY(ARRAY(SELECT id FROM chosen)) AND state IN ('queued', 'running')
-""")
-
-_SELECT_RUNNING_CHECKS = text("""
-SELECT id FROM jobs WHERE state = 'running' AND admitted AND kind = 'walk'
-""")
-
-_WAKE_JOBS = text("""
-UPDATE jobs SET admitted = true, due_at = statement_timestamp()
-WHERE id = ANY(ARRAY(
-    SELECT id FROM jobs
-    WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'queued' AND needs_permit AND NOT admitted
-    FOR UPDATE SKIP LOCKED
-))
-RETURNING id, pool
-""")
 
 # A single statement, so that a frozen worker holds no lock. Of concurrent writes, the last wins.
 _RECORD_PERMIT = f"""
@@ -112,7 +55,7 @@ WITH served AS (
         FOR UPDATE SKIP LOCKED
     ))
 )
-{upsert_fact_sql("'permits'", "%(turns)s")}
+{fragment_text(upsert_fact_sql(t"'permits'", t"%(turns)s"))}
 """.encode()  # noqa: S608 -- our own text
 
 
@@ -145,9 +88,11 @@ def read_permit_queue(
     connection: Connection, limits: PaceLimits, also: Collection[int] = ()
 ) -> PermitQueue:
     """Read the permit queue, plus the jobs with IDs in `also`, which want a permit or soon will."""
-    now, turns_json = connection.execute(_SELECT_TURNS).one()
-    job_counts = {pool.value: count for pool, count in JOBS_PER_REQUESTER.items()}
-    rows = connection.execute(_SELECT_FRONT_JOBS, {**job_counts, "also": list(also)}).all()
+    query = t"""
+        SELECT clock_timestamp() AS now, (SELECT value FROM facts WHERE name = 'permits') AS turns
+    """
+    now, turns_json = run_sql(connection, query).one()
+    rows = _read_front_jobs(connection, also)
     unstarted = Counter(row.pool for row in rows if _is_late(row, now) and row.state == "queued")
     stalled_pools = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}
     waiting, late = [], []
@@ -181,6 +126,55 @@ def read_permit_queue(
     return PermitQueue(
         now.timestamp(), turns, requests, {row.id: row for row in rows}, hour, late_requests
     )
+
+
+def _read_front_jobs(connection: Connection, also: Collection[int]) -> Sequence[Row[Any]]:
+    """Return the first waiting jobs of every requester, and each active job in `also`."""
+    bulk, interactive = JOBS_PER_REQUESTER[Pool.BULK], JOBS_PER_REQUESTER[Pool.INTERACTIVE]
+    query = t"""
+        WITH RECURSIVE requesters AS (
+            -- Jump through the index from one requester to the next, so that a long backlog costs
+            -- nothing.
+            (
+                SELECT pool, requester FROM jobs
+                WHERE needs_permit AND state IN ('queued', 'running')
+                ORDER BY pool, requester LIMIT 1
+            )
+            UNION ALL
+            SELECT following.pool, following.requester FROM requesters CROSS JOIN LATERAL (
+                SELECT pool, requester FROM jobs
+                WHERE needs_permit AND state IN ('queued', 'running')
+                    AND (pool, requester) > (requesters.pool, requesters.requester)
+                ORDER BY pool, requester LIMIT 1
+            ) following
+        ), chosen AS (
+            -- The first jobs of each requester.
+            SELECT first.id FROM requesters CROSS JOIN LATERAL (
+                SELECT id FROM jobs
+                WHERE needs_permit AND state IN ('queued', 'running')
+                    AND pool = requesters.pool AND requester = requesters.requester
+                ORDER BY turn, id
+                LIMIT CASE requesters.pool WHEN 'bulk' THEN {bulk} ELSE {interactive} END
+            ) first
+            UNION
+            SELECT unnest(CAST({list(also)} AS bigint[]))
+        )
+        SELECT id, kind, subject, pool, requester, turn, pages, state, admitted, needs_permit,
+            due_at, searches, max_searches, payer,
+            (SELECT reason FROM fetches WHERE job_id = jobs.id) AS reason,
+            -- The users who wait for the job.
+            ARRAY(
+                SELECT user_id FROM followers
+                WHERE fetch_id = (SELECT id FROM fetches WHERE job_id = jobs.id)
+            ) AS followers,
+            -- Whether it has read at most one page of a domain that is new to us.
+            CASE WHEN kind = 'walk' AND pages <= 1 THEN (
+                SELECT coalesce(checked_at, partly_read_at) IS NULL FROM domains
+                WHERE domain = jobs.subject
+            ) END AS begins_first_check
+        FROM jobs WHERE id = ANY(ARRAY(SELECT id FROM chosen)) AND state IN ('queued', 'running')
+    """
+    return run_sql(connection, query).all()
 
 
 def _is_late(job: Row[Any], now: datetime) -> bool:
@@ -230,14 +224,25 @@ def ceiling_of_job(job: Row[Any], limits: PaceLimits) -> int:
 
 def read_running_checks(connection: Connection) -> Sequence[int]:
     """Return the job IDs of the checks that occupy a thread."""
-    return connection.scalars(_SELECT_RUNNING_CHECKS).all()
+    query = t"SELECT id FROM jobs WHERE state = 'running' AND admitted AND kind = 'walk'"
+    return run_sql(connection, query).scalars().all()
 
 
 def wake_waiting_jobs(
     connection: Connection, job_ids: Collection[int]
 ) -> Sequence[tuple[int, Pool]]:
     """Mark waiting jobs as ready; return the (job ID, pool) pairs to publish to Redis, in order."""
-    rows = connection.execute(_WAKE_JOBS, {"ids": list(job_ids)})
+    query = t"""
+        UPDATE jobs SET admitted = true, due_at = statement_timestamp()
+        WHERE id = ANY(ARRAY(
+            SELECT id FROM jobs
+            WHERE id = ANY(CAST({list(job_ids)} AS bigint[])) AND state = 'queued'
+                AND needs_permit AND NOT admitted
+            FOR UPDATE SKIP LOCKED
+        ))
+        RETURNING id, pool
+    """
+    rows = run_sql(connection, query)
     woken = {row.id: Pool(row.pool) for row in rows}
     return [(job, woken[job]) for job in job_ids if job in woken]
 

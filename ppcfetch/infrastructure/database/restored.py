@@ -14,54 +14,24 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 
 import msgspec
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact
+from ppcfetch.infrastructure.database.sql import run_sql
 
 type AuditWriter = Callable[[Connection, str], None]
 """A callback that writes an audit entry for the given target, in the connection's transaction."""
 
 _NOTICE, _DRILL = "restore notice", "drill"
 
-IS_CLOSED_SQL = """EXISTS (
+IS_CLOSED_SQL = t"""EXISTS (
     SELECT FROM facts WHERE CASE WHEN name = 'restore notice'
         THEN CAST(value AS json) ->> 'closes_site' = 'true' END
 )"""
 """The SQL condition that the site is closed."""
 CLOSED_PROBLEM = _("The site is closed after a restore.")
-
-_IS_CLOSED = text(f"SELECT {IS_CLOSED_SQL}")
-_SELECT_NOW = text("SELECT clock_timestamp()")
-
-_REVOKE_SESSIONS_AND_LINKS = text("""
-WITH signed_out AS (DELETE FROM sessions), unlinked AS (DELETE FROM password_links)
-DELETE FROM address_changes WHERE NOT is_done
-""")
-
-# The epoch is the database's identity. With a new one, workers refill Redis, and new backups do not
-# replace earlier ones, which may be the only copies of the lost data.
-_RENEW_EPOCH = text("UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
-
-# The workers that ran when the data was copied are gone, but count as neither alive nor crashed.
-_FORGET_RUNNING_WORKERS = text("""
-WITH registrations AS (DELETE FROM workers),
-    runs AS (DELETE FROM worker_runs WHERE died_at IS NULL)
--- Requeue their jobs as a worker does when it is stopped: `starts` counts only crashes.
-UPDATE jobs SET state = 'queued', start_given_back = true,
-    starts = CASE WHEN start_given_back THEN starts ELSE greatest(starts - 1, 0) END
-WHERE state = 'running'
-""")
-
-# Positions issued after the backup, or after an earlier restore of it, are unknown. So jump to the
-# Unix time multiplied by 100,000: no site issues that many positions a second. Until the year 2286
-# the result has 15 digits, which a double holds exactly.
-_ADVANCE_POSITIONS = text("""
-SELECT setval('positions', greatest(
-    next_position(), CAST(extract(epoch FROM clock_timestamp()) * 100000 AS bigint)
-))
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -148,7 +118,17 @@ def record_restore(
 
     `made_at` is when the data was copied; None if that is unknown.
     """
-    connection.execute(_FORGET_RUNNING_WORKERS)
+    # The workers that ran when the data was copied are gone, but count as neither alive nor
+    # crashed.
+    query = t"""
+        WITH registrations AS (DELETE FROM workers),
+            runs AS (DELETE FROM worker_runs WHERE died_at IS NULL)
+        -- Requeue their jobs as a worker does when it is stopped: `starts` counts only crashes.
+        UPDATE jobs SET state = 'queued', start_given_back = true,
+            starts = CASE WHEN start_given_back THEN starts ELSE greatest(starts - 1, 0) END
+        WHERE state = 'running'
+    """
+    run_sql(connection, query)
     return _store_notice(connection, made_at, record, as_drill=as_drill)
 
 
@@ -174,9 +154,13 @@ def _store_notice(
     connection: Connection, made_at: datetime | None, record: AuditWriter, *, as_drill: bool
 ) -> RestoreNotice:
     """Revoke sessions and password links, start a new history, and store and audit the notice."""
-    connection.execute(_REVOKE_SESSIONS_AND_LINKS)
+    revoke = t"""
+        WITH signed_out AS (DELETE FROM sessions), unlinked AS (DELETE FROM password_links)
+        DELETE FROM address_changes WHERE NOT is_done
+    """
+    run_sql(connection, revoke)
     _start_new_history(connection)
-    now = connection.execute(_SELECT_NOW).scalar_one()
+    now = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
     notice = RestoreNotice(
         made_at or now, now, closes_site=not as_drill, is_age_known=made_at is not None
     )
@@ -190,8 +174,19 @@ def _store_notice(
 
 
 def _start_new_history(connection: Connection) -> None:
-    connection.execute(_RENEW_EPOCH)
-    connection.execute(_ADVANCE_POSITIONS)
+    # The epoch is the database's identity. With a new one, workers refill Redis, and new backups do
+    # not replace earlier ones, which may be the only copies of the lost data.
+    run_sql(connection, t"UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
+
+    # Positions issued after the backup, or after an earlier restore of it, are unknown. So jump to
+    # the Unix time multiplied by 100,000: no site issues that many positions a second. Until the
+    # year 2286 the result has 15 digits, which a double holds exactly.
+    query = t"""
+        SELECT setval('positions', greatest(
+            next_position(), CAST(extract(epoch FROM clock_timestamp()) * 100000 AS bigint)
+        ))
+    """
+    run_sql(connection, query)
 
 
 def is_drill(engine: Engine) -> bool:
@@ -207,7 +202,7 @@ def read_restore_notice(connection: Connection) -> RestoreNotice | None:
 
 def is_closed_after_restore(connection: Connection) -> bool:
     """Return whether the site admits nobody, and jobs and mail must wait."""
-    return bool(connection.scalar(_IS_CLOSED))
+    return bool(run_sql(connection, t"SELECT {IS_CLOSED_SQL}").scalar())
 
 
 def dismiss_restore_notice(connection: Connection, record: AuditWriter) -> RestoreNotice | None:

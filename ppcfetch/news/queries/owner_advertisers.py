@@ -19,8 +19,8 @@ from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import client_domains_sql, listed_domains_sql, rival_domains_sql
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.accounts import read_records, read_verdicts_and_owners
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.verdicts.rule import (
@@ -50,64 +50,6 @@ type _Fractions = Mapping[AdvertiserKey, Mapping[date, Sequence[AdFraction]]]
 """By account and day: the account's fraction of the ads in each date range ending on that day."""
 type _Totals = Mapping[str, Mapping[date, Mapping[_DateRange, int]]]
 """By domain, day and date range ending on that day: the number of ads shown."""
-
-# One row of *counters* per account, as parallel arrays: the days, and how many ads started and
-# ended on or after each day, followed by a 0. An empty ID selects the domain's total.
-_SELECT_COUNTERS = planned_once("""
-SELECT asked.domain, asked.id, counted.*
-FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:since AS date[]))
-    AS asked (domain, id, since)
-CROSS JOIN LATERAL (
-    SELECT coalesce(array_agg(day ORDER BY day), '{}') AS days,
-        array_agg(started ORDER BY day) || 0 AS started, array_agg(ended ORDER BY day) || 0 AS ended
-    FROM (
-        SELECT day, CAST(sum(sum(started)) OVER later AS integer) AS started,
-            CAST(sum(sum(ended)) OVER later AS integer) AS ended
-        FROM ad_days WHERE domain = asked.domain AND advertiser_id = asked.id AND day >= since
-        GROUP BY day WINDOW later AS (ORDER BY day DESC)
-    ) daily
-) counted
-""")
-
-# One row per account that meets a `_Threshold`, or is among its domain's three largest. Of a
-# marketplace's thousands of advertisers, few have enough stored ads. If a domain has many
-# advertisers, enough of the ads must also have been shown within the date range.
-_SELECT_LARGE_ACCOUNTS = planned_once("""
-SELECT asked.domain, advertiser_id
-FROM unnest(
-    CAST(:domains AS text[]), CAST(:least AS bigint[]), CAST(:firsts AS date[]),
-    CAST(:lasts AS date[])
-) AS asked (domain, min_ads, first_day, last_day)
-CROSS JOIN LATERAL (SELECT advertisers FROM domains WHERE domain = asked.domain OFFSET 0) whole
-CROSS JOIN LATERAL (
-    SELECT advertiser_id FROM domain_advertisers account
-    WHERE domain = asked.domain AND ads >= min_ads AND last_shown >= first_day - 1
-        AND (whole.advertisers <= :few OR min_ads <= (
-            SELECT sum(ended - CASE WHEN day > last_day THEN started ELSE 0 END) FROM ad_days
-            WHERE domain = account.domain AND advertiser_id = account.advertiser_id
-                AND day >= first_day
-        ))
-    OFFSET 0
-) large_enough
-UNION
-SELECT name, advertiser_id FROM unnest(CAST(:names AS text[])) AS name
-CROSS JOIN LATERAL (
-    SELECT advertiser_id FROM domain_advertisers WHERE domain = name ORDER BY ads DESC LIMIT 3
-) largest
-""")
-
-# The viewer's clients: domains followed as a client, or listed as one and not followed as a rival.
-_SELECT_CLIENTS = planned_once(f"""
-SELECT domain FROM (
-    SELECT domain FROM ({listed_domains_sql(":viewer")}) listed WHERE NOT is_rival
-    EXCEPT {rival_domains_sql(":viewer")} UNION {client_domains_sql(":viewer")}
-) clients
-WHERE domain = ANY(CAST(:domains AS text[]))
-""")
-
-_SELECT_NAMES = planned_once("""
-SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[]))
-""")
 
 
 class _Threshold(NamedTuple):
@@ -247,7 +189,16 @@ def _read_clients_with_unfamiliar_accounts(
     domains = list({domain for (domain, _id), record in records.items() if record.is_unfamiliar})
     if viewer is None or not domains:
         return set()
-    return set(connection.scalars(_SELECT_CLIENTS, {"viewer": viewer, "domains": domains}))
+    # The viewer's clients: domains followed as a client, or listed as one and not followed as a
+    # rival.
+    query = t"""
+        SELECT domain FROM (
+            SELECT domain FROM ({listed_domains_sql(viewer)}) listed WHERE NOT is_rival
+            EXCEPT {rival_domains_sql(viewer)} UNION {client_domains_sql(viewer)}
+        ) clients
+        WHERE domain = ANY(CAST({domains} AS text[]))
+    """
+    return set(run_sql(connection, query, plan_once=True).scalars())
 
 
 def _read_fractions(
@@ -274,17 +225,48 @@ def _read_large_fractions(
     thresholds = [
         threshold for domain in since for threshold in _thresholds(domain, totals[domain])
     ]
-    values = {
-        "names": list(since),
-        "domains": [threshold.domain for threshold in thresholds],
-        "least": [threshold.min_ads for threshold in thresholds],
-        "firsts": [threshold.first for threshold in thresholds],
-        "lasts": [threshold.last for threshold in thresholds],
-        "few": _MAX_UNFILTERED_ACCOUNTS,
-    }
-    rows = connection.execute(_SELECT_LARGE_ACCOUNTS, values).all()
-    large = {(row.domain, row.advertiser_id) for row in rows}.difference(reviewed)
+    large = _read_large_accounts(connection, list(since), thresholds).difference(reviewed)
     return _account_fractions(_read_counters(connection, large, since), totals)
+
+
+def _read_large_accounts(
+    connection: Connection, names: list[str], thresholds: Sequence[_Threshold]
+) -> set[AdvertiserKey]:
+    domains = [threshold.domain for threshold in thresholds]
+    min_ads = [threshold.min_ads for threshold in thresholds]
+    firsts = [threshold.first for threshold in thresholds]
+    lasts = [threshold.last for threshold in thresholds]
+    # One row per account that meets a `_Threshold`, or is among its domain's three largest. Of a
+    # marketplace's thousands of advertisers, few have enough stored ads. If a domain has many
+    # advertisers, enough of the ads must also have been shown within the date range.
+    query = t"""
+        SELECT asked.domain, advertiser_id
+        FROM unnest(
+            CAST({domains} AS text[]), CAST({min_ads} AS bigint[]), CAST({firsts} AS date[]),
+            CAST({lasts} AS date[])
+        ) AS asked (domain, min_ads, first_day, last_day)
+        CROSS JOIN LATERAL (
+            SELECT advertisers FROM domains WHERE domain = asked.domain OFFSET 0
+        ) whole
+        CROSS JOIN LATERAL (
+            SELECT advertiser_id FROM domain_advertisers account
+            WHERE domain = asked.domain AND ads >= min_ads AND last_shown >= first_day - 1
+                AND (whole.advertisers <= {_MAX_UNFILTERED_ACCOUNTS} OR min_ads <= (
+                    SELECT sum(ended - CASE WHEN day > last_day THEN started ELSE 0 END)
+                    FROM ad_days
+                    WHERE domain = account.domain AND advertiser_id = account.advertiser_id
+                        AND day >= first_day
+                ))
+            OFFSET 0
+        ) large_enough
+        UNION
+        SELECT name, advertiser_id FROM unnest(CAST({names} AS text[])) AS name
+        CROSS JOIN LATERAL (
+            SELECT advertiser_id FROM domain_advertisers WHERE domain = name ORDER BY ads DESC
+            LIMIT 3
+        ) largest
+    """
+    return {(row.domain, row.advertiser_id) for row in run_sql(connection, query, plan_once=True)}
 
 
 def _thresholds(
@@ -330,8 +312,27 @@ def _read_counters(
     if not keys:
         return ()
     domains, ids = map(list, zip(*keys, strict=True))
-    values = {"domains": domains, "ids": ids, "since": [since[domain] for domain in domains]}
-    return as_named_tuples(connection.execute(_SELECT_COUNTERS, values).all())
+    first_days = [since[domain] for domain in domains]
+    # One row of *counters* per account, as parallel arrays: the days, and how many ads started and
+    # ended on or after each day, followed by a 0. An empty ID selects the domain's total.
+    query = t"""
+        SELECT asked.domain, asked.id, counted.*
+        FROM unnest(CAST({domains} AS text[]), CAST({ids} AS text[]), CAST({first_days} AS date[]))
+            AS asked (domain, id, since)
+        CROSS JOIN LATERAL (
+            SELECT coalesce(array_agg(day ORDER BY day), '{{}}') AS days,
+                array_agg(started ORDER BY day) || 0 AS started,
+                array_agg(ended ORDER BY day) || 0 AS ended
+            FROM (
+                SELECT day, CAST(sum(sum(started)) OVER later AS integer) AS started,
+                    CAST(sum(sum(ended)) OVER later AS integer) AS ended
+                FROM ad_days WHERE domain = asked.domain AND advertiser_id = asked.id
+                    AND day >= since
+                GROUP BY day WINDOW later AS (ORDER BY day DESC)
+            ) daily
+        ) counted
+    """
+    return as_named_tuples(run_sql(connection, query, plan_once=True).all())
 
 
 def _totals_on(counters: Row[Any], day: date) -> Mapping[_DateRange, int]:
@@ -357,7 +358,10 @@ def _read_names(
     if not keys:
         return {}
     ids = [advertiser for _domain, advertiser in keys]
-    names: dict[str, str] = dict(connection.execute(_SELECT_NAMES, {"ids": ids}).all())
+    query = t"""
+        SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST({ids} AS text[]))
+    """
+    names: dict[str, str] = dict(run_sql(connection, query, plan_once=True).all())
     return {
         (domain, advertiser): sanitise_text(names.get(advertiser))
         for domain, advertiser in keys

@@ -13,32 +13,11 @@ from datetime import date
 from sqlalchemy import Connection
 
 from ppcfetch.days import ARCHIVE_LAG, archive_day_sql, start_of_sql
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 
 type AdKey = tuple[str, str, str]
 """A domain, an advertiser ID and a creative ID."""
-
-# One row per rough day of a requested ad.
-_SELECT_ROUGH_DAYS = planned_once(f"""
-SELECT name, advertiser, creative, edited_on
-FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    AS asked (name, advertiser, creative)
-CROSS JOIN LATERAL (
-    SELECT edited_on, fetch_id FROM ad_versions
-    WHERE domain = name AND creative_id = creative AND advertiser_id = advertiser
-        AND edited_on IS NOT NULL
-    OFFSET 0  -- One index lookup per ad.
-) edit
-LEFT JOIN LATERAL (
-    SELECT {archive_day_sql("checked_at")} AS day FROM complete_checks
-    WHERE domain = name AND id <= edit.fetch_id AND checked_at < {start_of_sql("edited_on")}
-        AND NOT has_recent_gap  -- Such a check may have missed the ad.
-    ORDER BY id DESC LIMIT 1
-) previous_check ON true
--- Without a previous check, the day is rough too.
-WHERE (edited_on - previous_check.day <= {ARCHIVE_LAG.days}) IS NOT true
-""")
 
 
 def read_rough_days(connection: Connection, ads: Collection[AdKey]) -> Mapping[AdKey, set[date]]:
@@ -46,9 +25,30 @@ def read_rough_days(connection: Connection, ads: Collection[AdKey]) -> Mapping[A
     if not ads:
         return {}
     domains, advertisers, creatives = map(list, zip(*ads, strict=True))
-    values = {"domains": domains, "advertisers": advertisers, "creatives": creatives}
+    # One row per rough day of a requested ad.
+    query = t"""
+        SELECT name, advertiser, creative, edited_on
+        FROM unnest(CAST({domains} AS text[]), CAST({advertisers} AS text[]),
+            CAST({creatives} AS text[]))
+            AS asked (name, advertiser, creative)
+        CROSS JOIN LATERAL (
+            SELECT edited_on, fetch_id FROM ad_versions
+            WHERE domain = name AND creative_id = creative AND advertiser_id = advertiser
+                AND edited_on IS NOT NULL
+            OFFSET 0  -- One index lookup per ad.
+        ) edit
+        LEFT JOIN LATERAL (
+            SELECT {archive_day_sql(t"checked_at")} AS day FROM complete_checks
+            WHERE domain = name AND id <= edit.fetch_id
+                AND checked_at < {start_of_sql(t"edited_on")}
+                AND NOT has_recent_gap  -- Such a check may have missed the ad.
+            ORDER BY id DESC LIMIT 1
+        ) previous_check ON true
+        -- Without a previous check, the day is rough too.
+        WHERE (edited_on - previous_check.day <= {ARCHIVE_LAG.days:literal}) IS NOT true
+    """
     days_by_ad = defaultdict[AdKey, set[date]](set)
-    for domain, advertiser_id, creative_id, day in connection.execute(_SELECT_ROUGH_DAYS, values):
+    for domain, advertiser_id, creative_id, day in run_sql(connection, query, plan_once=True):
         days_by_ad[domain, advertiser_id, creative_id].add(day)
     return dict(days_by_ad)
 

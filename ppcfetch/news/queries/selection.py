@@ -5,18 +5,18 @@ before pagination. `with_details` then completes the events that are shown.
 
 Events carry the viewer's *verdict* on their advertiser: own account, partner or "somebody else".
 *News* is the events with a *position*, a serial number that backfilled events lack. A *span* is an
-`EventFilter`, and `{limits}` in the SQL stands for its conditions.
+`EventFilter`, and `limits` in the SQL stands for its conditions.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, datetime
-from functools import cache
 from itertools import islice
+from string.templatelib import Template
 from typing import Any
 
 import msgspec
-from sqlalchemy import Connection, TextClause, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
@@ -28,7 +28,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS, MAX_EXPANDED, VOLUME_CHANGE_KINDS
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.queries.message_quotes import read_message_quotes
 from ppcfetch.news.queries.owner_advertisers import OwnerAdvertiser, read_change_advertisers
@@ -53,110 +53,14 @@ _VOLUME_CHANGE_DECODER = msgspec.json.Decoder(VolumeChange)
 _MAX_VARIANTS = 5
 """The maximum number of phrases that a news row names besides its first."""
 
-# Domain names are bound as one string and split in a subquery: an array of thousands would take
-# longer to send and to plan with than to look up.
-_OF_DOMAINS = "domain = ANY(CAST((SELECT string_to_array(:domains, ' ')) AS text[]))"
 # Indexes into a row of `_SELECT_SQL`, whose columns are the first fields of `Event` and then the
 # JSON of `move` or `act`. Access by index takes a third of the time.
 _KIND, _DOMAIN, _DAY, _ADVERTISER, _AWAY_SINCE, _PAYLOAD = 0, 1, 2, 7, 11, 15
-_SELECT_SQL = """
+_SELECT_SQL = t"""
 SELECT kind, domain, day, known_at, id, position, fetch_id, advertiser_id, ads, creative_ids,
     old_creative_id, away_since, read_ads, is_doubted, is_offer, CAST(coalesce(move, act) AS text)
 FROM events
 """
-_SELECT_EVENTS = f"""
-{_SELECT_SQL} WHERE {_OF_DOMAINS} AND kind = ANY(CAST(:kinds AS text[])) AND {{limits}}
-"""
-# Volume changes are few and have an index of their own, so one query plan suits every domain.
-_SELECT_VOLUME_CHANGES = f"""
-{_SELECT_SQL} WHERE {_OF_DOMAINS} AND {{limits}}
-    AND kind IN ({", ".join(f"'{kind}'" for kind in sorted(VOLUME_CHANGE_KINDS))})
-"""
-_SELECT_BY_ID = planned_once(f"{_SELECT_SQL} WHERE id = ANY(CAST(:ids AS bigint[]))")
-# Like `_SELECT_EVENTS`, but sums each advertiser's new ads. Ads from before, with and after the
-# advertiser's arrival are summed separately, because `ranking.merge` distinguishes them. Arrivals
-# are looked up in a JSON object, since the planner might join them row by row.
-_SELECT_SUMMED = f"""
-WITH chosen AS ({_SELECT_EVENTS}), arrivals AS (
-    SELECT jsonb_object_agg(concat(domain, ' ', advertiser_id), fetch_id ORDER BY day, id) AS found,
-        jsonb_object_agg(concat(domain, ' ', advertiser_id), day ORDER BY day, id) AS days
-    FROM chosen WHERE kind = '{Kind.ADVERTISER_ACTIVE}'
-)
-SELECT * FROM chosen WHERE kind <> '{Kind.NEW_ADS}'
-UNION ALL
-SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_id), advertiser_id,
-    CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL, false, false, NULL
-FROM chosen WHERE kind = '{Kind.NEW_ADS}'
-GROUP BY kind, domain, advertiser_id,
-    sign(fetch_id - CAST((SELECT found FROM arrivals) -> (domain || ' ' || advertiser_id) AS int8)),
-    sign(day - CAST((SELECT days FROM arrivals) ->> (domain || ' ' || advertiser_id) AS date))
-"""
-# Keeps new ads only if their advertiser has arrived in the span, or any user has marked it as
-# somebody else. The viewer's verdict is applied afterwards.
-_NOT_ROUTINE_SQL = f"""
-(kind <> '{Kind.NEW_ADS}' OR (domain, advertiser_id) IN (
-    SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {_OF_DOMAINS}
-    UNION ALL
-    SELECT domain, advertiser_id FROM events
-    WHERE {_OF_DOMAINS} AND kind = '{Kind.ADVERTISER_ACTIVE}' AND {{limits}}
-))
-"""
-_SOMEBODY_ELSE_SQL = f"""
-SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(_OF_DOMAINS)}) seen
-WHERE verdict = '{Verdict.OTHER}'
-"""
-# Events from the day `:warned_from` on, plus older ads of somebody else that were found since.
-_BEGUN_OR_WARNED_SQL = f"""(
-    day >= :warned_from
-    OR is_news AND known_at >= {start_of_sql("CAST(:warned_from AS date)")}
-        AND kind IN ('{Kind.NEW_ADS}', '{Kind.ADVERTISER_ACTIVE}')
-        AND (domain, advertiser_id) IN ({_SOMEBODY_ELSE_SQL})
-)"""
-_SPAN_CONDITIONS = {
-    "after": "position > :after",
-    "until": "position <= :until",
-    "known_after": "is_news AND known_at > :known_after",
-    "first_day": "day >= :first_day",
-    "last_day": "day <= :last_day",
-    "warned_from": _BEGUN_OR_WARNED_SQL,
-    "with_copy_change": "(move IS NOT NULL) = :with_copy_change",
-}
-# The new ads that `EventFilter.counted_from` skips. Arriving advertisers and "somebody else" are
-# exempt, because `ranking.merge` reports their ads by name.
-_IS_SKIPPED_SQL = f"""
-kind = '{Kind.NEW_ADS}' AND day < :counted_from AND (domain, advertiser_id) NOT IN (
-    {_SOMEBODY_ELSE_SQL}
-    UNION ALL
-    SELECT domain, advertiser_id FROM events
-    WHERE {_OF_DOMAINS} AND kind = '{Kind.ADVERTISER_ACTIVE}' AND {{limits}}
-)
-"""
-_HAS_MORE_SKIPPED = f"""
-SELECT EXISTS (
-    SELECT FROM events WHERE {_OF_DOMAINS} AND {{limits}} AND {_IS_SKIPPED_SQL} OFFSET :most
-)
-"""
-
-_SELECT_TRACKING_BEGAN = text(f"""
-SELECT domain, min(day) AS day FROM events
-WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.TRACKING_BEGAN}'
-    AND advertiser_id IS NULL
-GROUP BY domain
-""")
-
-_SELECT_ADS = planned_once(f"""
-SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
-FROM unnest(CAST(:domains AS text[]), CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    AS asked (domain, advertiser_id, creative_id)
-CROSS JOIN LATERAL (
-    SELECT * FROM ads
-    WHERE domain = asked.domain AND advertiser_id = asked.advertiser_id
-        AND creative_id = asked.creative_id
-    OFFSET 0
-) kept
-LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
-{JOIN_CONTENT_SQL}
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -198,17 +102,27 @@ def read_events(
     keeps a long span cheap. With `routine=False`, new ads are omitted unless their advertiser
     became active or is somebody else.
     """
-    limits = _span_limits(span)
-    values = {"domains": " ".join(map(str, domains)), "kinds": list(map(str, kinds)), **limits}
-    values |= {"viewer": viewer, "counted_from": span.counted_from}
+    names = list(map(str, domains))
+    if not names:
+        return _build_events(connection, (), viewer)
+    of_domains = _of_domains_sql(names)
+    limits = _limits_sql(of_domains, span, viewer)
+    if span.counted_from:
+        limits += t" AND ({_is_skipped_sql(of_domains, span, viewer, limits)}) IS NOT true"
+    if not routine:
+        limits += t" AND {_not_routine_sql(of_domains, limits)}"
     if summed:
-        template = _SELECT_SUMMED
+        rows = _read_summed_rows(connection, _events_sql(of_domains, kinds, limits))
     elif kinds == VOLUME_CHANGE_KINDS:
-        template = _SELECT_VOLUME_CHANGES
+        # Volume changes are few and have an index of their own, so one query plan suits every
+        # domain.
+        query = t"""
+            {_SELECT_SQL} WHERE {of_domains} AND {limits}
+                AND kind IN ({join_sql(t", ", sorted(VOLUME_CHANGE_KINDS))})
+        """
+        rows = run_sql(connection, query, plan_once=True).all()
     else:
-        template = _SELECT_EVENTS
-    statement = _build_query(template, *limits, routine=routine, skips_old=bool(span.counted_from))
-    rows = connection.execute(statement, values).all() if values["domains"] else ()
+        rows = run_sql(connection, _events_sql(of_domains, kinds, limits)).all()
     return _build_events(connection, rows, viewer, summed=summed)
 
 
@@ -216,7 +130,8 @@ def read_events_by_id(
     connection: Connection, ids: Collection[int], viewer: int | None = None
 ) -> list[Event]:
     """Return the events with the given IDs, unordered."""
-    rows = connection.execute(_SELECT_BY_ID, {"ids": list(ids)}).all() if ids else ()
+    query = t"{_SELECT_SQL} WHERE id = ANY(CAST({list(ids)} AS bigint[]))"
+    rows = run_sql(connection, query, plan_once=True).all() if ids else ()
     return _build_events(connection, rows, viewer)
 
 
@@ -296,15 +211,20 @@ def skips_more_than(
     connection: Connection, domains: Iterable[str], span: EventFilter, viewer: int, *, limit: int
 ) -> bool:
     """Return whether a span's `counted_from` leaves out more than `limit` events."""
-    limits = _span_limits(span)
-    values = {"domains": " ".join(domains), "viewer": viewer, "counted_from": span.counted_from}
-    statement = _build_query(_HAS_MORE_SKIPPED, *limits)
-    return bool(connection.scalar(statement, {**values, **limits, "most": limit}))
+    of_domains = _of_domains_sql(domains)
+    limits = _limits_sql(of_domains, span, viewer)
+    is_skipped = _is_skipped_sql(of_domains, span, viewer, limits)
+    query = t"""
+        SELECT EXISTS (
+            SELECT FROM events WHERE {of_domains} AND {limits} AND {is_skipped} OFFSET {limit}
+        )
+    """
+    return bool(run_sql(connection, query).scalar())
 
 
 def read_last_position(connection: Connection) -> int:
     """Return the position up to which this snapshot sees all news. Later news gets a larger one."""
-    position: int = connection.execute(text("SELECT last_position()")).scalar_one()
+    position: int = run_sql(connection, t"SELECT last_position()").scalar_one()
     return position
 
 
@@ -312,8 +232,14 @@ def read_tracking_began(
     connection: Connection, domains: Iterable[DomainName | str]
 ) -> Mapping[str, date]:
     """Return the day of the first complete check of each domain that has had one."""
-    rows = connection.execute(_SELECT_TRACKING_BEGAN, {"domains": list(map(str, domains))})
-    return {row.domain: row.day for row in rows}
+    names = list(map(str, domains))
+    query = t"""
+        SELECT domain, min(day) AS day FROM events
+        WHERE domain = ANY(CAST({names} AS text[])) AND kind = {Kind.TRACKING_BEGAN}
+            AND advertiser_id IS NULL
+        GROUP BY domain
+    """
+    return {row.domain: row.day for row in run_sql(connection, query)}
 
 
 def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) -> list[Event]:
@@ -393,29 +319,117 @@ def _example_ad_keys(event: Event, max_ads: int) -> list[AdKey]:
     return [(event.domain.name, *key) for key in islice(distinct_keys, limit)]
 
 
-def _span_limits(span: EventFilter) -> dict[str, object]:
-    return {name: value for name in _SPAN_CONDITIONS if (value := getattr(span, name)) is not None}
+def _events_sql(of_domains: Template, kinds: Collection[Kind], limits: Template) -> Template:
+    kind_names = list(map(str, kinds))
+    return t"""
+        {_SELECT_SQL} WHERE {of_domains} AND kind = ANY(CAST({kind_names} AS text[])) AND {limits}
+    """
 
 
-@cache
-def _build_query(
-    template: str, *limits: str, routine: bool = True, skips_old: bool = False
-) -> TextClause:
-    """Fill a template's `{limits}` with the conditions for the named fields of `EventFilter`."""
-    where = " AND ".join(_SPAN_CONDITIONS[name] for name in limits) or "true"
-    is_for_news = "after" in limits or "known_after" in limits
+def _read_summed_rows(connection: Connection, events: Template) -> Sequence[Row[Any]]:
+    # The rows of the query `events`, with a sum of each advertiser's new ads. Ads from before, with
+    # and after the advertiser's arrival are summed separately, because `ranking.merge`
+    # distinguishes them. Arrivals are looked up in a JSON object, since the planner might join them
+    # row by row.
+    query = t"""
+        WITH chosen AS ({events}), arrivals AS (
+            SELECT jsonb_object_agg(concat(domain, ' ', advertiser_id), fetch_id ORDER BY day, id)
+                AS found,
+                jsonb_object_agg(concat(domain, ' ', advertiser_id), day ORDER BY day, id) AS days
+            FROM chosen WHERE kind = {Kind.ADVERTISER_ACTIVE}
+        )
+        SELECT * FROM chosen WHERE kind <> {Kind.NEW_ADS}
+        UNION ALL
+        SELECT kind, domain, max(day), max(known_at), max(id), max(position), min(fetch_id),
+            advertiser_id, CAST(sum(ads) AS bigint), CAST(ARRAY[] AS text[]), NULL, NULL, NULL,
+            false, false, NULL
+        FROM chosen WHERE kind = {Kind.NEW_ADS}
+        GROUP BY kind, domain, advertiser_id,
+            sign(fetch_id
+                - CAST((SELECT found FROM arrivals) -> (domain || ' ' || advertiser_id) AS int8)),
+            sign(day
+                - CAST((SELECT days FROM arrivals) ->> (domain || ' ' || advertiser_id) AS date))
+    """
+    return run_sql(connection, query).all()
+
+
+def _of_domains_sql(domains: Iterable[str]) -> Template:
+    # Domain names are bound as one string and split in a subquery: an array of thousands would take
+    # longer to send and to plan with than to look up.
+    names = " ".join(domains)
+    return t"domain = ANY(CAST((SELECT string_to_array({names}, ' ')) AS text[]))"
+
+
+def _limits_sql(of_domains: Template, span: EventFilter, viewer: int | None) -> Template:
+    """Return the condition that an event is in a span, ignoring the span's `counted_from`."""
+    somebody_else = _somebody_else_sql(of_domains, viewer)
+    conditions = []
+    if span.after is not None:
+        conditions.append(t"position > {span.after}")
+    if span.until is not None:
+        conditions.append(t"position <= {span.until}")
+    if span.known_after is not None:
+        conditions.append(t"is_news AND known_at > {span.known_after}")
+    if span.first_day is not None:
+        conditions.append(t"day >= {span.first_day}")
+    if span.last_day is not None:
+        conditions.append(t"day <= {span.last_day}")
+    if span.warned_from is not None:
+        # Events from the day `warned_from` on, plus older ads of somebody else that were found
+        # since.
+        begun_or_warned = t"""(
+            day >= {span.warned_from}
+            OR is_news AND known_at >= {start_of_sql(t"CAST({span.warned_from} AS date)")}
+                AND kind IN ({Kind.NEW_ADS}, {Kind.ADVERTISER_ACTIVE})
+                AND (domain, advertiser_id) IN ({somebody_else})
+        )"""
+        conditions.append(begun_or_warned)
+    if span.with_copy_change is not None:
+        conditions.append(t"(move IS NOT NULL) = {span.with_copy_change}")
+    limits = join_sql(t" AND ", conditions or [t"true"])
+    is_for_news = span.after is not None or span.known_after is not None
     if is_for_news:
         # Ads that were found too late to be new (`only_warns`) are news only if somebody else's.
-        where += f" AND (NOT only_warns OR (domain, advertiser_id) IN ({_SOMEBODY_ELSE_SQL}))"
+        limits += t" AND (NOT only_warns OR (domain, advertiser_id) IN ({somebody_else}))"
     else:
-        where += " AND NOT is_superseded"  # Skips the stored events about whole headlines.
-    where += " AND NOT is_withdrawn"
-    if skips_old:
-        where += f" AND ({_IS_SKIPPED_SQL.format(limits=where)}) IS NOT true"
-    if not routine:
-        where += f" AND {_NOT_ROUTINE_SQL.format(limits=where)}"
-    sql = template.format(limits=where)
-    return planned_once(sql) if template is _SELECT_VOLUME_CHANGES else text(sql)
+        limits += t" AND NOT is_superseded"  # Skips the stored events about whole headlines.
+    return t"{limits} AND NOT is_withdrawn"
+
+
+def _somebody_else_sql(of_domains: Template, viewer: int | None) -> Template:
+    return t"""
+        SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(of_domains, viewer)}) seen
+        WHERE verdict = {Verdict.OTHER}
+    """
+
+
+def _is_skipped_sql(
+    of_domains: Template, span: EventFilter, viewer: int | None, limits: Template
+) -> Template:
+    somebody_else = _somebody_else_sql(of_domains, viewer)
+    # The new ads that `EventFilter.counted_from` skips. Arriving advertisers and "somebody else"
+    # are exempt, because `ranking.merge` reports their ads by name.
+    return t"""
+        kind = {Kind.NEW_ADS} AND day < {span.counted_from} AND (domain, advertiser_id) NOT IN (
+            {somebody_else}
+            UNION ALL
+            SELECT domain, advertiser_id FROM events
+            WHERE {of_domains} AND kind = {Kind.ADVERTISER_ACTIVE} AND {limits}
+        )
+    """
+
+
+def _not_routine_sql(of_domains: Template, limits: Template) -> Template:
+    # Keeps new ads only if their advertiser has arrived in the span, or any user has marked it as
+    # somebody else. The viewer's verdict is applied afterwards.
+    return t"""
+        (kind <> {Kind.NEW_ADS} OR (domain, advertiser_id) IN (
+            SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {of_domains}
+            UNION ALL
+            SELECT domain, advertiser_id FROM events
+            WHERE {of_domains} AND kind = {Kind.ADVERTISER_ACTIVE} AND {limits}
+        ))
+    """
 
 
 def _build_event(
@@ -466,8 +480,21 @@ def read_ads_by_key(connection: Connection, keys: Collection[AdKey]) -> Mapping[
     if not keys:
         return {}
     domains, advertisers, creatives = map(list, zip(*keys, strict=True))
-    values = {"domains": domains, "advertisers": advertisers, "creatives": creatives}
-    ads = stored_ads(connection.execute(_SELECT_ADS, values).all())
+    query = t"""
+        SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
+        FROM unnest(CAST({domains} AS text[]), CAST({advertisers} AS text[]),
+            CAST({creatives} AS text[]))
+            AS asked (domain, advertiser_id, creative_id)
+        CROSS JOIN LATERAL (
+            SELECT * FROM ads
+            WHERE domain = asked.domain AND advertiser_id = asked.advertiser_id
+                AND creative_id = asked.creative_id
+            OFFSET 0
+        ) kept
+        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+        {JOIN_CONTENT_SQL}
+    """
+    ads = stored_ads(run_sql(connection, query, plan_once=True).all())
     return {(item.domain.name, item.ad.advertiser_id, item.ad.creative_id): item for item in ads}
 
 

@@ -9,8 +9,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import date
+from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_volume.credit import main_third_party
 from ppcfetch.ad_volume.store import read_activity
@@ -22,7 +23,7 @@ from ppcfetch.ad_volume.thresholds import (
 )
 from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.days import ARCHIVE_LAG
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.launch_examples import distinct_ads, shared_words
@@ -33,27 +34,6 @@ from ppcfetch.verdicts.store import read_given_verdicts
 _ENDING_KINDS = frozenset({Kind.ADVERTISER_QUIET, Kind.WORDING_ENDED})
 _DOMAIN_WIDE_KINDS = frozenset({Kind.ADS_STOPPED, Kind.ADS_RESUMED})
 """These kinds say whether the domain has any ads at all, whoever the advertiser is."""
-
-# One row per stored stop, plus a row without a day for each domain whose last ads ended recently.
-_SELECT_STOPS = planned_once(f"""
-SELECT domain, day, is_news FROM events
-WHERE domain = ANY(CAST(:domains AS text[])) AND kind = '{Kind.ADS_STOPPED}' AND NOT is_withdrawn
-UNION ALL
-SELECT domain, NULL, false FROM domain_activity
-WHERE domain = ANY(CAST(:domains AS text[])) AND running_ads = 0
-    AND checked_on - last_shown_on <= {MAX_DELAY_DAYS}
-""")
-
-# One row per domain: its running ads, whether that is a minimum, and the days on which its ads
-# returned after a pause.
-_SELECT_STATUS = planned_once(f"""
-SELECT domain, running_ads, {IS_LOWER_BOUND_SQL}, ARRAY(
-    SELECT day FROM events
-    WHERE domain = domain_activity.domain AND kind = '{Kind.ADS_RESUMED}' AND NOT is_withdrawn
-    ORDER BY day
-) AS returns
-FROM domain_activity JOIN domains USING (domain) WHERE domain = ANY(CAST(:domains AS text[]))
-""")
 
 
 def attribute_volume_changes(
@@ -104,7 +84,18 @@ def read_stop_days(connection: Connection, domains: Sequence[str]) -> list[tuple
 
     Unconfirmed stops are included, since confirming takes two weeks and an offer ends after one.
     """
-    rows = connection.execute(_SELECT_STOPS, {"domains": domains}).all()
+    # One row per stored stop, plus a row without a day for each domain whose last ads ended
+    # recently.
+    query = t"""
+        SELECT domain, day, is_news FROM events
+        WHERE domain = ANY(CAST({domains} AS text[])) AND kind = {Kind.ADS_STOPPED}
+            AND NOT is_withdrawn
+        UNION ALL
+        SELECT domain, NULL, false FROM domain_activity
+        WHERE domain = ANY(CAST({domains} AS text[])) AND running_ads = 0
+            AND checked_on - last_shown_on <= {MAX_DELAY_DAYS:literal}
+    """
+    rows = run_sql(connection, query, plan_once=True).all()
     stops = [(domain, day, is_news) for domain, day, is_news in rows if day]
     idle_domains = [domain for domain, day, _is_news in rows if day is None]
     if not idle_domains:
@@ -121,7 +112,7 @@ def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]
     domains = list({event.domain.name for event in events if event.kind is Kind.ADVERTISER_QUIET})
     if not domains:
         return events
-    rows = connection.execute(_SELECT_STATUS, {"domains": domains})
+    rows = _read_statuses(connection, domains)
     running = {row.domain: row.running_ads for row in rows}
     return [
         replace(event, running_ads=running.get(event.domain.name))
@@ -183,8 +174,8 @@ def with_explained_messages(connection: Connection, events: list[Event]) -> list
 def with_volume_change_details(connection: Connection, events: Sequence[Event]) -> list[Event]:
     """Add what the sentence about each volume change needs. The `shown` ads must be loaded."""
     domains = list({event.domain.name for event in events if event.volume_change})
-    rows = connection.execute(_SELECT_STATUS, {"domains": domains}) if domains else ()
-    status_by_domain = {domain: status for domain, *status in rows}
+    rows = _read_statuses(connection, domains) if domains else ()
+    status_by_domain: dict[str, Sequence[Any]] = {row.domain: row[1:] for row in rows}
 
     def add_details(event: Event) -> Event:
         status = status_by_domain.get(event.domain.name, (None, False, ()))
@@ -200,6 +191,21 @@ def with_volume_change_details(connection: Connection, events: Sequence[Event]) 
         )
 
     return [add_details(event) if event.volume_change else event for event in events]
+
+
+def _read_statuses(connection: Connection, domains: list[str]) -> Sequence[Row[Any]]:
+    # One row per domain: its running ads, whether that is a minimum, and the days on which its ads
+    # returned after a pause.
+    query = t"""
+        SELECT domain, running_ads, {IS_LOWER_BOUND_SQL}, ARRAY(
+            SELECT day FROM events
+            WHERE domain = domain_activity.domain AND kind = {Kind.ADS_RESUMED} AND NOT is_withdrawn
+            ORDER BY day
+        ) AS returns
+        FROM domain_activity JOIN domains USING (domain)
+        WHERE domain = ANY(CAST({domains} AS text[]))
+    """
+    return run_sql(connection, query, plan_once=True).all()
 
 
 def _sampled_fraction(event: Event) -> float:

@@ -9,13 +9,15 @@ job after `lease`. A periodic maintenance round, the *sweep*, republishes lost m
 
 from collections.abc import Collection
 from datetime import timedelta
+from typing import Any
 
 from redis import Redis
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore, is_drill
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.archive import wrong_source
 from ppcfetch.operations.alarms.problem import AlarmProblem
@@ -26,7 +28,7 @@ from ppcfetch.operations.suspects import count_stranded
 from ppcfetch.operations.sweeper import read_failed_tasks, read_sweeper_lock
 from ppcfetch.operations.throttling import is_pool_throttled
 from ppcfetch.pool import Pool
-from ppcfetch.queue.postgres.jobs import SELECT_LEASED_JOBS
+from ppcfetch.queue.postgres.jobs import read_leased_jobs
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.redis.stream import live_messages
 
@@ -35,43 +37,6 @@ STANDSTILL_LEASES = 1.5
 per lease, or taken over by another worker after one lease."""
 MAX_DELIVERIES = 5
 MAX_DEAD_PER_HOUR = 5
-
-# One row that summarises a pool's due and running jobs.
-_SELECT_POOL_PROGRESS = text("""
-SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS heartbeat_age,
-    -- The longest time that a due job has been queued.
-    clock_timestamp() - min(due_at) FILTER (WHERE state = 'queued') AS longest_wait,
-    -- The time since a job last had a heartbeat, became due or finished.
-    clock_timestamp() - greatest(
-        max(beat_at), max(due_at) FILTER (WHERE state = 'queued'), max(ended.at)
-    ) AS silence,
-    -- Whether any job has saved a step or finished within the limit.
-    coalesce(greatest(max(progressed_at), max(ended.at))
-        > clock_timestamp() - CAST(:limit AS interval), false) AS has_progressed
-FROM (
-    -- The admitted jobs, which are few however long the queue.
-    SELECT state, due_at, beat_at, progressed_at FROM jobs
-    WHERE pool = :pool AND state IN ('queued', 'running') AND admitted
-    UNION ALL (
-        -- Jobs that wait for the rate limit count too, since only a worker admits them.
-        SELECT state, due_at, beat_at, progressed_at FROM jobs
-        WHERE pool = :pool AND state = 'queued' AND needs_permit AND NOT admitted
-        ORDER BY requester, turn, id LIMIT 100
-    )
-) active LEFT JOIN (
-    SELECT finished_at AS at FROM jobs
-    WHERE state = 'done' AND pool = :pool
-        AND finished_at > statement_timestamp() - CAST(:limit AS interval)
-    ORDER BY finished_at DESC LIMIT 1
-) ended ON true
-WHERE state = 'running' OR due_at <= clock_timestamp()
-""")
-
-# `undecided_jobs` has the permanently failed jobs that an operator has yet to retry or discard.
-_COUNT_RECENT_DEAD_JOBS = text("""
-SELECT count(*) AS jobs, left(mode() WITHIN GROUP (ORDER BY error), 200) AS error
-FROM undecided_jobs WHERE finished_at > statement_timestamp() - interval '1 hour'
-""")
 
 
 def pending_deliveries(
@@ -117,8 +82,7 @@ def _jobs_with_live_lease(
     if not jobs:
         return frozenset()
     with translate_db_errors(), engine.connect() as connection:
-        parameters = {"ids": list(jobs), "lease": lease}
-        return frozenset(connection.scalars(SELECT_LEASED_JOBS, parameters))
+        return read_leased_jobs(connection, jobs, lease)
 
 
 def stuck_pool(
@@ -127,7 +91,7 @@ def stuck_pool(
     """Report a pool that has work but is paused indefinitely, has no worker, or saves nothing."""
     limit = lease * STANDSTILL_LEASES
     with translate_db_errors(), engine.connect() as connection:
-        progress = connection.execute(_SELECT_POOL_PROGRESS, {"pool": pool, "limit": limit}).one()
+        progress = _read_pool_progress(connection, pool, limit)
         is_closed = is_closed_after_restore(connection)  # That has an alarm of its own.
     if not progress.jobs or is_closed or wrong_source(engine, lease) or is_drill(engine):
         return None
@@ -156,6 +120,40 @@ def stuck_pool(
         f" {duration(limit)}; ppcfetch status and ppcfetch explain say more",
         lasted=limit,
     )
+
+
+def _read_pool_progress(connection: Connection, pool: Pool, limit: timedelta) -> Row[Any]:
+    # One row that summarises a pool's due and running jobs.
+    query = t"""
+        SELECT count(*) AS jobs, clock_timestamp() - max(beat_at) AS heartbeat_age,
+            -- The longest time that a due job has been queued.
+            clock_timestamp() - min(due_at) FILTER (WHERE state = 'queued') AS longest_wait,
+            -- The time since a job last had a heartbeat, became due or finished.
+            clock_timestamp() - greatest(
+                max(beat_at), max(due_at) FILTER (WHERE state = 'queued'), max(ended.at)
+            ) AS silence,
+            -- Whether any job has saved a step or finished within the limit.
+            coalesce(greatest(max(progressed_at), max(ended.at))
+                > clock_timestamp() - CAST({limit} AS interval), false) AS has_progressed
+        FROM (
+            -- The admitted jobs, which are few however long the queue.
+            SELECT state, due_at, beat_at, progressed_at FROM jobs
+            WHERE pool = {pool} AND state IN ('queued', 'running') AND admitted
+            UNION ALL (
+                -- Jobs that wait for the rate limit count too, since only a worker admits them.
+                SELECT state, due_at, beat_at, progressed_at FROM jobs
+                WHERE pool = {pool} AND state = 'queued' AND needs_permit AND NOT admitted
+                ORDER BY requester, turn, id LIMIT 100
+            )
+        ) active LEFT JOIN (
+            SELECT finished_at AS at FROM jobs
+            WHERE state = 'done' AND pool = {pool}
+                AND finished_at > statement_timestamp() - CAST({limit} AS interval)
+            ORDER BY finished_at DESC LIMIT 1
+        ) ended ON true
+        WHERE state = 'running' OR due_at <= clock_timestamp()
+    """
+    return run_sql(connection, query).one()
 
 
 def differing_ledger(engine: Engine, ledger: Ledger, lease: timedelta) -> AlarmProblem | None:
@@ -197,7 +195,13 @@ def failing_maintenance(engine: Engine) -> AlarmProblem | None:
 def dying_jobs(engine: Engine) -> AlarmProblem | None:
     """Report that too many jobs have failed permanently within the last hour."""
     with translate_db_errors(), engine.connect() as connection:
-        dead = connection.execute(_COUNT_RECENT_DEAD_JOBS).one()
+        # `undecided_jobs` has the permanently failed jobs that an operator has yet to retry or
+        # discard.
+        count_recent_dead_jobs = t"""
+            SELECT count(*) AS jobs, left(mode() WITHIN GROUP (ORDER BY error), 200) AS error
+            FROM undecided_jobs WHERE finished_at > statement_timestamp() - interval '1 hour'
+        """
+        dead = run_sql(connection, count_recent_dead_jobs).one()
     if dead.jobs <= MAX_DEAD_PER_HOUR:
         return None
     return AlarmProblem(

@@ -11,11 +11,12 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
-from sqlalchemy import Engine, Row, text
+from sqlalchemy import Engine, Row
 
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.jobs import VIEW_COLUMNS, JobView, job_view_from_row
 from ppcfetch.operations.recoveries import Recovery, read_recent_recoveries
 from ppcfetch.operations.stream_inspector import RedisInspector
@@ -25,15 +26,6 @@ from ppcfetch.operations.worker_liveness import (
     process_label,
     read_liveness,
 )
-
-_SELECT_RUNNING_JOBS = text(f"""
-SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted ORDER BY taken_at, id
-""")  # noqa: S608 -- interpolates only constants
-_SELECT_WORKERS = text("""
-SELECT consumer, process, threads, lease, expires_at > clock_timestamp() AS is_alive,
-    process_key, server_started_at
-FROM workers
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,8 +87,17 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> WorkersSnapshot:
     message_counts = {consumer.name: consumer.held for consumer in consumers}
     jobs = defaultdict(list)
     with translate_db_errors(), engine.connect() as connection:
-        rows_by_name = {row.consumer: row for row in connection.execute(_SELECT_WORKERS)}
-        for row in connection.execute(_SELECT_RUNNING_JOBS):
+        workers_query = t"""
+            SELECT consumer, process, threads, lease, expires_at > clock_timestamp() AS is_alive,
+                process_key, server_started_at
+            FROM workers
+        """
+        rows_by_name = {row.consumer: row for row in run_sql(connection, workers_query)}
+        running_jobs_query = t"""
+            SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted
+            ORDER BY taken_at, id
+        """
+        for row in run_sql(connection, running_jobs_query):
             jobs[row.holder or ""].append(job_view_from_row(row))
         now = database_time(connection)
         recovered, recoveries = read_recent_recoveries(connection)

@@ -18,6 +18,7 @@ from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import fragment_text
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import defer_if_unavailable
 from ppcfetch.queue.postgres.crash_loops import RECENT_RECOVERIES
@@ -49,7 +50,7 @@ WITH room AS MATERIALIZED (
         -- A job that crashed two workers within an hour takes no place: such jobs run one at a
         -- time, so they may wait while threads are free. Two crashes need at least three leases,
         -- and `fence` counts leases, so most jobs are spared the lookup.
-        WHERE jobs.fence < 3 OR (SELECT count(*) < 2 FROM {RECENT_RECOVERIES})
+        WHERE jobs.fence < 3 OR (SELECT count(*) < 2 FROM {fragment_text(RECENT_RECOVERIES)})
     ), 0) AS free
     FROM (VALUES ('interactive'), ('bulk')) AS pools (pool)
     LEFT JOIN jobs ON jobs.pool = pools.pool AND jobs.state = 'queued'

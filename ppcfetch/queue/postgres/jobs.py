@@ -9,9 +9,11 @@ To avoid deadlocks, every transaction locks job rows in ID order, and related ro
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import timedelta
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.errors import WaitReason
 from ppcfetch.infrastructure.database.driver import (
@@ -22,6 +24,7 @@ from ppcfetch.infrastructure.database.driver import (
     run_prepared,
 )
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import fragment_text, run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState
 from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits, LeaseRefusal, RefusalReason
@@ -57,7 +60,7 @@ _VERDICT_SQL = f"""CASE
     WHEN jobs.starts >= %(max_starts)s THEN 'exhausted'
     -- A suspect is a job that may have crashed its workers.
     WHEN jobs.starts > 0 AND NOT %(accepts_suspects)s THEN 'suspect'
-    WHEN NOT %(accepts_suspects)s AND {CRASHES_OFTEN} THEN 'suspect'
+    WHEN NOT %(accepts_suspects)s AND {fragment_text(CRASHES_OFTEN)} THEN 'suspect'
     ELSE 'granted'
 END"""
 
@@ -76,7 +79,7 @@ WITH requested AS (
     FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[])) AS requested (id, request)
 ), decided AS (
     SELECT {_QUALIFIED_COLUMNS}, requested.request AS new_request, jobs.taken_at,
-        {CRASHES_OFTEN} AS crashes_often,
+        {fragment_text(CRASHES_OFTEN)} AS crashes_often,
         {_PREVIOUS_HOLDER_SQL} AS recovered_from,
         {_VERDICT_SQL} AS verdict
     FROM jobs JOIN requested ON requested.id = jobs.id
@@ -109,7 +112,7 @@ WITH requested AS (
         -- These three columns let other workers detect the death of this one.
         process_key = %(process_key)s,
         process_fence = jobs.fence + 1,
-        server_started_at = {SERVER_START_SQL},
+        server_started_at = {fragment_text(SERVER_START_SQL)},
         beat_at = clock_timestamp(),
         taken_at = CASE decided.verdict
             WHEN 'granted' THEN clock_timestamp() ELSE jobs.taken_at END,
@@ -223,48 +226,16 @@ def job_of(row: Any) -> Job:
     )
 
 
-# Records a heartbeat, and returns the IDs of the jobs that are still leased.
-_RENEW_LEASES = text(f"""
-WITH requested AS (
-    SELECT *
-    FROM unnest(CAST(:ids AS bigint[]), CAST(:requests AS text[])) AS requested (id, request)
-), leased AS (
-    -- A locked row counts as leased. Either the lock is our own page write, which counts as a
-    -- heartbeat, or the next heartbeat detects the loss. Until then, the lost lease cannot write.
-    SELECT jobs.id FROM jobs JOIN requested USING (id, request) WHERE jobs.state = 'running'
-), unlocked AS (
-    -- Skip locked rows, so that one stuck transaction cannot block all leases of a worker.
-    SELECT jobs.id FROM jobs JOIN requested USING (id, request)
-    WHERE jobs.state = 'running'
-    ORDER BY jobs.id
-    FOR UPDATE OF jobs SKIP LOCKED
-), renewed AS (
-    UPDATE jobs SET beat_at = clock_timestamp(),
-        server_started_at = {SERVER_START_SQL}
-    FROM unlocked WHERE jobs.id = unlocked.id
-)
-SELECT id FROM leased
-""")  # noqa: S608 -- our own text
-
-_REFUND_STARTS = text("""
-WITH unrefunded AS (
-    SELECT jobs.id
-    FROM jobs
-    JOIN unnest(CAST(:ids AS bigint[]), CAST(:requests AS text[])) AS requested (id, request)
-        USING (id, request)
-    WHERE jobs.state = 'running' AND NOT jobs.start_given_back
-    ORDER BY jobs.id
-    FOR UPDATE OF jobs
-)
-UPDATE jobs SET starts = greatest(jobs.starts - 1, 0), start_given_back = true
-FROM unrefunded WHERE jobs.id = unrefunded.id
-""")
-
-SELECT_LEASED_JOBS = text("""
-SELECT id FROM jobs
-WHERE id = ANY(CAST(:ids AS bigint[])) AND state = 'running'
-    AND beat_at > clock_timestamp() - CAST(:lease AS interval)
-""")
+def read_leased_jobs(
+    connection: Connection, job_ids: Collection[int], lease: timedelta
+) -> frozenset[int]:
+    """Return those of the IDs whose jobs are running, with a heartbeat within `lease`."""
+    query = t"""
+        SELECT id FROM jobs
+        WHERE id = ANY(CAST({list(job_ids)} AS bigint[])) AND state = 'running'
+            AND beat_at > clock_timestamp() - CAST({lease} AS interval)
+    """
+    return frozenset(run_sql(connection, query).scalars())
 
 
 class PostgresJobs:
@@ -314,14 +285,14 @@ class PostgresJobs:
         if not leases:
             return frozenset()
         with translate_db_errors(), self._engine.begin() as connection:
-            return frozenset(connection.scalars(_RENEW_LEASES, _lease_parameters(leases)))
+            return _renew_leases(connection, leases)
 
     def refund_starts(self, leases: Sequence[Lease]) -> None:
         """Refund the start of each lease. Repeated calls refund nothing more."""
         if not leases:
             return
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_REFUND_STARTS, _lease_parameters(leases))
+            _refund_starts(connection, leases)
 
     def settle(self, outcomes: Sequence[tuple[Lease, Outcome]]) -> frozenset[int]:
         """Write the outcomes; return the IDs of the jobs written now or by an earlier try."""
@@ -342,9 +313,8 @@ class PostgresJobs:
         """Return the IDs of the jobs that are running under an unexpired lease."""
         if not job_ids:
             return frozenset()
-        parameters = {"ids": list(job_ids), "lease": self._limits.lease}
         with translate_db_errors(), self._engine.begin() as connection:
-            return frozenset(connection.scalars(SELECT_LEASED_JOBS, parameters))
+            return read_leased_jobs(connection, job_ids, self._limits.lease)
 
     def _needs_end_hook(self, lease: Lease, outcome: Outcome) -> bool:
         return lease.job.kind in self._hooks and ends_job(outcome)
@@ -354,8 +324,52 @@ def _is_exhausted(result: Lease | LeaseRefusal) -> bool:
     return isinstance(result, LeaseRefusal) and result.reason is RefusalReason.EXHAUSTED
 
 
-def _lease_parameters(leases: Sequence[Lease]) -> dict[str, list[int] | list[str]]:
-    return {
-        "ids": [lease.job.id for lease in leases],
-        "requests": [lease.lease_id for lease in leases],
-    }
+def _renew_leases(connection: Connection, leases: Sequence[Lease]) -> frozenset[int]:
+    """Record a heartbeat, and return the IDs of the jobs that are still leased."""
+    query = t"""
+        WITH requested AS (
+            SELECT * FROM {_requested_sql(leases)}
+        ), leased AS (
+            -- A locked row counts as leased. Either the lock is our own page write, which counts as
+            -- a heartbeat, or the next heartbeat detects the loss. Until then, the lost lease
+            -- cannot write.
+            SELECT jobs.id FROM jobs JOIN requested USING (id, request) WHERE jobs.state = 'running'
+        ), unlocked AS (
+            -- Skip locked rows, so that one stuck transaction cannot block all leases of a worker.
+            SELECT jobs.id FROM jobs JOIN requested USING (id, request)
+            WHERE jobs.state = 'running'
+            ORDER BY jobs.id
+            FOR UPDATE OF jobs SKIP LOCKED
+        ), renewed AS (
+            UPDATE jobs SET beat_at = clock_timestamp(),
+                server_started_at = {SERVER_START_SQL}
+            FROM unlocked WHERE jobs.id = unlocked.id
+        )
+        SELECT id FROM leased
+    """
+    return frozenset(run_sql(connection, query).scalars())
+
+
+def _refund_starts(connection: Connection, leases: Sequence[Lease]) -> None:
+    query = t"""
+        WITH unrefunded AS (
+            SELECT jobs.id
+            FROM jobs
+            JOIN {_requested_sql(leases)} USING (id, request)
+            WHERE jobs.state = 'running' AND NOT jobs.start_given_back
+            ORDER BY jobs.id
+            FOR UPDATE OF jobs
+        )
+        UPDATE jobs SET starts = greatest(jobs.starts - 1, 0), start_given_back = true
+        FROM unrefunded WHERE jobs.id = unrefunded.id
+    """
+    run_sql(connection, query)
+
+
+def _requested_sql(leases: Sequence[Lease]) -> Template:
+    """Return the table `requested`, with the job ID and lease ID of each lease."""
+    job_ids = [lease.job.id for lease in leases]
+    lease_ids = [lease.lease_id for lease in leases]
+    return t"""
+        unnest(CAST({job_ids} AS bigint[]), CAST({lease_ids} AS text[])) AS requested (id, request)
+    """

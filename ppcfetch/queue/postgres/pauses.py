@@ -6,52 +6,29 @@ and records the end in the audit log.
 
 from datetime import timedelta
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, pool_target, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import IS_CLOSED_SQL
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.pause import Pause
-
-_SELECT_PAUSE = text("""
-SELECT paused_at, paused_by, reason, ends_at FROM pauses
-WHERE pool = :pool AND (ends_at IS NULL OR ends_at > now())
-""")
-
-_UPSERT_PAUSE = text("""
-INSERT INTO pauses (pool, paused_at, paused_by, reason, ends_at)
-VALUES (:pool, clock_timestamp(), :by, :reason, clock_timestamp() + CAST(:length AS interval))
-ON CONFLICT (pool) DO UPDATE SET ends_at = excluded.ends_at, paused_by = excluded.paused_by,
-    reason = coalesce(excluded.reason, pauses.reason)
-WHERE pauses.ends_at IS DISTINCT FROM excluded.ends_at
-""")
-
-_DELETE_PAUSE = text("DELETE FROM pauses WHERE pool = :pool")
-
-_DELETE_EXPIRED = text("DELETE FROM pauses WHERE ends_at <= now() RETURNING pool, paused_by")
-
-_WAS_PAUSED = text(f"""
--- Both pools are suspended while the site is closed after a restore.
-SELECT {IS_CLOSED_SQL} OR EXISTS (
-    SELECT FROM pauses
-    WHERE pool = :pool AND (ends_at IS NULL OR ends_at > now() - CAST(:within AS interval))
-) OR EXISTS (
-    SELECT FROM audit
-    WHERE ((target = :target AND action = 'resume') OR action = 'dismiss restore notice')
-        AND at BETWEEN now() - CAST(:within AS interval) AND clock_timestamp()
-)
-""")  # noqa: S608 -- our own text
 
 
 def read_pause(connection: Connection, pool: Pool) -> Pause | None:
     """Return a pool's current pause, or None if the pool is not paused."""
-    row = connection.execute(_SELECT_PAUSE, {"pool": str(pool)}).one_or_none()
+    query = t"""
+        SELECT paused_at, paused_by, reason, ends_at FROM pauses
+        WHERE pool = {pool} AND (ends_at IS NULL OR ends_at > now())
+    """
+    row = run_sql(connection, query).one_or_none()
     return None if row is None else Pause(pool, *row)
 
 
 def _end_expired(connection: Connection) -> None:
-    for row in connection.execute(_DELETE_EXPIRED).all():
+    query = t"DELETE FROM pauses WHERE ends_at <= now() RETURNING pool, paused_by"
+    for row in run_sql(connection, query).all():
         action = OperatorAction(
             row.paused_by, AuditAction.RESUME, "the timed pause ended by itself"
         )
@@ -71,24 +48,41 @@ class PostgresPauses:
 
     def was_paused(self, pool: Pool, within: timedelta) -> bool:
         """Return whether a pool was paused, or the site closed, within the last `within`."""
-        parameters = {"pool": str(pool), "target": pool_target(pool), "within": within}
+        query = t"""
+            -- Both pools are suspended while the site is closed after a restore.
+            SELECT {IS_CLOSED_SQL} OR EXISTS (
+                SELECT FROM pauses
+                WHERE pool = {pool}
+                    AND (ends_at IS NULL OR ends_at > now() - CAST({within} AS interval))
+            ) OR EXISTS (
+                SELECT FROM audit
+                WHERE (
+                    (target = {pool_target(pool)} AND action = 'resume')
+                    OR action = 'dismiss restore notice'
+                ) AND at BETWEEN now() - CAST({within} AS interval) AND clock_timestamp()
+            )
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            return bool(connection.scalar(_WAS_PAUSED, parameters))
+            return bool(run_sql(connection, query).scalar())
 
     def pause(self, pool: Pool, action: OperatorAction, length: timedelta | None = None) -> bool:
         """Pause a pool for `length`, or indefinitely; return False if nothing changed.
 
         If the pool is already paused, its pause gets the new end time.
         """
+        query = t"""
+            INSERT INTO pauses (pool, paused_at, paused_by, reason, ends_at)
+            VALUES (
+                {pool}, clock_timestamp(), {action.who}, {action.reason},
+                clock_timestamp() + CAST({length} AS interval)
+            )
+            ON CONFLICT (pool) DO UPDATE SET ends_at = excluded.ends_at,
+                paused_by = excluded.paused_by, reason = coalesce(excluded.reason, pauses.reason)
+            WHERE pauses.ends_at IS DISTINCT FROM excluded.ends_at
+        """
         with translate_db_errors(), self._engine.begin() as connection:
             _end_expired(connection)
-            parameters = {
-                "pool": str(pool),
-                "by": action.who,
-                "reason": action.reason,
-                "length": length,
-            }
-            if not connection.execute(_UPSERT_PAUSE, parameters).rowcount:
+            if not run_sql(connection, query).rowcount:
                 return False
             record_audit(connection, action, pool_target(pool))
             return True
@@ -97,7 +91,7 @@ class PostgresPauses:
         """End a pool's pause; return False if the pool was not paused."""
         with translate_db_errors(), self._engine.begin() as connection:
             _end_expired(connection)
-            if not connection.execute(_DELETE_PAUSE, {"pool": str(pool)}).rowcount:
+            if not run_sql(connection, t"DELETE FROM pauses WHERE pool = {pool}").rowcount:
                 return False
             record_audit(connection, action, pool_target(pool))
             return True

@@ -25,11 +25,12 @@ from ppcfetch.infrastructure.database.driver import (
     short_timeout,
 )
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import fragment_text
 from ppcfetch.queue.lease import Lease, LeaseHolder, LeaseLimits, SessionlessLease
 from ppcfetch.queue.postgres.crash_loops import RECENT_RECOVERIES
 
 SERVER_START_SQL = (
-    "CASE current_setting('ppcfetch.present', true) WHEN 'on' THEN pg_postmaster_start_time() END"
+    t"CASE current_setting('ppcfetch.present', true) WHEN 'on' THEN pg_postmaster_start_time() END"
 )
 """SQL for the server's start time if this session holds its worker's lock, else NULL."""
 
@@ -78,7 +79,7 @@ SELECT id, holder, request, beat_at, process_key, server_started_at,
     beat_at <= clock_timestamp() - CAST(%(lease)s AS interval) AS is_expired
 FROM jobs
 WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND server_started_at IS NOT NULL AND {_EXPIRABLE_SQL}
-    AND NOT EXISTS (SELECT FROM {RECENT_RECOVERIES})
+    AND NOT EXISTS (SELECT FROM {fragment_text(RECENT_RECOVERIES)})
 ORDER BY id
 """.encode()  # noqa: S608 -- our own text
 

@@ -12,8 +12,9 @@ ends with the watch, or when the attempt fails (see `attempts`).
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
+from string.templatelib import Template
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import PAGE_SIZE
 from ppcfetch.archive.pace import read_default_ceiling
@@ -24,7 +25,7 @@ from ppcfetch.checks.lifecycle.postgres.checks import CHECK_COLUMNS, check_from_
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import _, number, plural
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.first_checks import (
     RemainingSearches,
     estimate_first_check,
@@ -35,7 +36,7 @@ MAX_AGREEMENT_DOMAINS = 200
 """The most domains that a user can agree to in one form. The inbox asks about the others."""
 
 # The watches of domains that have neither a complete check nor the watcher's agreement.
-_UNAGREED_SQL = f"""
+_UNAGREED_SQL = t"""
 SELECT user_id, domain, every, partly_read_at
 FROM ({WANTED_DOMAINS_SQL}) wanted JOIN domains USING (domain)
 WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
@@ -55,69 +56,6 @@ WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
             AND (task -> 'confirmed_by') ? CAST(wanted.user_id AS text)
     )
 """
-
-_SELECT_UNAGREED = text(f"""
-SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed WHERE domain = ANY(CAST(:domains AS text[]))
-""")
-
-# A user is prompted to agree only for a partly read domain that has a check interval.
-_PROMPTS_SQL = f"""
-SELECT DISTINCT user_id, domain FROM ({_UNAGREED_SQL}) unagreed
-WHERE partly_read_at IS NOT NULL AND coalesce(every, CAST(:every AS interval)) IS NOT NULL
-"""
-
-_SELECT_USER_PROMPTS = planned_once(f"""
-SELECT prompts.domain, coalesce(reason, '') AS failure FROM ({_PROMPTS_SQL}) prompts
-LEFT JOIN watch_notices notice
-    ON (notice.user_id, notice.domain, kind) = (prompts.user_id, prompts.domain, 'asking')
-WHERE prompts.user_id = :user
-""")
-
-# Keeps exactly one 'asking' notice per open prompt, so that notifications report each prompt once.
-_SYNC_PROMPT_NOTICES = text(f"""
-WITH prompts AS MATERIALIZED ({_PROMPTS_SQL}), answered AS (
-    DELETE FROM watch_notices WHERE kind = 'asking' AND (user_id, domain) NOT IN (TABLE prompts)
-)
-INSERT INTO watch_notices (user_id, domain, kind, payer, since, position)
-SELECT user_id, domain, 'asking', user_id, now(), next_position() FROM (
-    TABLE prompts EXCEPT SELECT user_id, domain FROM watch_notices WHERE kind = 'asking'
-) new_prompts
-ON CONFLICT DO NOTHING
-""")
-
-# Deletes an enabled user's agreement once the domain is completely checked or no longer watched,
-# and any stored agreement without `goes_first` that no longer counts.
-_END_AGREEMENTS = text(f"""
-DELETE FROM watch_agreements WHERE (user_id, domain) IN (
-    SELECT user_id, domain FROM watch_agreements JOIN users ON id = user_id AND disabled_at IS NULL
-    EXCEPT
-    SELECT user_id, domain FROM ({WANTED_DOMAINS_SQL}) wanted LEFT JOIN domains USING (domain)
-    WHERE checked_at IS NULL
-) OR NOT goes_first
-    AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed)
-""")
-
-# A form that is sent twice buys no second attempt.
-_UPSERT_AGREEMENTS = text(f"""
-INSERT INTO watch_agreements AS agreed (user_id, domain, goes_first, searches_left)
-SELECT DISTINCT user_id, domain, true, maximum FROM ({WANTED_DOMAINS_SQL}) wanted
-JOIN unnest(CAST(:domains AS text[]), CAST(:maximums AS bigint[])) AS shown (domain, maximum)
-    USING (domain)
-WHERE user_id = :user
-ON CONFLICT (user_id, domain) DO UPDATE
-SET goes_first = true, searches_left = least(agreed.searches_left, excluded.searches_left)
-""")
-
-# One check per partly read domain: the latest that has stopped at its limit (`needs_consent`) or is
-# in the middle of reading all ads (`until IS NULL`), or else simply the latest.
-_SELECT_LAST_CHECKS = text(f"""
-SELECT last.* FROM domains, LATERAL (
-    SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = domains.domain
-    ORDER BY needs_consent OR state = 'active' AND until IS NULL AND pages > 0 DESC, id DESC LIMIT 1
-) last
-WHERE domains.domain = ANY(CAST(:domains AS text[])) AND partly_read_at IS NOT NULL
-ORDER BY domains.domain
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,7 +78,11 @@ class FirstCheck:
 
 def read_unagreed(connection: Connection, domains: Collection[str]) -> set[tuple[int, str]]:
     """Return the (user ID, domain) pairs whose first check lacks the user's agreement."""
-    rows = connection.execute(_SELECT_UNAGREED, {"domains": list(domains)})
+    query = t"""
+        SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed
+        WHERE domain = ANY(CAST({list(domains)} AS text[]))
+    """
+    rows = run_sql(connection, query)
     return {(row.user_id, row.domain) for row in rows}
 
 
@@ -148,7 +90,19 @@ def read_first_checks(
     connection: Connection, domains: Collection[DomainName | str]
 ) -> Sequence[FirstCheck]:
     """Return the cost of completing each of the domains that is partly read, sorted by name."""
-    rows = connection.execute(_SELECT_LAST_CHECKS, {"domains": list(map(str, domains))}).all()
+    names = list(map(str, domains))
+    # One check per partly read domain: the latest that has stopped at its limit (`needs_consent`)
+    # or is in the middle of reading all ads (`until IS NULL`), or else simply the latest.
+    last_checks = t"""
+        SELECT last.* FROM domains, LATERAL (
+            SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = domains.domain
+            ORDER BY needs_consent OR state = 'active' AND until IS NULL AND pages > 0 DESC, id DESC
+            LIMIT 1
+        ) last
+        WHERE domains.domain = ANY(CAST({names} AS text[])) AND partly_read_at IS NOT NULL
+        ORDER BY domains.domain
+    """
+    rows = run_sql(connection, last_checks).all()
     sizes = read_sizes(connection, [row.domain for row in rows]) if rows else {}
     return [_estimate_completion(sizes[row.domain], check_from_row(row)) for row in rows]
 
@@ -179,7 +133,13 @@ def read_awaiting_agreement(
     connection: Connection, user_id: int, every: timedelta | None
 ) -> Sequence[FirstCheck]:
     """Return the first checks that await a user's agreement. `every` is the watch interval."""
-    rows = connection.execute(_SELECT_USER_PROMPTS, {"user": user_id, "every": every})
+    prompts = t"""
+        SELECT prompts.domain, coalesce(reason, '') AS failure FROM ({_prompts_sql(every)}) prompts
+        LEFT JOIN watch_notices notice
+            ON (notice.user_id, notice.domain, kind) = (prompts.user_id, prompts.domain, 'asking')
+        WHERE prompts.user_id = {user_id}
+    """
+    rows = run_sql(connection, prompts, plan_once=True)
     failures = {row.domain: row.failure for row in rows}
     checks = read_first_checks(connection, failures) if failures else ()
     return [replace(check, last_failure=failures[check.domain.name]) for check in checks]
@@ -222,12 +182,58 @@ def agree_to_first_checks(
         if cost_rose or maximum_rose:
             rejected.append(check.domain)
     agreed = {domain.name: maximums.get(domain) for domain in shown.keys() - rejected}
-    parameters = {"user": user_id, "domains": list(agreed), "maximums": list(agreed.values())}
-    connection.execute(_UPSERT_AGREEMENTS, parameters)
+    # A form that is sent twice buys no second attempt.
+    upsert = t"""
+        INSERT INTO watch_agreements AS agreed (user_id, domain, goes_first, searches_left)
+        SELECT DISTINCT user_id, domain, true, maximum FROM ({WANTED_DOMAINS_SQL}) wanted
+        JOIN unnest(CAST({list(agreed)} AS text[]), CAST({list(agreed.values())} AS bigint[]))
+            AS shown (domain, maximum)
+            USING (domain)
+        WHERE user_id = {user_id}
+        ON CONFLICT (user_id, domain) DO UPDATE
+        SET goes_first = true, searches_left = least(agreed.searches_left, excluded.searches_left)
+    """
+    run_sql(connection, upsert)
     return rejected
 
 
 def record_agreement_prompts(connection: Connection, every: timedelta | None) -> None:
     """Delete ended agreements, and store which agreements notifications must ask for."""
-    connection.execute(_END_AGREEMENTS)
-    connection.execute(_SYNC_PROMPT_NOTICES, {"every": every})
+    # Deletes an enabled user's agreement once the domain is completely checked or no longer
+    # watched, and any stored agreement without `goes_first` that no longer counts.
+    end_agreements = t"""
+        DELETE FROM watch_agreements WHERE (user_id, domain) IN (
+            SELECT user_id, domain FROM watch_agreements
+            JOIN users ON id = user_id AND disabled_at IS NULL
+            EXCEPT
+            SELECT user_id, domain FROM ({WANTED_DOMAINS_SQL}) wanted
+            LEFT JOIN domains USING (domain)
+            WHERE checked_at IS NULL
+        ) OR NOT goes_first
+            AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed)
+    """
+    run_sql(connection, end_agreements)
+
+    # Keeps exactly one 'asking' notice per open prompt, so that notifications report each prompt
+    # once.
+    sync_notices = t"""
+        WITH prompts AS MATERIALIZED ({_prompts_sql(every)}), answered AS (
+            DELETE FROM watch_notices
+            WHERE kind = 'asking' AND (user_id, domain) NOT IN (TABLE prompts)
+        )
+        INSERT INTO watch_notices (user_id, domain, kind, payer, since, position)
+        SELECT user_id, domain, 'asking', user_id, now(), next_position() FROM (
+            TABLE prompts EXCEPT SELECT user_id, domain FROM watch_notices WHERE kind = 'asking'
+        ) new_prompts
+        ON CONFLICT DO NOTHING
+    """
+    run_sql(connection, sync_notices)
+
+
+def _prompts_sql(every: timedelta | None) -> Template:
+    """Return a query of the users and domains that need a prompt. `every` is the watch interval."""
+    # A user is prompted to agree only for a partly read domain that has a check interval.
+    return t"""
+        SELECT DISTINCT user_id, domain FROM ({_UNAGREED_SQL}) unagreed
+        WHERE partly_read_at IS NOT NULL AND coalesce(every, CAST({every} AS interval)) IS NOT NULL
+    """

@@ -2,7 +2,7 @@
 
 The scheduler uses this throttle unless the operator has fixed the watch interval, or a provider
 bills the searches. With a provider, `selection` takes its place and reuses only
-`SELECT_RECENT_REQUESTS`.
+`read_recent_requests`.
 
 `share` is the number of requests a day for all watches together. `update_stretches` lengthens the
 intervals of the heaviest users until demand fits the share, and `Debts` keeps a backlog from
@@ -14,11 +14,13 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from itertools import zip_longest
 from math import inf
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.checks.lifecycle.check import IN_THE_FUTURE
 from ppcfetch.followed import WANTED_DOMAINS_SQL
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.check_plan import DueDomain
 from ppcfetch.watches.budget.share import (
     DAY,
@@ -33,54 +35,14 @@ _MAX_LARGE_DEBTS = 10
 """When this many users have a large debt, all users wait, to keep the queue short."""
 
 # A check without ads costs one more request, which verifies that the archive is working.
-_REQUEST_COUNT_SQL = "greatest(pages, 1) + CAST(found = 0 AND state = 'done' AS int)"
+_REQUEST_COUNT_SQL = t"greatest(pages, 1) + CAST(found = 0 AND state = 'done' AS int)"
 
 # The pages that a check had read for somebody else before the watcher's schedule continued it.
-_OTHERS_PAGES_SQL = """coalesce(
+_OTHERS_PAGES_SQL = t"""coalesce(
     CASE WHEN started_at < asked_at AND promoted_by IS DISTINCT FROM asked_by THEN (
-        SELECT CAST(task #>> '{resumed,pages}' AS bigint) FROM jobs WHERE jobs.id = job_id
+        SELECT CAST(task #>> '{{resumed,pages}}' AS bigint) FROM jobs WHERE jobs.id = job_id
     ) END, 0
 )"""
-
-# One row per user: the requests to check all their watches once. A domain's watchers split its
-# cost, and pay nothing if a list or alert already has it checked at least as often.
-_SELECT_DEMANDS = text(f"""
-SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
-    SELECT array_agg(DISTINCT user_id) FILTER (WHERE every IS NULL) AS watchers,
-        coalesce((SELECT previous_requests FROM check_sizes WHERE domain = wanted.domain), 1)
-            AS requests
-    FROM ({WANTED_DOMAINS_SQL}) wanted GROUP BY domain
-    HAVING coalesce(min(every) > :every, true)
-) watched, unnest(watchers) AS user_id,
-    LATERAL (SELECT CAST(requests AS float8) / cardinality(watchers) AS cost) shared
-GROUP BY user_id
-""")
-
-# `is_paced` marks the checks that use the share.
-SELECT_RECENT_REQUESTS = text(f"""
-WITH spent AS (
-    SELECT asked_by, finished_at AS at, {_REQUEST_COUNT_SQL} - {_OTHERS_PAGES_SQL} AS requests
-    FROM fetches
-    WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
-        AND NOT finished_at {IN_THE_FUTURE}
-    UNION ALL
-    -- A check that is progressing counts with its full expected cost, as of now. One that is
-    -- backing off or waiting for a plan counts only what it has used, so that it delays no others.
-    SELECT asked_by, CASE WHEN is_progressing THEN now() ELSE asked_at END,
-        greatest(running.pages, CASE WHEN is_progressing THEN (
-            SELECT previous_requests FROM check_sizes WHERE domain = running.domain
-        ) ELSE 1 END) - {_OTHERS_PAGES_SQL}
-    FROM fetches running JOIN jobs ON jobs.id = running.job_id, LATERAL (
-        SELECT attempts = 0
-            AND NOT (due_at > now() AND EXISTS (SELECT FROM quota)) AS is_progressing
-    ) progress
-    WHERE running.state = 'active' AND is_paced
-)
-SELECT asked_by, CAST(sum(requests) AS bigint) AS requests,
-    CAST(greatest(floor(extract(epoch FROM now() - at) / 60), 0) AS int) AS minutes_ago
-FROM spent GROUP BY asked_by, minutes_ago ORDER BY minutes_ago DESC
-""")
-"""The requests of each user's automatic checks within a day, by minute, the oldest first."""
 
 
 class Debts:
@@ -98,7 +60,7 @@ class Debts:
         self._large_debt = self._burst_limit + max(share * (BURST_PERIOD / DAY), 1)
         self._used = Counter[int]()
         self._debts: dict[int, float] = {}
-        rows = connection.execute(SELECT_RECENT_REQUESTS).all()
+        rows = read_recent_requests(connection)
         # Charge each row, then pay off debts for the minutes until the next row, or until now.
         for row, next_row in zip_longest(rows, rows[1:]):
             self._charge(row.asked_by, row.requests)
@@ -143,10 +105,59 @@ class Debts:
         return small_debts < self._burst_limit and len(self.large_debtors) < _MAX_LARGE_DEBTS
 
 
+def read_recent_requests(connection: Connection) -> Sequence[Row[Any]]:
+    """Return the requests of each user's automatic checks within a day, by minute, oldest first."""
+    # `is_paced` marks the checks that use the share.
+    query = t"""
+        WITH spent AS (
+            SELECT asked_by, finished_at AS at,
+                {_REQUEST_COUNT_SQL} - {_OTHERS_PAGES_SQL} AS requests
+            FROM fetches
+            WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
+                AND NOT finished_at {IN_THE_FUTURE}
+            UNION ALL
+            -- A check that is progressing counts with its full expected cost, as of now. One that
+            -- is backing off or waiting for a plan counts only what it has used, so that it delays
+            -- no others.
+            SELECT asked_by, CASE WHEN is_progressing THEN now() ELSE asked_at END,
+                greatest(running.pages, CASE WHEN is_progressing THEN (
+                    SELECT previous_requests FROM check_sizes WHERE domain = running.domain
+                ) ELSE 1 END) - {_OTHERS_PAGES_SQL}
+            FROM fetches running JOIN jobs ON jobs.id = running.job_id, LATERAL (
+                SELECT attempts = 0
+                    AND NOT (due_at > now() AND EXISTS (SELECT FROM quota)) AS is_progressing
+            ) progress
+            WHERE running.state = 'active' AND is_paced
+        )
+        SELECT asked_by, CAST(sum(requests) AS bigint) AS requests,
+            CAST(greatest(floor(extract(epoch FROM now() - at) / 60), 0) AS int) AS minutes_ago
+        FROM spent GROUP BY asked_by, minutes_ago ORDER BY minutes_ago DESC
+    """
+    return run_sql(connection, query).all()
+
+
 def update_stretches(connection: Connection, every: timedelta | None, share: float) -> None:
     """Store the factor by which each user's watch interval, `every`, must grow to fit the share."""
     factors: Mapping[int, float] = {}
     if every and share < inf:
-        demands = {row[0]: row[1] for row in connection.execute(_SELECT_DEMANDS, {"every": every})}
+        demands = _read_demands(connection, every)
         factors = stretch_factors(demands, share * (every / DAY))
     store_stretches(connection, factors)
+
+
+def _read_demands(connection: Connection, every: timedelta) -> dict[int, float]:
+    # One row per user: the requests to check all their watches once. A domain's watchers split its
+    # cost, and pay nothing if a list or alert already has it checked at least as often.
+    query = t"""
+        SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
+            SELECT array_agg(DISTINCT user_id) FILTER (WHERE every IS NULL) AS watchers,
+                coalesce((
+                    SELECT previous_requests FROM check_sizes WHERE domain = wanted.domain
+                ), 1) AS requests
+            FROM ({WANTED_DOMAINS_SQL}) wanted GROUP BY domain
+            HAVING coalesce(min(every) > {every}, true)
+        ) watched, unnest(watchers) AS user_id,
+            LATERAL (SELECT CAST(requests AS float8) / cardinality(watchers) AS cost) shared
+        GROUP BY user_id
+    """
+    return {row.user_id: row.requests for row in run_sql(connection, query)}

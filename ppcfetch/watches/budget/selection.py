@@ -10,15 +10,16 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import PAGE_SIZE
 from ppcfetch.checks.billing.domain_size import DomainSize, read_sizes
 from ppcfetch.checks.billing.user_limits import checks_left
 from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.check_plan import CheckBudget, DueDomain
-from ppcfetch.watches.budget.debts import SELECT_RECENT_REQUESTS
+from ppcfetch.watches.budget.debts import read_recent_requests
 from ppcfetch.watches.budget.plan_share import Shares
 from ppcfetch.watches.budget.share import DAY, record_deferred_users, watch_key
 from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
@@ -26,16 +27,6 @@ from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
 type _ReadDue = Callable[..., list[DueDomain]]
 _EXTRA_FRACTION = 0.1
 """Work that could wait may use the spare searches, or this part of the user's remaining share."""
-
-# The pages that running scheduled checks of whole domains have yet to read. A job with a
-# `payer` is charged to that payer instead of a share.
-_SUM_FULL_CHECK_PAGES_LEFT = text("""
-SELECT CAST(coalesce(sum(greatest(sizes.ads / :page_size - jobs.pages, 0)), 0) AS bigint)
-FROM fetches JOIN jobs ON jobs.id = job_id
-JOIN check_sizes sizes ON sizes.domain = fetches.domain
-WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
-    AND payer IS NULL
-""").bindparams(page_size=PAGE_SIZE)
 
 
 class CheckSelection:
@@ -63,7 +54,7 @@ class CheckSelection:
         if not due:
             return []
         sizes = read_sizes(self._connection, {check.domain.name for check in due})
-        self._spare -= self._connection.execute(_SUM_FULL_CHECK_PAGES_LEFT).scalar_one()
+        self._spare -= _sum_full_check_pages_left(self._connection)
         for user, agreed in _agreed_first_checks(stopped, sizes).items():
             if user in self._budgets:
                 self._select_first_check(user, agreed, sizes)
@@ -117,12 +108,26 @@ class CheckSelection:
         return CheckBudget(extra, self._per_day, left_today)
 
 
+def _sum_full_check_pages_left(connection: Connection) -> int:
+    """Return the pages that running scheduled checks of whole domains have yet to read."""
+    # A job with a `payer` is charged to that payer instead of a share.
+    query = t"""
+        SELECT CAST(coalesce(sum(greatest(sizes.ads / {PAGE_SIZE} - jobs.pages, 0)), 0) AS bigint)
+        FROM fetches JOIN jobs ON jobs.id = job_id
+        JOIN check_sizes sizes ON sizes.domain = fetches.domain
+        WHERE fetches.state = 'active' AND reason = 'schedule' AND fetches.kind = 'full'
+            AND payer IS NULL
+    """
+    pages: int = run_sql(connection, query).scalar_one()
+    return pages
+
+
 def _read_budgets(
     connection: Connection, shares: Shares, days_left: float
 ) -> dict[int, SweepBudget]:
     """Return the budget of each user who has searches left, by user ID."""
     spent_today = Counter[int]()
-    for row in connection.execute(SELECT_RECENT_REQUESTS):
+    for row in read_recent_requests(connection):
         if timedelta(minutes=row.minutes_ago) < DAY:
             spent_today[row.asked_by] += row.requests
     return {

@@ -10,12 +10,14 @@ import json
 from collections.abc import Collection, Mapping
 from datetime import timedelta
 from math import ceil, inf
+from string.templatelib import Template
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import Pace
 from ppcfetch.checks.permits.hourly_limit import background_searches_per_day
 from ppcfetch.infrastructure.database.facts import read_fact, write_fact, write_fact_if_changed
+from ppcfetch.infrastructure.database.sql import run_sql
 
 DAY = timedelta(days=1)
 MEAN_JITTER_FACTOR = 1.125
@@ -26,11 +28,7 @@ _MAX_STRETCH = 365.0
 
 
 # `facts` is a key-value table. The factors are JSON such as {"7": 2, "7 oak.example": 4}.
-_FACTORS_SQL = "(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
-
-_SELECT_DAILY_ALLOWANCE = text("""
-SELECT CAST(CAST(value AS jsonb) ->> 'per_day' AS int) FROM facts WHERE name = 'held back'
-""")
+_FACTORS_SQL = t"(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')"
 
 
 def total_daily_share(pace: Pace) -> float:
@@ -109,13 +107,13 @@ def store_stretches(
         write_fact(connection, "stretch", encoded)
 
 
-def stretch_factor_sql(user_id: str, every: str, domain: str = "NULL") -> str:
+def stretch_factor_sql(user_id: Template, every: Template, domain: Template = t"NULL") -> Template:
     """Return SQL for a stored stretch factor. The arguments are SQL too.
 
     `every` is a list's or alert's interval, or null for a watch. Without a provider only watches
     are stretched. With one, any interval can be, and a large domain has its own factor.
     """
-    return f"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
+    return t"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
         {_FACTORS_SQL} ->> ({user_id} || ' ' || {domain}),
         {_FACTORS_SQL} ->> CAST({user_id} AS text)
     ) AS float8) END, 1)"""
@@ -131,7 +129,10 @@ def record_deferred_users(
 
 def read_daily_allowance(connection: Connection) -> int | None:
     """Return the daily requests per user that the scheduler last allowed; None if unlimited."""
-    per_day: int | None = connection.scalar(_SELECT_DAILY_ALLOWANCE)
+    query = t"""
+        SELECT CAST(CAST(value AS jsonb) ->> 'per_day' AS int) FROM facts WHERE name = 'held back'
+    """
+    per_day: int | None = run_sql(connection, query).scalar()
     return per_day
 
 

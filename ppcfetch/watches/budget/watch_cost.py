@@ -9,7 +9,7 @@ from collections.abc import Collection, Mapping, Sequence
 from datetime import timedelta
 from math import inf
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import PAGE_SIZE
 from ppcfetch.archive.pace import read_default_ceiling
@@ -22,6 +22,7 @@ from ppcfetch.checks.lifecycle.check import CheckDepth
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import _, duration, number
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.demands import read_demands, read_domain_demands
 from ppcfetch.watches.budget.domain_shares import Demand, DomainShares
 from ppcfetch.watches.budget.share import DAY, MEAN_JITTER_FACTOR, divide_fairly
@@ -30,47 +31,6 @@ _MONTH = timedelta(days=30)
 _MAX_NAMES = 10
 _LIMIT_TEMPLATE = _("The limit is your share of the plan, now {} a month.")
 _FULL_CHECK = CheckDepth(full=True)
-
-# Stores each new watch's running ads as a baseline, once a complete check has read them all, and
-# deletes the baselines of ended watches. Ads that only a stopped check has found are excluded: they
-# are growth that nobody has agreed to pay for.
-_RECORD_BASELINES = text(f"""
-WITH wanted AS MATERIALIZED (SELECT DISTINCT user_id, domain FROM ({WANTED_DOMAINS_SQL}) reasons),
-ended AS (
-    DELETE FROM watch_notices noted WHERE kind = 'cost'
-        AND NOT EXISTS (SELECT FROM wanted WHERE (user_id, domain) = (noted.user_id, noted.domain))
-)
-INSERT INTO watch_notices (user_id, domain, kind, payer, running_ads)
-SELECT user_id, domain, 'cost', user_id, coalesce((
-    SELECT least(running_ads, agreed_ads) FROM check_sizes WHERE domain = wanted.domain
-), 0)
-FROM wanted JOIN domains USING (domain)
-WHERE checked_at IS NOT NULL AND gap_after IS NULL AND NOT EXISTS (
-    SELECT FROM watch_notices
-    WHERE (user_id, domain, kind) = (wanted.user_id, wanted.domain, 'cost')
-)
-ON CONFLICT DO NOTHING
-""")
-
-# Flags a watch whose running ads exceed both its baseline by a third and `:ordinary_ads`, the most
-# that a check reads without agreement. The latest check must be complete. Setting `position` makes
-# the notice reportable. Ads are compared, because searches also rise after an outage or a retry.
-_FLAG_GROWN_WATCHES = text("""
-UPDATE watch_notices noted SET since = now(), position = next_position()
-FROM domains
-WHERE kind = 'cost' AND position IS NULL AND domains.domain = noted.domain
-    AND ads > :ordinary_ads AND attempted_at = checked_at
-    AND NOT EXISTS (SELECT FROM fetches WHERE domain = noted.domain AND state = 'active')
-    AND (SELECT running_ads FROM check_sizes WHERE domain = noted.domain)
-        > greatest(:ordinary_ads, noted.running_ads * 4 / 3)
-""")
-
-_SELECT_GROWN_WATCHES = text("""
-SELECT domain FROM watch_notices
-WHERE user_id = :user AND kind = 'cost' AND position IS NOT NULL
-    AND since > now() - interval '7 days'
-ORDER BY position
-""")
 
 
 def describe_watch_cost(
@@ -176,14 +136,59 @@ def _describe_effect(
 
 def record_watch_costs(connection: Connection) -> None:
     """Record the size of new watches, and flag large watches that have since grown by a third."""
-    connection.execute(_RECORD_BASELINES)
+    _record_baselines(connection)
     ordinary_ads = (read_default_ceiling(connection) - 1) * PAGE_SIZE
-    connection.execute(_FLAG_GROWN_WATCHES, {"ordinary_ads": ordinary_ads})
+    # Flags a watch whose running ads exceed both its baseline by a third and `ordinary_ads`, the
+    # most that a check reads without agreement. The latest check must be complete. Setting
+    # `position` makes the notice reportable. Ads are compared, because searches also rise after an
+    # outage or a retry.
+    flag_grown_watches = t"""
+        UPDATE watch_notices noted SET since = now(), position = next_position()
+        FROM domains
+        WHERE kind = 'cost' AND position IS NULL AND domains.domain = noted.domain
+            AND ads > {ordinary_ads} AND attempted_at = checked_at
+            AND NOT EXISTS (SELECT FROM fetches WHERE domain = noted.domain AND state = 'active')
+            AND (SELECT running_ads FROM check_sizes WHERE domain = noted.domain)
+                > greatest({ordinary_ads}, noted.running_ads * 4 / 3)
+    """
+    run_sql(connection, flag_grown_watches)
+
+
+def _record_baselines(connection: Connection) -> None:
+    # Stores each new watch's running ads as a baseline, once a complete check has read them all,
+    # and deletes the baselines of ended watches. Ads that only a stopped check has found are
+    # excluded: they are growth that nobody has agreed to pay for.
+    statement = t"""
+        WITH wanted AS MATERIALIZED (
+            SELECT DISTINCT user_id, domain FROM ({WANTED_DOMAINS_SQL}) reasons
+        ), ended AS (
+            DELETE FROM watch_notices noted WHERE kind = 'cost' AND NOT EXISTS (
+                SELECT FROM wanted WHERE (user_id, domain) = (noted.user_id, noted.domain)
+            )
+        )
+        INSERT INTO watch_notices (user_id, domain, kind, payer, running_ads)
+        SELECT user_id, domain, 'cost', user_id, coalesce((
+            SELECT least(running_ads, agreed_ads) FROM check_sizes WHERE domain = wanted.domain
+        ), 0)
+        FROM wanted JOIN domains USING (domain)
+        WHERE checked_at IS NOT NULL AND gap_after IS NULL AND NOT EXISTS (
+            SELECT FROM watch_notices
+            WHERE (user_id, domain, kind) = (wanted.user_id, wanted.domain, 'cost')
+        )
+        ON CONFLICT DO NOTHING
+    """
+    run_sql(connection, statement)
 
 
 def read_growth(connection: Connection, user_id: int) -> str:
     """Describe a user's watches that were flagged as grown in the last week; empty if none."""
-    grown = connection.scalars(_SELECT_GROWN_WATCHES, {"user": user_id})
+    query = t"""
+        SELECT domain FROM watch_notices
+        WHERE user_id = {user_id} AND kind = 'cost' AND position IS NOT NULL
+            AND since > now() - interval '7 days'
+        ORDER BY position
+    """
+    grown = run_sql(connection, query).scalars()
     return describe_growth(connection, list(map(DomainName, grown)))
 
 

@@ -26,6 +26,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
 from ppcfetch.followed import WANTED_DOMAINS_SQL
 from ppcfetch.formatting import _, day, number, sanitise_text
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.watches.budget.outlook import describe_intervals
 from ppcfetch.watches.budget.share import DAY, watch_key
@@ -37,57 +38,6 @@ _MAX_NAMES = 10
 """The most domains that a `Stoppage` names. The others are only counted."""
 _LATE_AFTER_INTERVALS = 2
 """A watch is late after this many intervals, so such a stretch factor alone explains lateness."""
-
-_SELECT_SITE_STATUS = text("""
-SELECT
-    -- The users whose checks the scheduler has deferred (`people`), and the allowance (`per_day`).
-    (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS deferred,
-    (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch,  -- by user or watch
-    ARRAY(SELECT id FROM users WHERE disabled_at IS NOT NULL AND id = ANY(:payers)) AS disabled,
-    EXISTS (SELECT FROM quota) AS has_plan,
-    EXISTS (
-        SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > clock_timestamp()
-    ) AS has_worker,
-    EXISTS (SELECT FROM failed_chores WHERE chore = 'scheduled') OR EXISTS (
-        SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
-            AND name IN ('stuck_bulk', 'redis_away', 'disk_full')
-    ) AS has_fault
-""")
-
-_SELECT_UNEXPLAINED = text("""
-SELECT user_id, domain, payer, since FROM watch_notices
-WHERE kind = 'stopped' AND position IS NOT NULL AND reason IS NULL LIMIT 1000
-""")
-
-_STORE_REASON = text("""
-UPDATE watch_notices SET reason = :reason
-WHERE user_id = :user AND domain = :domain AND kind = 'stopped'
-""")
-
-_SELECT_LATEST_CHECKS = text("""
-SELECT given.domain, latest.state, latest.needs_consent, jobs.wait_reason,
-    coalesce(latest.error, jobs.error) AS error,
-    latest.broke_off OR latest.is_doubted AS has_listed_too_few
-FROM unnest(CAST(:domains AS text[])) AS given (domain)
-LEFT JOIN LATERAL (
-    SELECT * FROM fetches WHERE domain = given.domain ORDER BY id DESC LIMIT 1
-) latest ON true
-LEFT JOIN jobs ON jobs.id = latest.job_id
-""")
-
-# The domain that used the most of a user's scheduled pages in 30 days. It must have used at least a
-# third of them, average at least two pages per check, and still be scheduled.
-_SELECT_COSTLIEST_DOMAIN = text(f"""
-SELECT domain FROM (
-    SELECT domain, sum(pages) AS pages, count(*) AS checks, sum(sum(pages)) OVER () AS all_pages
-    FROM fetches
-    WHERE asked_by = :user AND reason = 'schedule' AND asked_at > now() - interval '30 days'
-    GROUP BY domain ORDER BY pages DESC, domain LIMIT 1
-) costliest
-WHERE pages >= 2 * checks AND pages * 3 >= all_pages
-    AND EXISTS (SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
-        WHERE user_id = :user AND domain = costliest.domain)
-""")
 
 
 class _Reason(NamedTuple):
@@ -197,7 +147,11 @@ def explain_late(
 
 def record_late_reasons(connection: Connection) -> None:
     """Store why each watch has stopped, for notifications that are sent after it has resumed."""
-    rows = connection.execute(_SELECT_UNEXPLAINED).all()
+    unexplained = t"""
+        SELECT user_id, domain, payer, since FROM watch_notices
+        WHERE kind = 'stopped' AND position IS NOT NULL AND reason IS NULL LIMIT 1000
+    """
+    rows = run_sql(connection, unexplained).all()
     late = [
         WatchNotice(DomainName(row.domain), WatchConcern.STOPPED, row.payer, row.since)
         for row in rows
@@ -207,7 +161,11 @@ def record_late_reasons(connection: Connection) -> None:
             {"user": row.user_id, "domain": row.domain, "reason": reason.sentence}
             for row, reason in zip(rows, _read_reasons(connection, late), strict=True)
         ]
-        connection.execute(_STORE_REASON, parameters)
+        store_reason = text("""
+            UPDATE watch_notices SET reason = :reason
+            WHERE user_id = :user AND domain = :domain AND kind = 'stopped'
+        """)
+        connection.execute(store_reason, parameters)
 
 
 def _describe_costliest_domain(
@@ -217,7 +175,24 @@ def _describe_costliest_domain(
     may_name: Callable[[DomainName], bool],
 ) -> str:
     """Name the domain that drains the budget of the `limited` domains; empty if none does."""
-    name = connection.scalar(_SELECT_COSTLIEST_DOMAIN, {"user": user_id}) if limited else None
+    if not limited:
+        return ""
+    # The domain that used the most of a user's scheduled pages in 30 days. It must have used at
+    # least a third of them, average at least two pages per check, and still be scheduled.
+    query = t"""
+        SELECT domain FROM (
+            SELECT domain, sum(pages) AS pages, count(*) AS checks,
+                sum(sum(pages)) OVER () AS all_pages
+            FROM fetches
+            WHERE asked_by = {user_id} AND reason = 'schedule'
+                AND asked_at > now() - interval '30 days'
+            GROUP BY domain ORDER BY pages DESC, domain LIMIT 1
+        ) costliest
+        WHERE pages >= 2 * checks AND pages * 3 >= all_pages
+            AND EXISTS (SELECT FROM ({WANTED_DOMAINS_SQL}) wanted
+                WHERE user_id = {user_id} AND domain = costliest.domain)
+    """
+    name = run_sql(connection, query).scalar()
     if name is None:
         return ""
     domain = DomainName(name)
@@ -229,12 +204,11 @@ def _describe_costliest_domain(
 def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_Reason]:
     """Return one reason per late watch, in order. No reason names another domain."""
     payers = {watch.payer for watch in late}
-    site = connection.execute(_SELECT_SITE_STATUS, {"payers": list(payers)}).one()
+    site = _read_site_status(connection, list(payers))
     site_reason = _why_nothing_runs(connection, site)
     standstills = read_standstills(connection)
     payer_reasons = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
-    domains = {"domains": [watch.domain.name for watch in late]}
-    checks = {row.domain: row for row in connection.execute(_SELECT_LATEST_CHECKS, domains)}
+    checks = _read_latest_checks(connection, [watch.domain.name for watch in late])
 
     def explain(watch: WatchNotice) -> _Reason:
         check = checks[watch.domain.name]
@@ -258,6 +232,42 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
         return _fallback_reason(check, limit_reason or _backlog_reason(site, watch.payer))
 
     return list(map(explain, late))
+
+
+def _read_site_status(connection: Connection, payers: list[int]) -> Row[Any]:
+    query = t"""
+        SELECT
+            -- The users whose checks the scheduler has deferred (`people`), and the allowance
+            -- (`per_day`).
+            (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS deferred,
+            -- by user or watch
+            (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch,
+            ARRAY(SELECT id FROM users WHERE disabled_at IS NOT NULL AND id = ANY({payers}))
+                AS disabled,
+            EXISTS (SELECT FROM quota) AS has_plan,
+            EXISTS (
+                SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > clock_timestamp()
+            ) AS has_worker,
+            EXISTS (SELECT FROM failed_chores WHERE chore = 'scheduled') OR EXISTS (
+                SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
+                    AND name IN ('stuck_bulk', 'redis_away', 'disk_full')
+            ) AS has_fault
+    """
+    return run_sql(connection, query).one()
+
+
+def _read_latest_checks(connection: Connection, domains: list[str]) -> dict[str, Row[Any]]:
+    query = t"""
+        SELECT given.domain, latest.state, latest.needs_consent, jobs.wait_reason,
+            coalesce(latest.error, jobs.error) AS error,
+            latest.broke_off OR latest.is_doubted AS has_listed_too_few
+        FROM unnest(CAST({domains} AS text[])) AS given (domain)
+        LEFT JOIN LATERAL (
+            SELECT * FROM fetches WHERE domain = given.domain ORDER BY id DESC LIMIT 1
+        ) latest ON true
+        LEFT JOIN jobs ON jobs.id = latest.job_id
+    """
+    return {row.domain: row for row in run_sql(connection, query)}
 
 
 def _why_nothing_runs(connection: Connection, site: Row[Any]) -> _Reason | None:

@@ -4,7 +4,7 @@ import pytest
 from lxml import html
 
 from ppcfetch.checks.billing.user_limits import checks_left, pages_read
-from ppcfetch.watches.budget.debts import SELECT_RECENT_REQUESTS
+from ppcfetch.watches.budget.debts import read_recent_requests
 from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.shops import Account
 from tests.contract.over_time.year.installation import Person
@@ -154,5 +154,6 @@ def test_a_watcher_who_continues_a_stopped_check_pays_only_for_the_rest(start):
 
     assert shop.site.checks(SHOP) == [("full", "done")]
     assert shop.used() == [3, shop.requests - 3, 0]
-    of_share = shop.site.postgres.run(SELECT_RECENT_REQUESTS.text)
+    with shop.site.postgres.engine.connect() as connection:
+        of_share = read_recent_requests(connection)
     assert [(row.asked_by, row.requests) for row in of_share] == [(ben.id, shop.requests - 3)]

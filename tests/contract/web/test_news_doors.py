@@ -12,6 +12,7 @@ from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.days import archive_today
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
 from tests.contract.web.test_inbox import key_of, page_of, words
 from tests.support.site import ADA, ADDRESS, BOB, DOMAIN, NOW, OPERATOR, a_fetch, an_ad, send
@@ -348,7 +349,8 @@ def test_the_alert_of_a_disabled_colleague_gives_way_to_one_that_still_runs(site
         site.engine, EmailAddress(ADA.email), OperatorAction("root", AuditAction.DISABLE_USER)
     )
 
-    assert site.run(user_alerts_sql(":user"), user=BOB.id) == [(2,)]
+    with site.engine.connect() as connection:
+        assert run_sql(connection, user_alerts_sql(BOB.id)).all() == [(2,)]
     assert ADA.email not in site.signed_in(BOB).get("/lists/1/edit").text
 
 

@@ -102,7 +102,7 @@ def test_only_what_is_shown_is_read_whole(stored):
     faces = []
 
     def count(_connection, _cursor, _statement, values, *_rest):
-        faces.extend(dict(values or {}).get("creatives", ()))
+        faces.extend(dict(values or {}).get("creative_ids", ()))
 
     event.listen(stored.engine, "before_cursor_execute", count)
     try:

@@ -9,7 +9,8 @@ from dataclasses import replace
 import pytest
 from structlog.testing import capture_logs
 
-from ppcfetch.accounts.own_data import SECRET_COLUMNS, TABLES
+from ppcfetch.accounts.own_data import SECRET_COLUMNS, section_queries
+from ppcfetch.infrastructure.database.sql import join_sql, render_sql
 from ppcfetch.infrastructure.mail import Mail
 from tests.support.routes import KEY, LINK, store_examples
 from tests.support.site import ADA, BOB, OPERATOR, PASSWORD, Site, send, token_in
@@ -129,7 +130,8 @@ def test_every_table_about_people_is_in_their_data(site: Site) -> None:
         WHERE confrelid = 'users'::regclass AND contype = 'f'
     """)
 
-    read = " ".join(" ".join(TABLES.values()).split())
+    queries, _values = render_sql(join_sql(t" ", section_queries(7).values()))
+    read = " ".join(queries.split())
     assert [table.name for table in about_people if f"FROM {table.name} " not in f"{read} "] == []
 
 

@@ -7,6 +7,7 @@ from bs4 import BeautifulSoup
 
 from ppcfetch.accounts.users import EmailAddress
 from ppcfetch.evidence.kept import KEPT_PICTURES, MAX_KEPT_PICTURES
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.saved_ads import MAX_SAVED
 from tests.support.routes import store_list
 from tests.support.site import ADA, ADDRESS, ADVERTISER, BOB, DOMAIN, a_fetch, an_ad, send
@@ -15,7 +16,6 @@ pytestmark = pytest.mark.proof
 
 FORM = f"/ads/{ADVERTISER}/{an_ad(1).creative_id}/save"
 STRANGER = an_ad(3, advertiser_id=f"AR{2:020}")
-KEPT = f"SELECT body FROM pictures JOIN ({KEPT_PICTURES}) kept ON picture = hash"  # noqa: S608 -- ours
 NOTE = "<script>{{7*7}}</script>\n100% %(x)s"
 
 
@@ -39,7 +39,9 @@ def notes(browser):
 
 
 def kept(site):
-    return [body for (body,) in site.run(KEPT)]
+    query = t"SELECT body FROM pictures JOIN ({KEPT_PICTURES}) kept ON picture = hash"
+    with site.engine.connect() as connection:
+        return run_sql(connection, query).scalars().all()
 
 
 @pytest.mark.quick

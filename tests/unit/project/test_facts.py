@@ -15,7 +15,7 @@ WRITE = re.compile(
 )
 CALL = re.compile(
     r"\b(?:(?:write_fact\w*|delete_fact)\(\s*connection,|upsert_fact_sql\()\s*"
-    r"(?:\"(?P<literal>[^\"]*)\"|(?P<constant>\w+))"
+    r"(?:t?\"(?P<literal>[^\"]*)\"|(?P<constant>\w+))"
 )
 HOME = ROOT / "ppcfetch/infrastructure/database/facts.py"
 
@@ -61,7 +61,7 @@ def test_exactly_the_names_that_are_written_are_listed_with_their_writers():
         ("DELETE FROM facts WHERE name IN ('new', 'old')", {"new", "old"}),
         ('write_fact_if_missing(connection, "new", "a value")', {"new"}),
         ('delete_fact(connection, "old")', {"old"}),
-        ("""upsert_fact_sql("'new'", "now()")""", {"new"}),
+        ("""upsert_fact_sql(t"'new'", t"now()")""", {"new"}),
     ],
 )
 def test_a_new_name_is_noticed_in_each_form_of_statement(statement, names):

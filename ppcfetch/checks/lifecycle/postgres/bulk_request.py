@@ -7,21 +7,22 @@ already active are shared, and each other domain gets a new check with a job.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
+from typing import Any
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.checks.billing.domain_size import read_sizes
 from ppcfetch.checks.billing.handover import record_allowance
-from ppcfetch.checks.billing.price import price_check
+from ppcfetch.checks.billing.price import CheckPrice, price_check
 from ppcfetch.checks.billing.schedule_price import price_short_check
 from ppcfetch.checks.billing.steps import Extension
 from ppcfetch.checks.billing.user_limits import BudgetUsed, checks_left, require_allowance
 from ppcfetch.checks.lifecycle.check import (
     IN_THE_FUTURE,
-    RECENTLY_STOPPED_SQL,
     Check,
     CheckDepth,
     CheckReason,
+    recently_stopped_sql,
 )
 from ppcfetch.checks.lifecycle.postgres.checks import POOLS, check_job
 from ppcfetch.checks.lifecycle.postgres.continuing import continue_for_watcher, stop_if_waiting
@@ -34,108 +35,10 @@ from ppcfetch.checks.lifecycle.shared_check import background_requester
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import enqueue_jobs
-
-_SELECT_STORED_DOMAINS = text(
-    "SELECT domain FROM domains WHERE domain = ANY(CAST(:domains AS text[]))"
-)
-
-_ADD_DOMAINS = text("""
-INSERT INTO domains (domain, title)
-SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:titles AS text[])) AS asked (domain, title)
-ORDER BY domain
-ON CONFLICT (domain) DO NOTHING
-""")
-
-# Waits for any concurrent pruning of domains. A domain deleted meanwhile must be added again.
-_LOCK_DOMAINS = text("""
-SELECT locked.domain FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-CROSS JOIN LATERAL (
-    SELECT domain FROM domains WHERE domains.domain = asked.domain OFFSET 0 FOR KEY SHARE
-) locked
-""")
-
-# One row per domain: the ID of its active check, and whether it is fresh. A check that recently
-# stopped at its ceiling counts as active too, except for the schedule. OFFSET 0 forces one index
-# lookup per domain: an import grows the tables, so table scans would make each batch slower.
-_SELECT_STATES = text(f"""
-SELECT asked.domain, active.id AS active,
-    (known.checked_at > clock_timestamp() - CAST(:window AS interval)
-        AND NOT known.checked_at {IN_THE_FUTURE}) IS true AS fresh
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-LEFT JOIN LATERAL (
-    SELECT fetches.id FROM fetches
-    WHERE fetches.domain = asked.domain AND fetches.state = 'active'
-    UNION ALL
-    SELECT id FROM ({RECENTLY_STOPPED_SQL}) stopped
-    WHERE domain = asked.domain AND :reason <> 'schedule'
-    OFFSET 0
-) active ON true
-LEFT JOIN LATERAL (
-    SELECT domains.checked_at FROM domains WHERE domains.domain = asked.domain
-    OFFSET 0
-) known ON true
-""")  # noqa: S608 -- our own text
-
-_COUNT_STOPPED = text(
-    "SELECT count(*) FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND needs_consent"
-)
-
-# Each requester has a queue of jobs, in which `turn` is the position. A shared job moves to the end
-# of :requester's queue if fewer jobs are ahead of it there, so that neither can delay the other.
-_MOVE_JOBS_AHEAD = text("""
-WITH own_queue AS MATERIALIZED (
-    -- The next free position in the queue of this requester, and the length of that queue.
-    SELECT next_turn('bulk', :requester, 0) AS turn, count(*) AS jobs FROM jobs
-    WHERE pool = 'bulk' AND requester = :requester AND state IN ('queued', 'running')
-), waiting AS MATERIALIZED (
-    -- The shared jobs that wait in other queues.
-    SELECT jobs.id, requester, turn FROM fetches JOIN jobs ON jobs.id = job_id
-    WHERE fetches.id = ANY(CAST(:ids AS bigint[])) AND pool = 'bulk' AND jobs.state = 'queued'
-        AND requester <> :requester
-), fronts AS MATERIALIZED (
-    -- The first position of each such queue, computed once because it may need a full scan.
-    SELECT requester, (
-        SELECT min(turn) FROM jobs
-        WHERE pool = 'bulk' AND requester = waiting.requester AND state IN ('queued', 'running')
-    ) AS first_turn
-    FROM waiting GROUP BY requester
-), positions AS MATERIALIZED (
-    -- The place of each shared job among the shared jobs, and the jobs ahead of it in its queue.
-    SELECT id, row_number() OVER (ORDER BY id) - 1 AS place, turn - first_turn AS ahead
-    FROM waiting JOIN fronts USING (requester)
-), moved AS (
-    -- The jobs that gain by moving, with their new positions.
-    SELECT jobs.id, own_queue.turn + place AS turn FROM own_queue, positions JOIN jobs USING (id)
-    WHERE ahead > own_queue.jobs + place AND state = 'queued' AND pool = 'bulk'
-    FOR UPDATE OF jobs SKIP LOCKED
-)
-UPDATE jobs SET requester = :requester, turn = moved.turn FROM moved WHERE jobs.id = moved.id
-""")
-
-# Inserts one check per domain, unless a concurrent request has just done so. Job IDs decide the
-# queue order, so rivals are numbered last; rows are still locked in the order of their domains.
-_INSERT_CHECKS = text("""
-WITH numbered AS MATERIALIZED (
-    SELECT *, nextval('jobs_id_seq') AS job_id
-    FROM unnest(CAST(:domains AS text[]), CAST(:kinds AS text[]), CAST(:ends AS timestamptz[]))
-        AS wanted (domain, kind, until)
-    ORDER BY domain = ANY(CAST(:rivals AS text[])), domain
-)
-INSERT INTO fetches (
-    domain, reason, asked_by, asked_at, kind, until, job_id, is_paced, postpones_full
-)
-SELECT domain, :reason, CAST(:user AS bigint), clock_timestamp(), kind, until,
-    job_id, :is_paced, :postpones_full
-FROM numbered
-ORDER BY domain
-ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
-RETURNING id, job_id, domain, until
-""")
-
-_SET_PAYER = text("UPDATE jobs SET payer = :payer WHERE id = ANY(CAST(:ids AS bigint[]))")
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,7 +126,11 @@ class BulkChecks:
         """Count the fresh and active domains as `ask` would, without changing anything."""
         with translate_db_errors(), self._engine.connect() as connection:
             fresh_count, active_ids, _unchecked = _classify(connection, domains, options)
-            stopped_count = connection.execute(_COUNT_STOPPED, {"ids": active_ids}).scalar_one()
+            query = t"""
+                SELECT count(*) FROM fetches
+                WHERE id = ANY(CAST({active_ids} AS bigint[])) AND needs_consent
+            """
+            stopped_count = run_sql(connection, query).scalar_one()
         return BulkResult(fresh_count, len(active_ids), asking=stopped_count)
 
     def resume(self, check: Check, user_id: int, options: BulkRequest) -> BulkResult:
@@ -253,19 +160,40 @@ class BulkChecks:
 
     def stored(self, domains: Sequence[DomainName]) -> set[DomainName]:
         """Return the given domains that are already in the database."""
+        names = [domain.name for domain in domains]
+        query = t"SELECT domain FROM domains WHERE domain = ANY(CAST({names} AS text[]))"
         with translate_db_errors(), self._engine.connect() as connection:
-            names = connection.scalars(
-                _SELECT_STORED_DOMAINS, {"domains": [domain.name for domain in domains]}
-            )
-            return set(map(DomainName, names))
+            return set(map(DomainName, run_sql(connection, query).scalars()))
 
 
 def _classify(
     connection: Connection, domains: Sequence[DomainName], options: BulkRequest
 ) -> tuple[int, list[int], list[str]]:
     """Return (number of fresh domains, IDs of active checks, names of domains needing a check)."""
-    parameters = {"domains": [domain.name for domain in domains], "window": options.window}
-    rows = connection.execute(_SELECT_STATES, {**parameters, "reason": str(options.reason)}).all()
+    names = [domain.name for domain in domains]
+    # One row per domain: the ID of its active check, and whether it is fresh. A check that recently
+    # stopped at its ceiling counts as active too, except for the schedule. OFFSET 0 forces one
+    # index lookup per domain: an import grows the tables, so table scans would make each batch
+    # slower.
+    query = t"""
+        SELECT asked.domain, active.id AS active,
+            (known.checked_at > clock_timestamp() - CAST({options.window} AS interval)
+                AND NOT known.checked_at {IN_THE_FUTURE}) IS true AS fresh
+        FROM unnest(CAST({names} AS text[])) AS asked (domain)
+        LEFT JOIN LATERAL (
+            SELECT fetches.id FROM fetches
+            WHERE fetches.domain = asked.domain AND fetches.state = 'active'
+            UNION ALL
+            SELECT id FROM ({recently_stopped_sql(options.window)}) stopped
+            WHERE domain = asked.domain AND {options.reason} <> 'schedule'
+            OFFSET 0
+        ) active ON true
+        LEFT JOIN LATERAL (
+            SELECT domains.checked_at FROM domains WHERE domains.domain = asked.domain
+            OFFSET 0
+        ) known ON true
+    """
+    rows = run_sql(connection, query).all()
     active_ids = [row.active for row in rows if row.active is not None]
     unchecked = [row.domain for row in rows if row.active is None and not row.fresh]
     return len(rows) - len(active_ids) - len(unchecked), active_ids, unchecked
@@ -281,30 +209,59 @@ def _join_checks(connection: Connection, check_ids: Sequence[int], options: Bulk
     new_ids = _not_yet_joined(connection, check_ids, requester)
     record_allowance(connection, new_ids, options.pages_per_day)
     add_background_requester(connection, new_ids, requester)
-    connection.execute(_MOVE_JOBS_AHEAD, {"ids": check_ids, "requester": options.requester})
+    _move_jobs_ahead(connection, check_ids, options.requester)
+
+
+def _move_jobs_ahead(connection: Connection, check_ids: Sequence[int], requester: str) -> None:
+    """Move each shared job to the end of `requester`'s queue, if fewer jobs are ahead of it there.
+
+    Each requester has a queue of jobs, in which `turn` is the position. The move keeps either
+    requester from delaying the other.
+    """
+    query = t"""
+        WITH own_queue AS MATERIALIZED (
+            -- The next free position in the queue of this requester, and the length of that queue.
+            SELECT next_turn('bulk', {requester}, 0) AS turn, count(*) AS jobs FROM jobs
+            WHERE pool = 'bulk' AND requester = {requester} AND state IN ('queued', 'running')
+        ), waiting AS MATERIALIZED (
+            -- The shared jobs that wait in other queues.
+            SELECT jobs.id, requester, turn FROM fetches JOIN jobs ON jobs.id = job_id
+            WHERE fetches.id = ANY(CAST({check_ids} AS bigint[])) AND pool = 'bulk'
+                AND jobs.state = 'queued' AND requester <> {requester}
+        ), fronts AS MATERIALIZED (
+            -- The first position of each such queue, computed once because it may need a full scan.
+            SELECT requester, (
+                SELECT min(turn) FROM jobs
+                WHERE pool = 'bulk' AND requester = waiting.requester
+                    AND state IN ('queued', 'running')
+            ) AS first_turn
+            FROM waiting GROUP BY requester
+        ), positions AS MATERIALIZED (
+            -- The place of each shared job among the shared jobs, and the jobs ahead of it in its
+            -- queue.
+            SELECT id, row_number() OVER (ORDER BY id) - 1 AS place, turn - first_turn AS ahead
+            FROM waiting JOIN fronts USING (requester)
+        ), moved AS (
+            -- The jobs that gain by moving, with their new positions.
+            SELECT jobs.id, own_queue.turn + place AS turn
+            FROM own_queue, positions JOIN jobs USING (id)
+            WHERE ahead > own_queue.jobs + place AND state = 'queued' AND pool = 'bulk'
+            FOR UPDATE OF jobs SKIP LOCKED
+        )
+        UPDATE jobs SET requester = {requester}, turn = moved.turn
+        FROM moved WHERE jobs.id = moved.id
+    """
+    run_sql(connection, query)
 
 
 def _create_checks(connection: Connection, domains: Sequence[str], options: BulkRequest) -> int:
     """Insert the domains, their checks and their jobs; return the number of checks created."""
-    domain_rows = {"domains": domains, "titles": [DomainName(domain).title for domain in domains]}
-    connection.execute(_ADD_DOMAINS, domain_rows)
-    if len(connection.execute(_LOCK_DOMAINS, {"domains": domains}).all()) < len(domains):
-        connection.execute(_ADD_DOMAINS, domain_rows)
+    _add_domains(connection, domains)
     sizes = read_sizes(connection, domains)
     price_of = price_short_check if options.postpones_full else price_check
     prices = {domain: price_of(size, options.depth) for domain, size in sizes.items()}
-    parameters = {
-        "domains": list(prices),
-        "rivals": [domain for domain in prices if DomainName(domain) in options.rivals],
-        "kinds": [str(price.kind) for price in prices.values()],
-        "ends": [price.until for price in prices.values()],
-        "reason": str(options.reason),
-        "user": options.asked_by,
-        "is_paced": options.is_paced,
-        "postpones_full": options.postpones_full,
-    }
     jobs, costly_job_ids = [], []
-    for row in connection.execute(_INSERT_CHECKS, parameters).all():
+    for row in _insert_checks(connection, prices, options):
         name, price = DomainName(row.domain), prices[row.domain]
         # The schedule's ceiling takes precedence, then an accepted cost, then the default.
         accepted = price.ceiling if options.is_accepted else None
@@ -323,5 +280,62 @@ def _create_checks(connection: Connection, domains: Sequence[str], options: Bulk
             costly_job_ids.append(row.job_id)
     enqueue_jobs(connection, jobs)
     if costly_job_ids and options.payer:
-        connection.execute(_SET_PAYER, {"ids": costly_job_ids, "payer": str(options.payer)})
+        query = t"""
+            UPDATE jobs SET payer = {str(options.payer)}
+            WHERE id = ANY(CAST({costly_job_ids} AS bigint[]))
+        """
+        run_sql(connection, query)
     return len(jobs)
+
+
+def _add_domains(connection: Connection, domains: Sequence[str]) -> None:
+    titles = [DomainName(domain).title for domain in domains]
+    insert = t"""
+        INSERT INTO domains (domain, title)
+        SELECT * FROM unnest(CAST({domains} AS text[]), CAST({titles} AS text[]))
+            AS asked (domain, title)
+        ORDER BY domain
+        ON CONFLICT (domain) DO NOTHING
+    """
+    run_sql(connection, insert)
+
+    # Waits for any concurrent pruning of domains. A domain deleted meanwhile must be added again.
+    lock = t"""
+        SELECT locked.domain FROM unnest(CAST({domains} AS text[])) AS asked (domain)
+        CROSS JOIN LATERAL (
+            SELECT domain FROM domains WHERE domains.domain = asked.domain OFFSET 0 FOR KEY SHARE
+        ) locked
+    """
+    if len(run_sql(connection, lock).all()) < len(domains):
+        run_sql(connection, insert)
+
+
+def _insert_checks(
+    connection: Connection, prices: Mapping[str, CheckPrice], options: BulkRequest
+) -> Sequence[Row[Any]]:
+    """Insert and return one check per domain, unless a concurrent request has just done so."""
+    rivals = [domain for domain in prices if DomainName(domain) in options.rivals]
+    kinds = [str(price.kind) for price in prices.values()]
+    ends = [price.until for price in prices.values()]
+    # Job IDs decide the queue order, so rivals are numbered last; rows are still locked in the
+    # order of their domains.
+    query = t"""
+        WITH numbered AS MATERIALIZED (
+            SELECT *, nextval('jobs_id_seq') AS job_id
+            FROM unnest(
+                CAST({list(prices)} AS text[]), CAST({kinds} AS text[]),
+                CAST({ends} AS timestamptz[])
+            ) AS wanted (domain, kind, until)
+            ORDER BY domain = ANY(CAST({rivals} AS text[])), domain
+        )
+        INSERT INTO fetches (
+            domain, reason, asked_by, asked_at, kind, until, job_id, is_paced, postpones_full
+        )
+        SELECT domain, {options.reason}, CAST({options.asked_by} AS bigint), clock_timestamp(),
+            kind, until, job_id, {options.is_paced}, {options.postpones_full}
+        FROM numbered
+        ORDER BY domain
+        ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
+        RETURNING id, job_id, domain, until
+    """
+    return run_sql(connection, query).all()

@@ -6,9 +6,10 @@ the domain's page. To promote a check is to move it from the bulk to the interac
 """
 
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.checks.billing.price import read_price
@@ -45,12 +46,13 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotFound
 from ppcfetch.formatting import _, format_moment
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW, admit_committed
 from ppcfetch.queue.postgres.kinds import enqueue_jobs
 
-CHECK_COLUMNS = """
+CHECK_COLUMNS = t"""
 id, job_id, domain, state, reason, asked_by, asked_at, finished_at, total_lower, total_upper, pages,
 found, new, changed, unseen, warnings, error, kind, until, in_order, shrunk, lost,
 needs_consent, broke_off, as_of, has_recent_gap, is_doubted,
@@ -110,37 +112,6 @@ POOLS = {
 }
 """The pool in which a job starts: interactive if somebody waits for it, else bulk."""
 
-# Serialises a user's requests, so that two cannot both take the last slot for concurrent checks.
-_LOCK_USER = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.asker', :user))")
-
-_ADD_DOMAIN = text("""
-INSERT INTO domains (domain, title) VALUES (:domain, :title) ON CONFLICT (domain) DO NOTHING
-""")
-
-_READ_DOMAIN = text("""
-SELECT checked_at, attempted_at, clock_timestamp() AS now
-FROM domains WHERE domain = :domain
-""")
-
-# A domain without ads may be pruned at this moment: then it has to be added again.
-_LOCK_DOMAIN = text(_READ_DOMAIN.text + " FOR KEY SHARE")
-
-_SELECT_ACTIVE = text(f"""
-SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = :domain AND state = 'active'
-""")  # noqa: S608 -- our own names
-
-_SELECT_STOPPED = text(f"""
-SELECT {CHECK_COLUMNS} FROM fetches
-WHERE id = (SELECT id FROM stopped_checks WHERE domain = :domain)
-""")  # noqa: S608 -- our own names
-
-_INSERT_CHECK = text(f"""
-INSERT INTO fetches (domain, reason, asked_by, asked_at, kind, until, job_id)
-VALUES (:domain, :reason, :user, clock_timestamp(), :kind, :until, nextval('jobs_id_seq'))
-ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
-RETURNING {CHECK_COLUMNS}
-""")  # noqa: S608 -- our own names
-
 
 def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[Any], bool]:
     """Join, continue or create a check of the domain; return its row, and whether it existed.
@@ -150,13 +121,17 @@ def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[An
     Raises: NotAllowedNow if the domain is fresh, or the user has reached a limit.
     """
     if request.limits.at_once is not None and request.asked_by is not None:
-        connection.execute(_LOCK_USER, {"user": request.asked_by})
-    parameters = {"domain": request.domain.name}
+        # Serialises a user's requests, so that two cannot both take the last slot for concurrent
+        # checks.
+        query = t"""
+            SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.asker', {request.asked_by}))
+        """
+        run_sql(connection, query)
     # Retry if a concurrent transaction ends or creates a check, or deletes the domain.
     for _attempt in range(_MAX_ATTEMPTS):
         if request.is_visit:
             _refuse_if_tried_lately(connection, request)
-        active = connection.execute(_SELECT_ACTIVE, parameters).one_or_none()
+        active = run_sql(connection, _active_check_sql(request.domain)).one_or_none()
         if active is not None:
             if lock_for_joining(connection, active.id):
                 _join_check(connection, request, active)
@@ -165,7 +140,12 @@ def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[An
         if stopped := _reuse_stopped_check(connection, request):
             return stopped, True
         _refuse_if_fresh_or_at_limit(connection, request)
-        connection.execute(_ADD_DOMAIN, parameters | {"title": request.domain.title})
+        query = t"""
+            INSERT INTO domains (domain, title)
+            VALUES ({request.domain.name}, {request.domain.title})
+            ON CONFLICT (domain) DO NOTHING
+        """
+        run_sql(connection, query)
         created = _create_check(connection, request)
         if created is not None:
             return created, False
@@ -196,6 +176,17 @@ def check_job(
     )
 
 
+def _active_check_sql(domain: DomainName) -> Template:
+    return t"SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = {domain.name} AND state = 'active'"
+
+
+def _freshness_sql(domain: DomainName) -> Template:
+    return t"""
+        SELECT checked_at, attempted_at, clock_timestamp() AS now
+        FROM domains WHERE domain = {domain.name}
+    """
+
+
 def _join_check(connection: Connection, request: CheckRequest, active: Row[Any]) -> None:
     """Add the requester to an active check. A visit changes at most its pool and queue position."""
     check = check_from_row(active)
@@ -218,8 +209,11 @@ def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[A
     Reusing it avoids paying for the same pages again. Return None if a new check is needed: there
     is no stopped check, or it is outdated or cannot be continued.
     """
-    parameters = {"domain": request.domain.name}
-    stopped = connection.execute(_SELECT_STOPPED, parameters).one_or_none()
+    query = t"""
+        SELECT {CHECK_COLUMNS} FROM fetches
+        WHERE id = (SELECT id FROM stopped_checks WHERE domain = {request.domain.name})
+    """
+    stopped = run_sql(connection, query).one_or_none()
     if stopped is None:
         return None
     check = check_from_row(stopped)
@@ -232,14 +226,14 @@ def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[A
         return None
     add_requester(connection, check.id, request.asked_by)
     promote_on_request(connection, request, check)
-    continued = connection.execute(_SELECT_ACTIVE, parameters).one()
+    continued = run_sql(connection, _active_check_sql(request.domain)).one()
     bill_continuation(connection, request, check_from_row(continued), extension)
     return continued
 
 
 def _refuse_if_tried_lately(connection: Connection, request: CheckRequest) -> None:
     """Refuse a visit after a recent check, which may have been stopped since the page was sent."""
-    row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
+    row = run_sql(connection, _freshness_sql(request.domain)).one_or_none()
     if row is None:
         return
     freshness = Freshness(row.checked_at, row.attempted_at)
@@ -248,7 +242,7 @@ def _refuse_if_tried_lately(connection: Connection, request: CheckRequest) -> No
 
 
 def _refuse_if_fresh_or_at_limit(connection: Connection, request: CheckRequest) -> None:
-    row = connection.execute(_READ_DOMAIN, {"domain": request.domain.name}).one_or_none()
+    row = run_sql(connection, _freshness_sql(request.domain)).one_or_none()
     if row is not None and not request.force:
         freshness = Freshness(row.checked_at, row.attempted_at)
         if not freshness.is_stale(row.now, request.limits.max_age):
@@ -262,18 +256,22 @@ def _refuse_if_fresh_or_at_limit(connection: Connection, request: CheckRequest) 
 
 def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | None:
     """Return the new check; None if somebody else has made one or deleted the domain meanwhile."""
-    domain = connection.execute(_LOCK_DOMAIN, {"domain": request.domain.name}).one_or_none()
+    # A domain without ads may be pruned at this moment: then it has to be added again.
+    query = t"{_freshness_sql(request.domain)} FOR KEY SHARE"
+    domain = run_sql(connection, query).one_or_none()
     if domain is None:
         return None
     price = read_price(connection, request.domain.name, request.limits.depth)
-    parameters = {
-        "domain": request.domain.name,
-        "reason": str(request.reason),
-        "user": request.asked_by,
-        "kind": str(price.kind),
-        "until": price.until,
-    }
-    row = connection.execute(_INSERT_CHECK, parameters).one_or_none()
+    query = t"""
+        INSERT INTO fetches (domain, reason, asked_by, asked_at, kind, until, job_id)
+        VALUES (
+            {request.domain.name}, {request.reason}, {request.asked_by}, clock_timestamp(),
+            {price.kind}, {price.until}, nextval('jobs_id_seq')
+        )
+        ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
+        RETURNING {CHECK_COLUMNS}
+    """
+    row = run_sql(connection, query).one_or_none()
     if row is None:
         return None
     pool, is_first = POOLS[request.reason], domain.checked_at is None
@@ -287,12 +285,10 @@ def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | N
     return row
 
 
-_SELECT_CHECK = text(f"SELECT {CHECK_COLUMNS} FROM fetches WHERE id = :id")  # noqa: S608 -- our own names
-
-
 def find_check(connection: Connection, check_id: int) -> Check | None:
     """Return the check with this ID, if there is one."""
-    row = connection.execute(_SELECT_CHECK, {"id": check_id}).one_or_none()
+    query = t"SELECT {CHECK_COLUMNS} FROM fetches WHERE id = {check_id}"
+    row = run_sql(connection, query).one_or_none()
     return check_from_row(row) if row else None
 
 

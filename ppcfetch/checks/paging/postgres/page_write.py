@@ -13,6 +13,7 @@ an index chosen while the table was tiny could later scan the whole domain.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from string.templatelib import Template
 from typing import Any
 
 import msgspec
@@ -39,11 +40,21 @@ from ppcfetch.days import (
 from ppcfetch.errors import LeaseLost
 from ppcfetch.infrastructure.database.driver import Cursor, RawConnection, driver, run_prepared
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import fragment_text
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.postgres.kinds import SAVE_STEP, SELECT_SAVED_STEP, step_parameters
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 _PLAN_AT_EACH_RUN = b"SET LOCAL plan_cache_mode = force_custom_plan"
+
+_MARKED_OTHER = fragment_text(MARKED_OTHER)
+_DATES_AS_OF = fragment_text(DATES_AS_OF_SQL)
+
+
+def _day_start_before(instant: Template, days: int) -> str:
+    """Return SQL text for the start of the archive's day that is `days` before an instant."""
+    return fragment_text(start_of_sql(t"{archive_day_sql(instant)} - {days:literal}"))
+
 
 # Locks the domain, and returns the thresholds for `_pending_ads`.
 _LOCK_DOMAIN = f"""
@@ -55,10 +66,9 @@ SELECT
             ELSE {MAX_LISTING_DELAY.days + 1} END
             * interval '1 day' AS new_from,
     -- Ads shown since this time are running.
-    {start_of_sql(f"{archive_day_sql('least(checked_at, now())')} - {ARCHIVE_LAG.days}")}
-        AS running_from,
+    {_day_start_before(t"least(checked_at, now())", ARCHIVE_LAG.days)} AS running_from,
     -- The advertisers that are marked as neither owner nor partner.
-    ARRAY(SELECT advertiser_id FROM ({MARKED_OTHER}) marked WHERE domain = %(domain)s) AS others
+    ARRAY(SELECT advertiser_id FROM ({_MARKED_OTHER}) marked WHERE domain = %(domain)s) AS others
 FROM domains WHERE domain = %(domain)s FOR NO KEY UPDATE
 """.encode()  # noqa: S608 -- our own text
 
@@ -96,7 +106,7 @@ INSERT INTO ads (domain, {AD_COLUMNS})
 SELECT %(domain)s, {AD_COLUMNS} FROM json_populate_recordset(NULL::ads, %(rows)s)
 """.encode()  # noqa: S608 -- our own names
 
-_RUNNING_FROM = start_of_sql(f"{archive_day_sql(DATES_AS_OF_SQL)} - {ARCHIVE_LAG.days - 1}")
+_RUNNING_FROM = _day_start_before(DATES_AS_OF_SQL, ARCHIVE_LAG.days - 1)
 
 # If an ad that had stopped by the last check is shown again, `resumed_after` gets the time of that
 # check. Later analysis can then find such ads without scanning all running ads.
@@ -109,7 +119,7 @@ ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET
         WHEN excluded.last_shown IS NOT DISTINCT FROM ads.last_shown
             OR ads.last_shown >= (SELECT {_RUNNING_FROM} FROM domains WHERE domain = %(domain)s)
         THEN ads.resumed_after
-        ELSE (SELECT {DATES_AS_OF_SQL} FROM domains WHERE domain = %(domain)s)
+        ELSE (SELECT {_DATES_AS_OF} FROM domains WHERE domain = %(domain)s)
     END
 """.encode()  # noqa: S608 -- our own text
 )
@@ -127,7 +137,7 @@ ORDER BY advertiser_id
 ON CONFLICT (advertiser_id) DO UPDATE SET name = coalesce(excluded.name, advertisers.name)
 """
 
-_ACTIVE_FROM = start_of_sql(f"{archive_day_sql(DATES_AS_OF_SQL)} - {ACTIVE_PERIOD.days - 1}")
+_ACTIVE_FROM = _day_start_before(DATES_AS_OF_SQL, ACTIVE_PERIOD.days - 1)
 
 # `came_later` marks an advertiser that first appeared after the domain's first complete check.
 _UPDATE_ADVERTISER_COUNTS = b"""

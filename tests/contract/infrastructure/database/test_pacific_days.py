@@ -11,6 +11,7 @@ import pytest
 from ppcfetch.days import archive_day, archive_day_sql, end_of, start_of, start_of_sql
 from ppcfetch.formatting import shown_day
 from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database.sql import render_sql
 from tests.support.servers.embedded import libpq
 
 COUNTED_IN_UTC = """
@@ -49,14 +50,14 @@ def test_an_upgrade_moves_the_counters_to_pacific_days(empty_database_url):
 
 
 def test_python_and_sql_agree_on_every_midnight_of_a_year(empty_database_url):
-    query = f"""
-        SELECT day, start, {archive_day_sql("start")},
-            {archive_day_sql("start - interval '1 microsecond'")}
+    query = t"""
+        SELECT day, start, {archive_day_sql(t"start")},
+            {archive_day_sql(t"start - interval '1 microsecond'")}
         FROM (SELECT date '2026-01-01' + n AS day FROM generate_series(0, 365) n) days,
-            LATERAL (SELECT {start_of_sql("day")} AS start) midnight
-    """  # noqa: S608 -- our own text
+            LATERAL (SELECT {start_of_sql(t"day")} AS start) midnight
+    """
     with psycopg.connect(libpq(empty_database_url)) as connection:
-        for day, start, same, before in connection.execute(query):
+        for day, start, same, before in connection.execute(*render_sql(query)):
             assert start == start_of(day) == end_of(before) + timedelta(microseconds=1)
             assert same == day == archive_day(start)
 
