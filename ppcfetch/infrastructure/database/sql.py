@@ -1,11 +1,11 @@
 """Run SQL that is written as a template string, with each value where it is used.
 
-    may_edit = t"lists.user_id = {user_id}"
-    names = run_sql(connection, t"SELECT name FROM lists WHERE {may_edit} LIMIT {page_size}")
+    is_recent = t"last_shown > {since}"
+    rows = run_sql(connection, t"SELECT * FROM ads WHERE domain = {domain} AND {is_recent}")
 
 | In braces | Reaches PostgreSQL as |
 | --- | --- |
-| a template string, such as `may_edit` | SQL; such a template is called a **fragment** |
+| a template string, such as `is_recent` | SQL; such a template is called a **fragment** |
 | a member of a `StrEnum` | a quoted constant, so that a partial index can match it |
 | `{MAX_ROWS:literal}` | a constant, so that a cached query plan knows its value |
 | `{table:identifier}` | the quoted name of a table, column or role |
