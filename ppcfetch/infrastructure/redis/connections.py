@@ -30,6 +30,7 @@ from redis.retry import Retry
 
 from ppcfetch.errors import ConfigurationError, StreamUnavailable
 from ppcfetch.infrastructure.redis import sentinel
+from ppcfetch.infrastructure.tls import find_system_authorities
 
 REDIS_TIMEOUT = timedelta(seconds=5)
 BLOCKING_MARGIN = timedelta(seconds=3)
@@ -155,17 +156,23 @@ def make_pool(url: str, *, timeout: timedelta, connect_timeout: timedelta) -> Co
     return pool
 
 
-def _tls_options(url: str) -> dict[str, list[ssl.VerifyFlags]]:
-    """Turn off Python's strict checks for an operator's own authority, as `tls.py` does for HTTPS.
+def _tls_options(url: str) -> dict[str, Any]:
+    """Return the driver's options for a `rediss://` URL, except those that the URL sets itself.
 
-    A URL that sets the driver's verification flags itself is left alone.
+    The connection trusts the system's authorities. For an operator's own authority, Python's strict
+    checks are turned off, as `tls.py` does for HTTPS.
     """
+    options: dict[str, Any] = {}
+    if not url.startswith("rediss"):
+        return options
     names = parse_qs(url.partition("?")[2])
-    if not url.startswith("rediss") or any(name.endswith("_verify_flags") for name in names):
-        return {}
+    if "ssl_ca_certs" not in names:
+        options["ssl_ca_certs"] = find_system_authorities()
+    if any(name.endswith("_verify_flags") for name in names):
+        return options
     if os.environ.get("SSL_CERT_FILE") or any(name.startswith("ssl_ca_") for name in names):
-        return {"ssl_exclude_verify_flags": [ssl.VERIFY_X509_STRICT]}
-    return {}
+        options["ssl_exclude_verify_flags"] = [ssl.VERIFY_X509_STRICT]
+    return options
 
 
 def _validate_options(url: str, allowed: frozenset[str]) -> None:

@@ -5,14 +5,13 @@ import ssl
 from contextlib import closing
 from dataclasses import replace
 from datetime import timedelta
-from functools import partial
 
 import certifi
 import pytest
 from redis import Redis, RedisError
 
 from ppcfetch.errors import MessageNotSent
-from ppcfetch.infrastructure import http
+from ppcfetch.infrastructure import http, tls
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.infrastructure.redis.connections import REDIS_TIMEOUT, make_pool
 from tests.support.servers.daemons import daemons, program
@@ -25,27 +24,19 @@ CERTIFICATES = ROOT / "tests/support/servers/certificates"
 
 
 @pytest.fixture
-def authority(monkeypatch, tmp_path):
-    """Verify as Python 3.13 does, and return the file of an authority that it would refuse."""
-    create_context = ssl.create_default_context
-
-    def create_strict_context(**options):
-        context = create_context(**options)
-        context.verify_flags |= ssl.VERIFY_X509_STRICT | ssl.VERIFY_X509_PARTIAL_CHAIN
-        return context
-
-    monkeypatch.setattr(ssl, "create_default_context", create_strict_context)
+def authority(tmp_path):
+    """Return the file of an authority that Python's strict checks would refuse."""
     # The client caches its context by path, so each test needs a copy.
     return str(shutil.copy(CERTIFICATES / "authority.pem", tmp_path))
 
 
 def status_from(certificate, **options):
     """Send a request to a server that presents this certificate."""
-    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    tls.load_cert_chain(CERTIFICATES / certificate, KEY)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(CERTIFICATES / certificate, KEY)
 
     def script(connection):
-        with tls.wrap_socket(connection.socket, server_side=True) as connection.socket:
+        with context.wrap_socket(connection.socket, server_side=True) as connection.socket:
             connection.request()
             connection.send(b"HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n")
 
@@ -113,6 +104,24 @@ def test_mail_trusts_ssl_cert_file(monkeypatch, certificate, trusted):
     assert box.encrypted == [True]
 
 
+def add_to_system(monkeypatch, file):
+    """Make this the system's file of authorities, which OpenSSL does not read by itself."""
+    monkeypatch.delenv("SSL_CERT_FILE", raising=False)
+    monkeypatch.setattr(tls, "SYSTEM_FILES", ("/file/of/another/system", str(file)))
+
+
+def test_mail_trusts_the_systems_authorities_with_any_openssl(authority, monkeypatch):
+    with mailbox(starttls=True, auth=True, certificate=CERTIFICATES / "good.pem") as box:
+        add_to_system(monkeypatch, CERTIFICATES / "intermediate.pem")
+        with pytest.raises(MessageNotSent, match="is not valid"):
+            send_mail_to(box)
+
+        add_to_system(monkeypatch, authority)
+        send_mail_to(box)
+
+    assert box.encrypted == [True]
+
+
 def test_mail_still_trusts_the_public_authorities_beside_ssl_cert_file(monkeypatch):
     monkeypatch.setenv("SSL_CERT_FILE", str(CERTIFICATES / "intermediate.pem"))
     monkeypatch.setattr(certifi, "where", lambda: str(CERTIFICATES / "authority.pem"))
@@ -162,10 +171,15 @@ def test_redis_trusts_an_authority_that_strict_verification_refuses(authority, m
 
 
 @pytest.mark.proof
+def test_redis_trusts_the_systems_authorities_with_any_openssl(authority, monkeypatch):
+    add_to_system(monkeypatch, authority)
+
+    assert ping_redis("good.pem", "?ssl_exclude_verify_flags=VERIFY_X509_STRICT")
+
+
+@pytest.mark.proof
 def test_redis_stays_strict_if_only_the_system_trusts_the_authority(authority, monkeypatch):
-    monkeypatch.delenv("SSL_CERT_FILE", raising=False)
-    trusting_context = partial(ssl.create_default_context, cafile=authority)
-    monkeypatch.setattr(ssl, "create_default_context", trusting_context)
+    add_to_system(monkeypatch, authority)
 
     with pytest.raises(RedisError, match="not marked critical"):
         ping_redis("good.pem")
