@@ -1,10 +1,14 @@
-# Needs only python3 (3.11 to 3.15) and make. Paths are relative, so any folder will do.
+# Needs only make, and a Python that deploy/python.sh accepts or micromamba.
+# Paths are relative, so any folder will do.
 
 SHELL := /bin/sh
 MAKEFLAGS += --no-print-directory
 # Every test starts processes: without compiled files each would compile all it imports.
 unexport PYTHONDONTWRITEBYTECODE
-PYTHON ?= python3
+# conda-forge's Python brings its own certificate authorities. Let its pip trust the system's too.
+ifneq ($(wildcard /etc/ssl/certs/ca-certificates.crt),)
+export SSL_CERT_DIR ?= /etc/ssl/certs
+endif
 BIN := .venv/bin
 PIP := PIP_NO_COMPILE=1 PIP_DISABLE_PIP_VERSION_CHECK=1 PIP_NO_INPUT=1 $(BIN)/python -m pip
 INSTALL := $(BIN)/python requirements/install.py
@@ -77,7 +81,7 @@ servers: test-needs $(SERVERS) ## test the stream and the rate limit on other ve
 	@ALL_SERVERS=1 $(PYTEST) $(PARALLEL) tests/contract -k "redis-server- or valkey-server-" \
 		--hypothesis-profile thorough
 
-package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel on the oldest and newest Python, and from a fresh clone
+package: .venv/dev.stamp $(NEWEST_PYTHON) ## try the main job from the built wheel on this Python and the newest, and from a fresh clone
 	@$(PYTEST) $(PACKAGE_TESTS)
 
 suite: $(PROOF_NEEDS) $(NEWEST_PYTHON) ## run the tests of test, package and proof together, which is quicker than in turn
@@ -178,50 +182,46 @@ clean: ## remove the environment that make created and the caches in this folder
 VENV_FITS := import os, pip, sys; \
 	is_here = any(os.path.exists(path) and os.path.samefile(path, ".") for path in sys.path); \
 	sys.exit(os.path.exists(".venv/bin/ppcfetch") and not is_here)
+WITH_PYTHON_SH := MICROMAMBA="$(MICROMAMBA)" && . deploy/python.sh
 STALE_VENV := $(shell [ ! -e .venv/created.stamp ] \
-	|| .venv/bin/python -I -c '$(VENV_FITS)' >/dev/null 2>&1 || echo stale-venv)
+	|| { $(WITH_PYTHON_SH) && is_recent_python .venv/bin/python \
+		&& .venv/bin/python -I -c '$(VENV_FITS)'; } >/dev/null 2>&1 || echo stale-venv)
 .PHONY: stale-venv
 # A folder that holds files but not this mark is somebody else's, and must not be emptied.
 FOREIGN_VENV := $(shell [ -e .venv/creating.stamp ] || ls -A .venv 2>/dev/null)
-VENV_IS_USABLE := import os, sys; \
-	sys.exit(sys.version_info < (3, 11) or not os.path.samefile(sys.prefix, ".venv"))
-PYTHON_FITS := import sys; sys.exit(sys.version_info < (3, 11))
+VENV_IS_USABLE := import os, sys; sys.exit(not os.path.samefile(sys.prefix, ".venv"))
+FIND_PYTHON = $(WITH_PYTHON_SH) && python=$$(find_python $(PYTHON))
+FETCH_PYTHON := { [ -n "$$python" ] || python=$$(fetch_python "$$(pwd -P)/.venv/conda/python"); }
+ifdef STALE_VENV
+MAKING_VENV := Making .venv again, because it was made for another folder or Python. The data folder is kept ...
+else
+MAKING_VENV := Making .venv (first start only) ...
+endif
 
 .venv/created.stamp: $(STALE_VENV)
 	@[ ! -L .venv ] || { \
 		echo ".venv is a link, but not to an environment that make has set up for this clone. Remove the link: rm .venv" >&2; \
 		exit 1; }
-	@$(PYTHON) -c '$(PYTHON_FITS)' || { \
-		echo "ppcfetch needs Python 3.11 or newer as '$(PYTHON)' (make PYTHON=/path/to/python3 ...)." >&2; \
-		exit 1; }
-	@$(PYTHON) -c 'import ensurepip' 2>/dev/null || { \
-		echo "This Python cannot make environments. On Debian: apt-get install python3-venv" >&2; \
-		exit 1; }
 ifdef FOREIGN_VENV
 	@# Running venv again could point an existing environment at another Python.
-	@{ [ -e .venv/bin/python ] || [ -L .venv/bin/python ] || $(PYTHON) -m venv .venv; } \
+	@[ -e .venv/bin/python ] || [ -L .venv/bin/python ] \
+		|| { $(FIND_PYTHON) && $(FETCH_PYTHON) && "$$python" -m venv .venv; }
+	@$(WITH_PYTHON_SH) && is_recent_python .venv/bin/python \
 		&& .venv/bin/python -I -c '$(VENV_IS_USABLE)' \
 		&& .venv/bin/python -I -m ensurepip >/dev/null && .venv/bin/python -I -m pip --version >/dev/null || { \
-		echo ".venv is not a working environment of Python 3.11 or newer. Move it away, or delete it: rm -r .venv" >&2; \
+		echo ".venv is not a working environment of Python $$PYTHON_VERSION or newer. Move it away, or delete it: rm -r .venv" >&2; \
 		exit 1; }
 	@echo "Installing into the .venv that is already here."
 	@# The install replaces this command. Until then, VENV_FITS would take it for another folder's.
 	@rm -f .venv/bin/ppcfetch .venv/dev.stamp
 else
-ifdef STALE_VENV
-	@echo "Making .venv again, because it was made for another folder or Python. The data folder is kept ..."
-else
-	@echo "Making .venv (first start only) ..."
-endif
-	@# PYTHON may be the one in .venv, so first find the Python from which that one was made.
+	@# The old environment is emptied only once the Python for the new one is there. The folder conda
+	@# stays, because it may hold that Python, and the PostgreSQL that runs the data folder.
 	@# The mark stays while the folder is emptied and filled, so an interrupted install starts again.
-	@base=$$($(PYTHON) -c 'import sys; print(sys._base_executable)' | tail -n 1); \
-	"$$base" -c '$(PYTHON_FITS)' || { \
-		echo "'$(PYTHON)' comes from '$$base', which is no working Python 3.11 or newer (make PYTHON=/path/to/python3 ...)." >&2; \
-		exit 1; }; \
-	mkdir -p .venv && touch .venv/creating.stamp && rm -f $@ \
-		&& find .venv -mindepth 1 -maxdepth 1 ! -name creating.stamp -exec rm -rf {} + \
-		&& "$$base" -m venv .venv
+	@$(FIND_PYTHON) && echo "$(MAKING_VENV)" \
+		&& mkdir -p .venv && touch .venv/creating.stamp && $(FETCH_PYTHON) && rm -f $@ \
+		&& find .venv -mindepth 1 -maxdepth 1 ! -name creating.stamp ! -name conda -exec rm -rf {} + \
+		&& "$$python" -m venv .venv
 endif
 	@touch $@
 

@@ -77,7 +77,9 @@ obstacles_in_nginx() {
 }
 
 obstacles_of_earlier_installation() {
-    if [ -e "$SETTINGS" ] && ! setting DATABASE_URL | grep -q :PASSWORD@; then
+    # `setting` cannot be used here, because the release may have no Python yet.
+    last_url=$(grep -s '^[^#]*PPCFETCH_DATABASE_URL' "$SETTINGS" | tail -n 1)
+    if [ -e "$SETTINGS" ] && ! echo "$last_url" | grep -q :PASSWORD@; then
         echo "$SETTINGS was filled in by hand: update that installation without --site."
     fi
     for file in "$REDIS_CONFIG" "$NGINX_SITE"; do
@@ -98,13 +100,11 @@ require_version() {
 obstacles_in_packages() {
     missing=$(missing_packages)
     [ -z "$missing" ] || apt_get update >&2 || echo "'apt-get update' fails."
-    has_fit_python || require_version python3 3.11
     case $missing in *postgresql*) require_version postgresql 15 ;; esac
     require_version redis-server 6.2
 }
 
 check_machine() {
-    [ "$(id -u)" -eq 0 ] || fail "--site needs root."
     [ -z "${DESTDIR:-}" ] || fail "--site sets up this machine, so it cannot be used with DESTDIR."
     command -v apt-get >/dev/null || fail "--site needs Debian 12 or 13."
     [ -d /run/systemd/system ] || fail "--site needs systemd, which is not running."
@@ -118,7 +118,7 @@ $(echo "$found" | sed 's/^/- /')"
 }
 
 missing_packages() {
-    for package in ca-certificates python3-venv redis-server nginx certbot; do
+    for package in ca-certificates redis-server nginx certbot; do
         is_installed $package || printf ' %s' $package
     done
     # A second version of PostgreSQL would bring a second cluster.
@@ -314,7 +314,7 @@ update_running_site() {
 }
 
 is_ready() {
-    python3 -c 'import http.client as h, sys
+    "$opt/$release/bin/python" -I -c 'import http.client as h, sys
 site = h.HTTPConnection("127.0.0.1", 8000, timeout=10)
 site.request("GET", "/readyz")
 sys.exit(site.getresponse().status != 200)' 2>/dev/null

@@ -18,7 +18,7 @@ which builds are used.
 - `EXTRA_REDIS=/path/to/server` adds a Redis or Valkey to those of `make proof`.
 
 With `micromamba`, `make servers` (a part of `make soak`) tests other versions of Redis and Valkey,
-and `make package` Python 3.15. On Debian 12, `make package` also tests the system's Python 3.11.
+and `make package` Python 3.15.
 """
 
 import fcntl

@@ -4,11 +4,12 @@
 # A user's API key, secret links and subscription must survive each installation and restore.
 # It also follows the procedures for servers in docs/backup.md.
 # SUITE=trixie takes Debian 13 instead of 12. FROM=COMMIT installs that older release first, updates
-# it, and returns to it by a backup in the end. A breaking upgrade is first made to fail, and is then
-# made with one check half done and another queued.
+# it, rolls back, and returns to it by a backup in the end. A breaking upgrade is first made to fail,
+# and is then made with one check half done and another queued.
 #
 # Run it with `make trial`; CI does not. It needs root, Debian's debootstrap and systemd-container,
-# access to Debian's and Python's packages (MIRROR and PIP_INDEX_URL choose other servers), and 2 GB.
+# micromamba, which it copies into the container in place of the guide's download, and 2 GB. It uses
+# conda-forge, and Debian's and Python's packages (MIRROR and PIP_INDEX_URL choose other servers).
 # The container shares this machine's network, where the ports below must be free and others can
 # reach nginx. The container and its files are removed at the end.
 set -eu
@@ -34,7 +35,7 @@ wait_for() {
 
 # An empty model makes the installer skip both OCR engines.
 as_operator() {
-    inside TESSDATA_PREFIX=/root/ocr PIP_CERT=/etc/ssl/certs/ca-certificates.crt \
+    inside TESSDATA_PREFIX=/root/ocr \
         ${PIP_INDEX_URL:+"PIP_INDEX_URL=$PIP_INDEX_URL"} \
         PPCFETCH_SOURCE=serpapi PPCFETCH_SOURCE_URL="$archive" PPCFETCH_SOURCE_KEY=any-key \
         PPCFETCH_USER_EMAIL=$email PPCFETCH_USER_PASSWORD=$password "$@" </dev/null
@@ -152,11 +153,25 @@ upgrade_fails() {
         sed "s/OLDER-COMMIT/$older/")"
 }
 
+current_release() { readlink "$root/opt/ppcfetch/current"; }
+python_of_site() { inside readlink "/proc/$(inside systemctl show --value -p MainPID ppcfetch-web)/exe"; }
+site_runs_on() { [ "$(python_of_site)" = "$1" ]; }
+installed_files() { inside sh -c 'ls -lR /opt/ppcfetch/current /etc/ppcfetch; ls /opt/ppcfetch; dpkg -l' 2>&1; }
+get_python() { install "$(command -v micromamba)" "$root/usr/local/bin"; }
+refuse_and_get_python() {
+    step "Refusing a system without a recent Python"
+    files_before=$(installed_files)
+    run_installer 2>&1 | grep 'ppcfetch needs Python' || fail "the system was accepted"
+    [ "$(installed_files)" = "$files_before" ] || fail "something was changed first"
+    get_python
+}
+sends_mail() { inside ppcfetch mail test $email; }
+
 # Lines that systemd and a shell would each read in their own way.
 edit_settings() {
     sed -i 's/^PPCFETCH_READERS=/export &/' "$root/etc/ppcfetch/settings"
     cat >>"$root/etc/ppcfetch/settings" <<'END'
-PPCFETCH_MAIL_URL=smtp://127.0.0.1:12525
+PPCFETCH_MAIL_URL=smtp://mail.agency.example:12525
 PPCFETCH_MAIL_FROM=Alder Agency <ads@agency.example>
 PPCFETCH_ALARM_MAIL=ann@agency.example, ben@agency.example
 PPCFETCH_WORKER_NAME=Ann's "first" $server
@@ -198,6 +213,7 @@ clean_up() {
 for program in debootstrap systemd-nspawn; do
     command -v $program >/dev/null || fail "this needs: apt-get install debootstrap systemd-container"
 done
+command -v micromamba >/dev/null || fail "this needs micromamba: see docs/install.md"
 for port in $ports; do [ -z "$(ss -Hltn "sport = :$port")" ] || fail "port $port is in use"; done
 work=$(mktemp -d) container='' emulator='' mail=''
 root=$work/root
@@ -209,12 +225,17 @@ debootstrap --variant=minbase --include=systemd-sysv,dbus,iproute2,ca-certificat
     "$suite" "$root" ${MIRROR:+"$MIRROR"} >"$work/debootstrap.log" 2>&1 || fail "$(tail "$work/debootstrap.log")"
 git clone --quiet "file://$PWD" "$root$source"
 install -D /dev/null "$root/root/ocr/Latin.traineddata"
-echo "127.0.0.1 localhost trial $site" >"$root/etc/hosts"
+echo "127.0.0.1 localhost trial $site mail.agency.example" >"$root/etc/hosts"
 # Reach packages as this machine does, and trust Pebble's own address.
 apt-config dump | grep -Ei '^Acquire::https?::Proxy' >"$root/etc/apt/apt.conf.d/proxy" || true
 cp -rL /usr/local/share/ca-certificates "$root/usr/local/share"
 openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost \
     -keyout "$root/root/pebble.key" -out "$root/usr/local/share/ca-certificates/pebble.crt" 2>/dev/null
+# The mail server's certificate comes from an authority that a company has made for itself.
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=Agency \
+    -keyout "$work/agency.key" -out "$work/agency.crt" 2>/dev/null
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=mail -addext subjectAltName=DNS:mail.agency.example \
+    -CA "$work/agency.crt" -CAkey "$work/agency.key" -keyout "$work/mail.key" -out "$work/mail.crt" 2>/dev/null
 cat >"$root/root/pebble.json" <<END
 {"pebble": {"listenAddress": "127.0.0.1:14000", "managementListenAddress": "127.0.0.1:15000", "httpPort": 80,
   "certificate": "/usr/local/share/ca-certificates/pebble.crt", "privateKey": "/root/pebble.key"}}
@@ -226,7 +247,8 @@ systemd-nspawn --quiet --boot --directory "$root" --machine trial --register=no 
 container=$!
 .venv/bin/ppcfetch archive serve --host 127.0.0.1 --port 0 >"$work/emulator.log" 2>&1 &
 emulator=$!
-.venv/bin/python -m aiosmtpd -n -l 127.0.0.1:12525 >"$work/mail.log" 2>&1 &
+.venv/bin/python -m aiosmtpd -n -l 127.0.0.1:12525 --tlscert "$work/mail.crt" --tlskey "$work/mail.key" \
+    >"$work/mail.log" 2>&1 &
 mail=$!
 wait_for has_booted
 inside update-ca-certificates >/dev/null
@@ -239,10 +261,14 @@ if [ -n "${FROM:-}" ]; then
     step "Installing $FROM"
     older=$(git rev-parse "$FROM")
     inside git -C $source checkout --quiet "$older"
+    git cat-file -e "$older:deploy/python.sh" 2>/dev/null && get_python
     run_installer || fail "the older installer failed"
     inside git -C $source checkout --quiet -
-    old_schema=$(schema)
+    old_schema=$(schema) old_release=$(current_release) old_python=$(python_of_site)
+    [ -e "$root/usr/local/bin/micromamba" ] || refuse_and_get_python
 else
+    refuse_and_get_python
+
     step "Refusing a system without a recent PostgreSQL"
     printf 'Package: postgresql\nPin: version *\nPin-Priority: -1\n' >"$root/etc/apt/preferences"
     run_installer 2>&1 | grep 'postgresql must be 15' || fail "the system was accepted"
@@ -307,9 +333,39 @@ check_settings
 check_user_data
 run_nightly_backup
 check_site
-inside ppcfetch mail test $email || fail "no mail is sent"
 inside ppcfetch doctor >"$work/doctor.log" || true
 [ "$(grep -Ec '^ok +(settings|certificate):' "$work/doctor.log")" = 2 ] || fail "$(cat "$work/doctor.log")"
+
+step "Sending mail only once the system trusts the mail server's authority"
+new_release=$(current_release) new_python=$(python_of_site)
+case $new_python in "/opt/ppcfetch/$new_release/python/"*) ;; *) fail "the site runs on $new_python" ;; esac
+sends_mail 2>&1 | grep certificate || fail "an unknown authority is trusted"
+cp "$work/agency.crt" "$root/usr/local/share/ca-certificates"
+inside update-ca-certificates >/dev/null
+sends_mail || fail "mail does not trust the system's authorities"
+
+step "Patching Python as the manual says"
+inside sh -ec "$(sed -n '/^micromamba update/,/^systemctl/p' docs/upgrade.md)" >"$work/patch.log" 2>&1 ||
+    fail "$(tail "$work/patch.log")"
+wait_for site_runs_on "$new_python"
+check_site
+sends_mail || fail "mail no longer trusts the system's authorities"
+
+if [ -n "${FROM:-}" ] && [ -z "$is_breaking" ]; then
+    step "Rolling back as the manual says, and upgrading again"
+    inside sh -ec "$(sed -n "/^ln -sfn OLDER-RELEASE/,/^systemctl/ { s/OLDER-RELEASE/$old_release/; p }" docs/upgrade.md)"
+    wait_for site_runs_on "$old_python"
+    echo "The site ran on $new_python, and now runs on $old_python."
+    check_site
+    check_settings
+    check_user_data
+    sends_mail || fail "the old release sends no mail"
+    inside timeout 200 ppcfetch fetch --wait ads-6.example || fail "the old release checks nothing"
+    run_installer || fail "the second upgrade failed"
+    wait_for site_runs_on "$new_python"
+    run_nightly_backup
+    check_site
+fi
 
 step "Starting Redis after a power cut"
 inside systemctl restart redis-server@ppcfetch

@@ -17,15 +17,24 @@ from pathlib import Path
 import pytest
 
 from tests.support.programs import require
+from tests.support.pythons import path_without_python
 from tests.support.source import ROOT
 from tests.support.tiers import first_only
 from tests.support.waiting import wait_until
 
-FILES = ("Makefile", "pyproject.toml", "requirements/local.lock", "requirements/dev.lock")
+FILES = (
+    "Makefile",
+    "deploy/python.sh",
+    "pyproject.toml",
+    "requirements/local.lock",
+    "requirements/dev.lock",
+)
 OLD_PYTHON = f"""#!/bin/sh
+[ "$1" = -c ] || shift
 exec {shlex.quote(sys.executable)} -c 'import sys
-sys.version_info = (3, 10, 14, "final", 0)
-exec(sys.argv[1])' "$2"
+sys.version_info = (3, 13, 9, "final", 0)
+sys._base_executable = sys.argv[2]
+exec(sys.argv[1])' "$2" "$0"
 """
 REAL_PYTHON = f"PYTHON={shlex.quote(sys.executable)}"
 NEW_PYTHON = r"""#!/bin/sh -e
@@ -44,6 +53,12 @@ mkdir -p .venv/bin .venv/half-written
 touch .venv/bin/python
 kill -INT 0
 """
+MICROMAMBA = """#!/bin/sh -e
+echo "$*" >> fetched
+while [ "$1" != --prefix ]; do shift; done
+mkdir -p "$2/bin" "$2/conda-meta"
+cp python "$2/bin/python3"
+"""
 STAND_IN = """#!/bin/sh
 trap 'echo stopped > stopped; exit 0' TERM INT
 echo "$@" > started
@@ -55,8 +70,8 @@ while :; do read -r _ < never; done
 def checkout(tmp_path: Path) -> Path:
     """Return a folder with the files that make reads, all of them old."""
     folder = tmp_path / "a folder with spaces"
-    (folder / "requirements").mkdir(parents=True)
     for name in FILES:
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / name, folder / name)
         os.utime(folder / name, (0, 0))
     return folder
@@ -80,7 +95,7 @@ def test_an_old_python_is_refused_with_the_version_that_is_needed(checkout: Path
     refused = make(checkout, "run", f"PYTHON=./{old.name}".replace(" ", "\\ "))
 
     assert refused.returncode != 0
-    assert "needs Python 3.11 or newer" in refused.stderr
+    assert "needs Python 3.14 or newer.\n- ./old python is older" in refused.stderr
     assert not (checkout / ".venv").exists()
 
 
@@ -217,7 +232,12 @@ def copied(checkout):
 
 def python_upgraded(checkout):
     (libraries,) = checkout.glob(".venv/lib/*")
-    libraries.rename(libraries.with_name("python3.10"))
+    libraries.rename(libraries.with_name("python3.0"))
+    return checkout
+
+
+def python_too_old(checkout):
+    executable(checkout / ".venv/bin/python", OLD_PYTHON)
     return checkout
 
 
@@ -245,11 +265,14 @@ def source_broken(checkout):
 
 
 @pytest.mark.parametrize("command", ["run", "setup"])
-@pytest.mark.parametrize("change", [renamed, copied, python_upgraded, python_removed])
+@pytest.mark.parametrize(
+    "change", [renamed, copied, python_upgraded, python_too_old, python_removed]
+)
 def test_an_environment_of_another_folder_or_python_is_made_again(checkout, change, command):
     install_stand_in(checkout, "#!/bin/sh\necho old\n")
     executable(checkout / "python", NEW_PYTHON)
     (checkout / "var").mkdir()
+    (checkout / ".venv/conda/postgresql-18").mkdir(parents=True)
     folder = change(checkout)
 
     said = make(folder, command, "PYTHON=./python").stdout.splitlines()
@@ -257,6 +280,7 @@ def test_an_environment_of_another_folder_or_python_is_made_again(checkout, chan
     assert said[0].startswith("Making .venv again")
     assert said[1:] == ["Installing what ppcfetch needs ...", "new"]
     assert (folder / "var").exists()
+    assert (folder / ".venv/conda/postgresql-18").exists()
     assert not (folder / ".venv/dev.stamp").exists()
 
 
@@ -278,6 +302,51 @@ def test_an_environment_that_make_has_only_installed_into_is_never_emptied(check
         assert not (folder / ".venv/dev.stamp").exists(), "it would make `run` skip the install"
 
 
+def test_an_older_environment_that_was_made_by_hand_is_kept(checkout):
+    install_stand_in(checkout, "")
+    (checkout / ".venv/creating.stamp").rename(checkout / ".venv/notes.txt")
+
+    refused = make(python_too_old(checkout), "run", REAL_PYTHON)
+
+    assert "not a working environment of Python 3.14 or newer. Move it away" in refused.stderr
+    assert (checkout / ".venv/notes.txt").exists()
+
+
+@pytest.fixture
+def only_micromamba(checkout, tmp_path, monkeypatch):
+    """Leave an outdated environment and no Python. Return the argument that names micromamba."""
+    install_stand_in(checkout, "")
+    python_too_old(checkout)
+    executable(checkout / "python", NEW_PYTHON)
+    executable(checkout / "micromamba", MICROMAMBA)
+    make_program = shutil.which("make")
+    monkeypatch.setenv("PATH", path_without_python(tmp_path / "programs"))
+    if not shutil.which("make"):
+        (tmp_path / "programs/make").symlink_to(make_program)
+    return "MICROMAMBA=./micromamba"
+
+
+def test_a_python_from_conda_forge_is_fetched_once_for_each_place(checkout, only_micromamba):
+    assert make(checkout, "run", only_micromamba).stdout.endswith("new\n")
+    assert make(python_too_old(checkout), "run", only_micromamba).stdout.endswith("new\n")
+    assert (checkout / ".venv/conda/python/bin/python3").exists()
+    folder = python_removed(renamed(checkout))
+    assert make(folder, "run", only_micromamba).stdout.endswith("new\n")
+
+    assert (folder / "fetched").read_text().count("python=3.14") == 2
+
+
+def test_a_failed_download_of_python_costs_no_environment(checkout, only_micromamba):
+    executable(checkout / "micromamba", MICROMAMBA + "exit 1\n")
+    before = sorted(checkout.glob(".venv/**/*.stamp"))
+
+    refused = make(checkout, "run", only_micromamba)
+
+    assert "conda-forge did not deliver Python" in refused.stderr
+    assert sorted(checkout.glob(".venv/**/*.stamp")) == before
+    assert not (checkout / ".venv/conda/python").exists()
+
+
 def test_clean_deletes_the_environment_that_make_has_created(checkout):
     install_stand_in(checkout, "")
 
@@ -297,7 +366,7 @@ def test_no_environment_is_deleted_without_a_python_for_the_next(checkout):
     install_stand_in(checkout, "#!/bin/sh\necho old\n")
     folder = renamed(checkout)
 
-    assert "needs Python 3.11" in make(folder, "run", "PYTHON=false").stderr
+    assert "needs Python 3.14" in make(folder, "run", "PYTHON=false").stderr
     assert make(folder.rename(checkout), "run", "PYTHON=false").stdout == "old\n"
 
 
@@ -327,7 +396,7 @@ def test_no_environment_is_deleted_if_the_python_behind_it_is_unfit(checkout, ba
 
     refused = make(folder, "run", "PYTHON=./python")
 
-    assert f"comes from '{base}', which is no working Python 3.11" in refused.stderr
+    assert "needs Python 3.14" in refused.stderr
     assert (folder / ".venv/created.stamp").exists()
 
 

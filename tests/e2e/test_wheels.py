@@ -11,7 +11,7 @@ from packaging.requirements import Requirement
 
 from ppcfetch.ad_content.model import has_rapid_wheels
 from tests.support.programs import require
-from tests.support.pythons import NEWEST, OLDEST, VERSIONS
+from tests.support.pythons import NEWEST, OLDEST
 from tests.support.source import ROOT
 from tests.support.tiers import sample
 
@@ -21,7 +21,6 @@ PLATFORMS = {
     "aarch64-apple-darwin": {"sys_platform": "darwin", "platform_machine": "arm64"},
 }
 TARGETS = [(version, name) for version in (OLDEST, NEWEST) for name in PLATFORMS]
-TARGETS += [(version, "x86_64-manylinux_2_28") for version in VERSIONS[1:-1]]
 DRY_RUN = "--quiet --system-certs pip install --dry-run --no-deps --only-binary :all:"
 
 

@@ -1,21 +1,39 @@
 """The versions of Python that ppcfetch supports."""
 
+import os
 import shutil
 import sys
+from pathlib import Path
 
 import pytest
 
+from ppcfetch.infrastructure.local_servers.system_user import reachable
 from tests.support.programs import IS_BARE, require
 from tests.support.source import ROOT
 
-VERSIONS = ("3.11", "3.12", "3.13", "3.14", "3.15")
-OLDEST, NEWEST = VERSIONS[0], VERSIONS[-1]
+OLDEST, NEWEST = "3.14", "3.15"
 _NEWEST_PROGRAM = ROOT / f".venv/conda/python-{NEWEST}/bin/python"
 
 
-def oldest_python():
-    """Return the Python of Debian 12, on which servers run. Other systems get this Python."""
-    return shutil.which(f"python{OLDEST}", path="/usr/bin") or sys.executable
+def python_for(account):
+    """Return a Python of this version that another system user can run, or skip the test."""
+    name = f"python3.{sys.version_info.minor}"
+    for program in (sys.executable, f"/usr/local/bin/{name}", f"/usr/bin/{name}"):
+        if reachable(Path(program).resolve(), account):
+            return Path(program).resolve()
+    # Also with REQUIRE_ALL=1, because Debian has no package of it.
+    return pytest.skip(f"the only {name} is in a folder that other users cannot enter")
+
+
+def path_without_python(folder):
+    """Return a PATH with the system's programs, except for its Pythons and micromamba."""
+    folder.mkdir()
+    for place in os.defpath.split(os.pathsep):
+        for program in Path(place).iterdir():
+            link = folder / program.name
+            if not program.name.startswith(("python", "micromamba")) and not link.is_symlink():
+                link.symlink_to(program)
+    return str(folder)
 
 
 def newest_python():

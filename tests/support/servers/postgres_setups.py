@@ -3,9 +3,7 @@
 import os
 import shutil
 import signal
-import sys
 from contextlib import suppress
-from pathlib import Path
 
 import psycopg
 import yaml
@@ -15,6 +13,7 @@ from ppcfetch.infrastructure.local_servers import system_user
 from ppcfetch.infrastructure.local_servers.installed import postgres_servers
 from ppcfetch.wiring.local_stack import free_port
 from tests.e2e.loopback import ask
+from tests.support.pythons import python_for
 from tests.support.servers.chosen import (
     postgres_program,
 )
@@ -172,9 +171,7 @@ class Patroni:
                 },
             },
         }
-        python = Path(sys.executable).resolve()
-        if not system_user.reachable(python, system_user.new_account()):
-            python = Path(f"/usr/bin/python3.{sys.version_info.minor}")
+        python = python_for(system_user.new_account())
         file = node.write("patroni.yml", yaml.safe_dump(configuration))
         return node.start(python, "-m", "patroni", file, PYTHONPATH=str(self._packages))
 

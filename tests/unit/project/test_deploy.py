@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from ppcfetch.settings import PREFIX, Settings
+from tests.support.pythons import path_without_python
 from tests.support.servers.embedded import require
 from tests.support.source import ROOT
 
@@ -113,8 +114,12 @@ def install(tmp_path):
     programs = {
         "id": "",
         "pip": f'echo "$*" >>{tmp_path}/installed',
-        "python": f'[ "$2" = venv ] || exec {sys.executable} "$@"\n'
-        f'mkdir -p "$4/bin" && cp {tmp_path}/pip {tmp_path}/ppcfetch "$4/bin"',
+        "python": 'case $2 in *_base_executable*) echo "$0"; exit;; esac\n'
+        f'[ "$2" = venv ] || exec {sys.executable} "$@"\n'
+        f'mkdir -p "$3/bin" && cp {tmp_path}/python {tmp_path}/pip {tmp_path}/ppcfetch "$3/bin"',
+        "micromamba": f'echo "$*" >>{tmp_path}/fetched\n'
+        'while [ "$1" != --prefix ]; do shift; done\n'
+        f'mkdir -p "$2/bin" "$2/conda-meta" && cp {tmp_path}/python "$2/bin/python3"',
         "ppcfetch": "",
     }
     for name, script in programs.items():
@@ -147,6 +152,30 @@ def test_a_release_is_installed_again_only_if_it_no_longer_runs(tmp_path, instal
     install("one")
 
     assert (tmp_path / "installed").read_text().count("requirements.lock") == 2
+
+
+def test_without_a_python_the_installer_changes_nothing(tmp_path, install):
+    before = sorted(tmp_path.iterdir())
+
+    with pytest.raises(AssertionError, match=r"needs Python 3\.14 or newer"):
+        install("one", PYTHON="false")
+
+    assert sorted(tmp_path.iterdir()) == before
+
+
+@pytest.mark.proof
+def test_each_release_keeps_its_own_python_from_conda_forge(tmp_path, install):
+    install_without_python = partial(
+        install, PYTHON="", PATH=f"{tmp_path}:{path_without_python(tmp_path / 'programs')}"
+    )
+    install_without_python("one")
+    install_without_python("two")
+    (tmp_path / "opt/ppcfetch/two/complete").unlink()
+    install_without_python("two")
+
+    pythons = tmp_path.glob("opt/ppcfetch/*/python/bin/python3")
+    assert {python.parents[2].name for python in pythons} >= {"one", "two"}
+    assert (tmp_path / "fetched").read_text().count("python=3.14") == 2
 
 
 @pytest.mark.proof

@@ -1,8 +1,12 @@
 """A server's settings mean the same to services, commands, the installer and `setup`."""
 
+import ast
 import os
+import shutil
 import subprocess
 import sys
+from functools import partial
+from pathlib import Path
 
 import pytest
 
@@ -33,9 +37,30 @@ def file(monkeypatch, tmp_path):
     return tmp_path / "settings"
 
 
-def reader(*arguments, given=""):
-    command = [sys.executable, "-IS", server_settings.__file__, *arguments]
+def reader(*arguments, given="", python=sys.executable):
+    command = [python, "-IS", server_settings.__file__, *arguments]
     return subprocess.check_output(command, input=given, encoding="utf-8")
+
+
+def test_the_reader_has_the_syntax_of_the_oldest_python_that_a_rollback_returns_to():
+    """After a rollback to 0.18.0 on Debian 12, Python 3.11 runs the newest copy of the reader."""
+    ast.parse(Path(server_settings.__file__).read_text("utf-8"), feature_version=(3, 11))
+
+
+def test_the_reader_works_on_the_python_of_debian_12(file):
+    python = shutil.which("python3.11", path="/usr/bin")
+    if not python:
+        pytest.skip("the system has no Python 3.11")
+    on_debian_12 = partial(reader, python=python)
+    file.write_text("export PPCFETCH_PORT=1\n", "utf-8")
+
+    on_debian_12("set", file, "PPCFETCH_HOST", given="Büro")
+    on_debian_12("write", "unit", file)
+
+    assert on_debian_12("get", file, "PPCFETCH_HOST").strip() == "Büro"
+    assert on_debian_12("run", file, "--", "/bin/sh", "-c", "echo $PPCFETCH_PORT") == "1\n"
+    assert "line 1: PPCFETCH_PORT" in on_debian_12("dropped", file)
+    assert "Büro" in Path("unit").read_text("utf-8")
 
 
 @pytest.mark.parametrize(("typed", "value"), AS_SYSTEMD_READS.items())

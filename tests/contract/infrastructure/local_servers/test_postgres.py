@@ -6,7 +6,6 @@ import shutil
 import signal
 import stat
 import subprocess
-import sys
 from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -19,7 +18,7 @@ from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.local_servers import wheels
 from ppcfetch.infrastructure.local_servers.installed import Installed
 from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
-from ppcfetch.infrastructure.local_servers.system_user import SystemUser, reachable
+from ppcfetch.infrastructure.local_servers.system_user import SystemUser
 from tests.contract.infrastructure.local_servers.servers_rig import (
     Postgres,
     foreign_owner,
@@ -27,10 +26,11 @@ from tests.contract.infrastructure.local_servers.servers_rig import (
     processes_in,
 )
 from tests.e2e.test_make import executable
+from tests.support.pythons import python_for
 from tests.support.servers.chosen import (
     ChosenPostgres,
 )
-from tests.support.servers.embedded import libpq, require, short_folder
+from tests.support.servers.embedded import libpq, short_folder
 from tests.support.waiting import wait_until
 
 _AS_ROOT = os.geteuid() == 0
@@ -159,9 +159,7 @@ def test_programs_in_a_private_folder_run_from_a_copy_that_only_root_can_change(
 def test_an_ordinary_user_needs_no_rights(closed: Path) -> None:
     nobody = pwd.getpwnam("nobody")
     account = SystemUser(nobody.pw_uid, nobody.pw_gid, needs_switch=True)
-    pythons = [Path(sys.executable), Path(shutil.which("python3", path=os.defpath) or "/")]
-    python = next((p for p in pythons if p.is_file() and reachable(p, account)), None)
-    require("a Python that the user nobody can run", found=python)
+    python = python_for(account)
     os.chown(closed, nobody.pw_uid, nobody.pw_gid)
     folder = closed / "data base"
 
