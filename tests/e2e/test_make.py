@@ -319,10 +319,7 @@ def only_micromamba(checkout, tmp_path, monkeypatch):
     python_too_old(checkout)
     executable(checkout / "python", NEW_PYTHON)
     executable(checkout / "micromamba", MICROMAMBA)
-    make_program = shutil.which("make")
     monkeypatch.setenv("PATH", path_without_python(tmp_path / "programs"))
-    if not shutil.which("make"):
-        (tmp_path / "programs/make").symlink_to(make_program)
     return "MICROMAMBA=./micromamba"
 
 
@@ -377,7 +374,8 @@ def test_an_activated_environment_is_made_again_with_its_own_python(
     install_stand_in(checkout, "")
     folder = renamed(checkout)
     executable(folder / "python3", "#!/bin/sh\necho the system has an old Python >&2; exit 1\n")
-    monkeypatch.setenv("PATH", f"{folder}/.venv/bin:{folder}:{os.environ['PATH']}")
+    programs = path_without_python(folder / "programs")
+    monkeypatch.setenv("PATH", f"{folder}/.venv/bin:{folder}:{programs}")
     before = (folder / ".venv/bin/python").resolve()
 
     made = make(folder, ".venv/created.stamp", *arguments)

@@ -48,7 +48,7 @@ def test_no_version_is_allowed_with_which_tests_are_known_to_fail(library, versi
 
 
 @pytest.mark.proof
-@pytest.mark.parametrize(("version", "platform"), sample(TARGETS[2:7:2], soak=TARGETS))
+@pytest.mark.parametrize(("version", "platform"), sample(TARGETS[2::2], soak=TARGETS))
 def test_the_locks_resolve_to_wheels(version, platform, tmp_path):
     names = {"local", "dev"} | optional_parts(python_version=version, **PLATFORMS[platform])
     command = [Path(sys.executable).with_name("uv"), *DRY_RUN.split(), "--require-hashes"]

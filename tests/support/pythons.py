@@ -26,10 +26,10 @@ def python_for(account):
 
 
 def path_without_python(folder):
-    """Return a PATH with the system's programs, except for its Pythons and micromamba."""
+    """Return a PATH with this machine's programs, except for its Pythons and micromamba."""
     folder.mkdir()
-    for place in os.defpath.split(os.pathsep):
-        for program in Path(place).iterdir():
+    for place in os.get_exec_path():
+        for program in Path(place).absolute().glob("*"):
             link = folder / program.name
             if not program.name.startswith(("python", "micromamba")) and not link.is_symlink():
                 link.symlink_to(program)
