@@ -4,7 +4,6 @@ An automatic retry would repeat commands that are not idempotent. The client for
 a socket timeout above the blocking time, or every read of an empty stream would fail.
 """
 
-import os
 import ssl
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -159,8 +158,8 @@ def make_pool(url: str, *, timeout: timedelta, connect_timeout: timedelta) -> Co
 def _tls_options(url: str) -> dict[str, Any]:
     """Return the driver's options for a `rediss://` URL, except those that the URL sets itself.
 
-    The connection trusts the system's authorities. For an operator's own authority, Python's strict
-    checks are turned off, as `tls.py` does for HTTPS.
+    The connection trusts the system's authorities. A company's own authority may be among them, so
+    Python's strict checks are turned off, as `tls.py` does for mail.
     """
     options: dict[str, Any] = {}
     if not url.startswith("rediss"):
@@ -168,9 +167,7 @@ def _tls_options(url: str) -> dict[str, Any]:
     names = parse_qs(url.partition("?")[2])
     if "ssl_ca_certs" not in names:
         options["ssl_ca_certs"] = find_system_authorities()
-    if any(name.endswith("_verify_flags") for name in names):
-        return options
-    if os.environ.get("SSL_CERT_FILE") or any(name.startswith("ssl_ca_") for name in names):
+    if not any(name.endswith("_verify_flags") for name in names):
         options["ssl_exclude_verify_flags"] = [ssl.VERIFY_X509_STRICT]
     return options
 

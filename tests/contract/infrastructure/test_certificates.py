@@ -174,15 +174,7 @@ def test_redis_trusts_an_authority_that_strict_verification_refuses(authority, m
 def test_redis_trusts_the_systems_authorities_with_any_openssl(authority, monkeypatch):
     add_to_system(monkeypatch, authority)
 
-    assert ping_redis("good.pem", "?ssl_exclude_verify_flags=VERIFY_X509_STRICT")
-
-
-@pytest.mark.proof
-def test_redis_stays_strict_if_only_the_system_trusts_the_authority(authority, monkeypatch):
-    add_to_system(monkeypatch, authority)
-
-    with pytest.raises(RedisError, match="not marked critical"):
-        ping_redis("good.pem")
+    assert ping_redis("good.pem")
 
 
 @pytest.mark.proof
