@@ -232,7 +232,7 @@ class PreviewUnreadable(PpcFetchError):
 
 
 class Unavailable(PpcFetchError):
-    """One of our own servers does not answer; as far as we know, nothing was changed."""
+    """One of our own servers does not answer. A change may or may not have been made."""
 
 
 class ClosedAfterRestore(Unavailable):

@@ -40,7 +40,7 @@ from web.http.problems import InvalidApiRequest, problem_response
 from web.http.responses import request_id
 from web.http.return_path import return_url
 from web.http.unsent import is_long_form, show_unsent
-from web.http.visitor import current_user, is_api, keep_private
+from web.http.visitor import current_user, is_api, keep_private, sends_key
 
 DEFAULT_EXPLANATIONS = {
     400: (
@@ -54,10 +54,7 @@ DEFAULT_EXPLANATIONS = {
     413: (_("Too large"), _("That submission is too large.")),
     429: (_("Too many attempts"), _("Please try again later.")),
     500: (_("Something went wrong"), _("This is an error on our side, and it has been logged.")),
-    503: (
-        _("Back in a moment"),
-        _("Our database is not responding. Nothing was changed. Please try again shortly."),
-    ),
+    503: (_("Back in a moment"), _("Our database is not responding. Please try again shortly.")),
 }
 """The error page's (title, text) for each HTTP status."""
 ERROR_HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
@@ -88,7 +85,7 @@ def _handle_error(error: Exception, form_renderers: Mapping[str, FormRenderer]) 
         # Plain text, because a page's links cannot be built without a trusted host name.
         return Response(WRONG_HOST, HTTPStatus.BAD_REQUEST, mimetype="text/plain")
     status = _status_of(error)
-    if is_api():
+    if is_api() or sends_key():
         return _api_error(status, error)
     # Repair a link that was pasted with trailing punctuation, as in `/domains/oak.example).`
     if _is_broken_link(status) and (url := url_without_stray_ending()):
@@ -162,6 +159,12 @@ def _specific_message(error: Exception) -> str | None:
         return error.description
     if isinstance(error, RequestEntityTooLarge):
         return _too_large_message()
+    if isinstance(error, Unavailable) and request.method not in SAFE_METHODS:
+        # The failure may have come after a commit, or may have cut off the reply to one.
+        return _(
+            "Our database is not responding. Your change may already have been saved, so please"
+            " check that before you try again."
+        )
     return None
 
 

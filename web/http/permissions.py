@@ -17,7 +17,15 @@ from werkzeug.wrappers import Response
 from web.http.return_path import SIGN_IN_ENDPOINTS, return_url
 from web.http.targets import is_about_advertiser
 from web.http.unsent import is_long_form
-from web.http.visitor import current_session, current_user, is_api, keep_private, site, unauthorized
+from web.http.visitor import (
+    current_session,
+    current_user,
+    is_identified_by_key,
+    keep_private,
+    sends_key,
+    site,
+    unauthorized,
+)
 
 _PORT_PATTERN = re.compile(r":\d+$")
 
@@ -204,7 +212,7 @@ SIGNED_IN = frozenset(
         "watch_list.show",
     }
 )
-"""Endpoints that require a signed-in user or, in the API, a key."""
+"""Endpoints that require a signed-in user or, in the API and `FILES_FOR_KEYS`, a key."""
 _USER_ENDPOINTS = PUBLIC | SIGNED_IN
 _SECOND_FACTOR_SETUP = frozenset({"second_factor.show", "second_factor.turn_on"})
 """The only protected endpoints available to a user who must still set up a second factor."""
@@ -236,7 +244,7 @@ def _authorise_request() -> Response | None:
     Raises: Unauthorized, Forbidden.
     """
     endpoint = request.endpoint
-    if is_api():
+    if is_identified_by_key():
         _check_api_key(endpoint)
     elif _needs_second_factor_setup(endpoint):
         if is_long_form():
@@ -250,6 +258,8 @@ def _authorise_request() -> Response | None:
     keep_private()
     if _allows_current_user(endpoint):
         return None
+    if sends_key():  # A program would follow a redirect, and take the sign-in page for its file.
+        raise Forbidden("An API key does not open this address. Sign in with a browser.")
     next_url = return_url()
     could_signing_in_help = endpoint in _USER_ENDPOINTS or _is_anonymous_console_visit()
     if could_signing_in_help and next_url and not is_long_form():

@@ -17,7 +17,7 @@ from werkzeug.datastructures import WWWAuthenticate
 from werkzeug.exceptions import Forbidden, Unauthorized
 from werkzeug.wrappers import Response as BaseResponse
 
-from ppcfetch.accounts.keys import KeyOwner
+from ppcfetch.accounts.keys import API_KEY_PREFIX, KeyOwner
 from ppcfetch.accounts.sessions import Session
 from ppcfetch.accounts.users import User
 from ppcfetch.infrastructure.counts import UNKNOWN_PROXY_METRIC, count_metric
@@ -27,6 +27,16 @@ from web.config import SiteConfig
 SESSION_COOKIE = "session"
 API_PREFIX = "/api/v1/"
 """Under this path, only API keys authenticate, and errors are returned as JSON."""
+FILES_FOR_KEYS = frozenset(
+    {
+        "domains.download",
+        "domains.download_chart",
+        "lists.download",
+        "lists.download_offers",
+        "watch_list.download",
+    }
+)
+"""The endpoints outside the API that accept an API key in place of a session."""
 _CODE_ENTRY_TIMEOUT = timedelta(minutes=10)
 _USUAL_PORTS = {"", "80", "443", "8000"}
 """These ports do not appear in cookie names. 8000 is the site's default port."""
@@ -89,6 +99,25 @@ def is_api() -> bool:
     return request.path.startswith(API_PREFIX)
 
 
+def sends_key() -> bool:
+    """Return whether the Authorization header is meant as an API key, valid or not.
+
+    A proxy that guards the site may use the same header for a password or a token of its own.
+    """
+    header = request.headers.get("Authorization")
+    if header is None:
+        return False
+    if API_KEY_PREFIX in header:
+        return True
+    is_password = header.lower().startswith("basic ")
+    return not is_password and not session_token()
+
+
+def is_identified_by_key() -> bool:
+    """Return whether an API key, and not a session, says who sent the request."""
+    return is_api() or (request.endpoint in FILES_FOR_KEYS and sends_key())
+
+
 def key_owner() -> KeyOwner | None:
     """Return the API key's owner, or None if no key was sent. Raises: Unauthorized if invalid."""
     if "key_owner" not in g:
@@ -135,8 +164,8 @@ def current_session() -> Session | None:
 
 
 def current_user() -> User | None:
-    """Return the signed-in user or, in the API, the key's user; None for an anonymous visitor."""
-    if is_api():
+    """Return the signed-in user or the API key's user; None for an anonymous visitor."""
+    if is_identified_by_key():
         owner = key_owner()
         return None if owner is None else owner.user
     if "user" not in g:
@@ -215,7 +244,7 @@ def install(app: Flask) -> None:
         if is_api():
             _set_api_cache_headers(response)
             return response
-        if g.get("is_private") or "Set-Cookie" in response.headers:
+        if g.get("is_private") or is_identified_by_key() or "Set-Cookie" in response.headers:
             response.headers["Cache-Control"] = "private, no-store"
         elif "Cache-Control" in response.headers:
             return response
