@@ -2188,14 +2188,17 @@ CREATE TABLE offer_links (
     list_id bigint NOT NULL,
     user_id bigint NOT NULL,
     secret text DEFAULT replace((gen_random_uuid())::text, '-'::text, ''::text) NOT NULL,
-    created_at timestamp with time zone DEFAULT clock_timestamp()
+    created_at timestamp with time zone DEFAULT clock_timestamp(),
+    domains_secret text
 );
 
-COMMENT ON TABLE offer_links IS 'One row is a user''s secret link from which the offers in the ads of a list''s domains can be downloaded as CSV, without signing in.';
+COMMENT ON TABLE offer_links IS 'One row is a user''s secret links from which a list''s offers and its table of domains can be downloaded as CSV, without signing in.';
 
-COMMENT ON COLUMN offer_links.secret IS 'The secret token in the link''s URL.';
+COMMENT ON COLUMN offer_links.secret IS 'The secret token in the URL of the offers.';
 
 COMMENT ON COLUMN offer_links.created_at IS 'When the link was created. Null for links from release 0.5.0, which did not record the time.';
+
+COMMENT ON COLUMN offer_links.domains_secret IS 'The secret token in the URL of the table of domains. Null if the user has only a link to the offers.';
 
 CREATE TABLE offer_queue (
     domain text NOT NULL COLLATE "C",
@@ -3745,6 +3748,8 @@ CREATE INDEX mentions_in_order ON mentions USING btree ("position");
 CREATE INDEX offer_ads_by_topic ON offer_ads USING btree (domain, topic, advertiser_id, last_day, creative_id);
 
 CREATE INDEX offer_ads_repeated ON offer_ads USING btree (topic, domain) WHERE (previous_day IS NOT NULL);
+
+CREATE UNIQUE INDEX offer_links_by_domains_secret ON offer_links USING btree (sha256(decode(domains_secret, 'escape'::text)));
 
 CREATE UNIQUE INDEX offer_links_by_secret ON offer_links USING btree (sha256(decode(secret, 'escape'::text)));
 

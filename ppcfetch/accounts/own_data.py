@@ -16,6 +16,7 @@ SECRET_COLUMNS = (
     "token_hash",
     "key_hash",
     "secret",
+    "domains_secret",
     "stop_token",
     "feed",
     "recovery_hashes",

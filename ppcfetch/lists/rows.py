@@ -38,24 +38,21 @@ MAX_NAMES = 20
 """A row names at most this many unreviewed advertisers."""
 _COUNTRY_BATCH_SIZE = 500
 
-# `running` is the domain's unfinished check, if any. `is_asking` is false while it runs, true if it
-# has stopped and awaits a user's agreement, and NULL if there is none.
 FROM_LIST_DOMAINS_SQL = t"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
 {JOIN_SUMMARY_SQL}
 {JOIN_COUNT_SQL}
-LEFT JOIN (
-    SELECT domain, false AS is_asking FROM fetches WHERE state = 'active'
-    UNION ALL SELECT domain, true FROM stopped_checks
-) running ON running.domain = listed.domain
 """
 # `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
 # `has_failed` looks only at the latest check, so a newer running or complete check resets it.
 ROW_STATE_COLUMNS = t"""
 listed.domain, listed.is_rival,
 domains.checked_at, domains.attempted_at, domains.ads, {LACKS_SUMMARY_SQL} AS is_missing,
-running.is_asking IS false AS is_running, running.is_asking IS true AS is_asking,
+-- PostgreSQL hashes these subqueries once. Until its statistics know of a list that has just grown,
+-- it would run a join as a nested loop over all unfinished checks for each domain.
+listed.domain IN (SELECT domain FROM fetches WHERE state = 'active') AS is_running,
+listed.domain IN (SELECT domain FROM stopped_checks) AS is_asking,
 domains.attempted_at IS DISTINCT FROM domains.checked_at AND (
     SELECT state IN ('failed', 'partial') AND NOT needs_consent FROM fetches
     WHERE domain = listed.domain ORDER BY id DESC LIMIT 1

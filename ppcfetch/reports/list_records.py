@@ -28,6 +28,7 @@ RECORD_COLUMNS = (
     *("taken_down_on", "running_ads", "average_running_ads", "average_running_ads_before"),
     *EXTENT_FIELDS,
     *("are_offers_compared", "ads_in_period", "words_known"),
+    *("from", "to"),
 )
 """The keys of a record, in the order of the file's columns."""
 
@@ -89,6 +90,8 @@ def read_list_records(
             "are_offers_compared": are_offers_compared,
             "ads_in_period": ads_in_period if has_figures else None,
             "words_known": words_known if has_figures else None,
+            "from": period.first if period else None,
+            "to": period.last if period else None,
         }
 
     return ((row, build_record(row)) for row in rows)

@@ -37,20 +37,30 @@ class ReportPeriod:
         return cls.month_until(today.replace(day=1) - DAY)
 
     @classmethod
+    def week_before(cls, today: date) -> ReportPeriod:
+        """Return the last whole week before a day, from Monday to Sunday."""
+        sunday = today - today.isoweekday() * DAY
+        return cls(sunday - 6 * DAY, sunday)
+
+    @classmethod
+    def parse_end(cls, last: str, today: date) -> ReportPeriod:
+        """Return the 30 days up to an ISO date, or today at the latest. Raises: NotAllowedNow."""
+        end = str(min(_parse_date(last, today), today))
+        return cls.until(cls.parse(end, end, today).last)
+
+    @classmethod
     def parse(cls, first: str, last: str, today: date) -> ReportPeriod:
         """Return the period between two ISO dates. Raises: NotAllowedNow, which says why not.
 
-        The day after `today` is already today for readers further east, and is read as `today`.
+        A period that ends in the future is cut at `today`. It may begin on the day after `today`,
+        which is already today for readers further east.
         """
-        try:
-            period = cls(date.fromisoformat(first), date.fromisoformat(last))
-        except ValueError:
-            raise NotAllowedNow(_("Enter both dates like this: {}.").format(today)) from None
+        period = cls(_parse_date(first, today), _parse_date(last, today))
         earliest = archive_day(RECORDS_BEGIN) + DAY
         if period.first > period.last:
             raise NotAllowedNow(_("The period ends before it begins."))
-        if period.last > today + DAY:
-            sentence = _("The period must end by {}, which is today in Pacific time.")
+        if period.first > today + DAY:
+            sentence = _("The period must begin by {}, which is today in Pacific time.")
             raise NotAllowedNow(sentence.format(day(today)))
         period = cls(min(period.first, today), min(period.last, today))
         if period.first < earliest:
@@ -107,3 +117,10 @@ class ReportPeriod:
         return recent_counts_sql(
             Cutoffs(until=self.last, recent=before, quiet=before, quieter=before)
         )
+
+
+def _parse_date(text: str, example: date) -> date:
+    try:
+        return date.fromisoformat(text)
+    except ValueError:
+        raise NotAllowedNow(_("Enter both dates like this: {}.").format(example)) from None

@@ -241,6 +241,7 @@ ROUTES: Mapping[str, Route] = {
         "/lists/5/remove", "list_domains", "removed_list_domains", domains=BUSY, accept_losses="yes"
     ),
     "lists.download_offers": Route("/lists/5/offers.csv", is_private=True),
+    "lists.load_domains": Route("/reports/table-secret/domains.csv"),
     "lists.load_offers": Route("/reports/secret/offers.csv"),
     "lists.revoke_address": private("/lists/5/addresses/revoke", "reports", kind="report", key="3"),
     "lists.replace_address": private("/lists/5/offers/address", "offer_links"),
@@ -432,7 +433,9 @@ def store_examples(site: Site) -> None:
     store_list(site, str(DOMAIN), BUSY, "unread.example")
     site.run("UPDATE list_domains SET is_rival = true WHERE domain = :domain", domain=DOMAIN.name)
     site.run("INSERT INTO logos VALUES (:user, :secret, 'RIFF')", user=ADA.id, secret=FEED)
-    site.run("INSERT INTO offer_links VALUES (5, :user, 'secret')", user=ADA.id)
+    site.run(
+        "INSERT INTO offer_links VALUES (5, :user, 'secret', now(), 'table-secret')", user=ADA.id
+    )
     site.run(
         "INSERT INTO reports"
         " VALUES (3, :ada, 5, :client, current_date - 9, current_date, 'secret')",

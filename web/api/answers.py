@@ -64,7 +64,7 @@ _ArchiveTotalMin = Annotated[
 class Answer(BaseModel):
     """The base class of response bodies and their nested objects."""
 
-    model_config = ConfigDict(frozen=True)
+    model_config = ConfigDict(frozen=True, serialize_by_alias=True)
 
 
 class WithExtent(Answer):

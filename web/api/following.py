@@ -18,7 +18,7 @@ from ppcfetch.reports.period import ReportPeriod
 from web.api.answers import Answer
 from web.api.list_rows import ListRow, read_api_rows
 from web.api.operations import ApiResponse
-from web.api.questions import Day, Question
+from web.api.questions import ListPeriod, Question
 from web.http.problems import InvalidApiRequest, WrongValue
 from web.http.requests import user_actions
 from web.http.visitor import require_user, require_write_key, services
@@ -57,15 +57,8 @@ class ListRows(KeptDomains):
     )
 
 
-class RowPeriod(Question):
-    """The period of the rows' averages and figures about offers. Without one, those are null."""
-
-    first_day: Day = Field(
-        default=None, alias="from", description="a Pacific day; with only `to`, 29 days before it"
-    )
-    last_day: Day = Field(
-        default=None, alias="to", description="a Pacific day; with only `from`, it is today"
-    )
+class RowPeriod(ListPeriod):
+    """The period of the rows' figures, offers and changes. Without one, those are null."""
 
 
 class NewList(Question):
@@ -96,10 +89,11 @@ def list_lists() -> Lists:
 def get_list(list_id: str, params: RowPeriod) -> ListRows:
     """Return a list with the figures of each of its domains, and who pays for its ads.
 
-    Give `from` or `to` to get the average running ads too, and how much is known about the offers.
+    Give `from`, `to` or `period` to get each domain's running ads, main offers and changes in that
+    period too. Without a period, those fields are null.
     """
-    days = params.first_day, params.last_day
-    period = parse_list_period(*days) if any(days) else None
+    choice = params.first_day, params.last_day, params.period
+    period = parse_list_period(*choice) if any(choice) else None
     return read_list_with_rows(parse_list_id(list_id), period=period)
 
 

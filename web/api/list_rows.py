@@ -70,6 +70,12 @@ class ListRow(WithExtent):
     words_known: int | None = Field(
         default=None, description="of `ads_in_period`, those whose words were read"
     )
+    first_day: date | None = Field(
+        default=None, alias="from", description="the first Pacific day of the period"
+    )
+    last_day: date | None = Field(
+        default=None, alias="to", description="the last Pacific day of the period"
+    )
 
 
 def read_api_rows(list_id: int, period: ReportPeriod | None) -> list[ListRow]:

@@ -13,19 +13,14 @@ from ppcfetch.text.prices.benefits import Benefit
 from ppcfetch.text.prices.roles import AmountRole
 from web.api.answers import Answer
 from web.api.following import parse_list_id
-from web.api.questions import Day, Question
+from web.api.questions import ListPeriod
 from web.http.visitor import require_user, services
 from web.lists.offers import describe_left_out, offer_export_rows
 from web.lists.periods import parse_list_period
 
 
-class OfferPeriod(Question):
-    """The days in which the offers ran."""
-
-    first_day: Day = Field(
-        default=None, alias="from", description="a Pacific day; by default the period has 30"
-    )
-    last_day: Day = Field(default=None, alias="to", description="a Pacific day; by default today")
+class OfferPeriod(ListPeriod):
+    """The days in which the offers ran; by default the last 30."""
 
 
 class ListOffer(Answer):
@@ -67,6 +62,8 @@ class ListOffer(Answer):
         description="true for the domain's current offer with the most ads in each `current_kind`,"
         " which the list's page shows",
     )
+    first_day: date = Field(alias="from", description="the first Pacific day of the period")
+    last_day: date = Field(alias="to", description="the last Pacific day of the period")
 
 
 class Offers(Answer):
@@ -83,12 +80,12 @@ class Offers(Answer):
 def list_offers(list_id: str, params: OfferPeriod) -> Offers:
     """Return the offers that the domains of a list ran in a period."""
     user = require_user()
-    period = parse_list_period(params.first_day, params.last_day)
+    period = parse_list_period(params.first_day, params.last_day, params.period)
     domain_list = services().lists.get(parse_list_id(list_id), user.id)
     offers = services().catalogue.read(read_list_offers, domain_list.id, period, user.id)
     return Offers(
         first_day=period.first,
         last_day=period.last,
-        offers=list(map(ListOffer.model_validate, offer_export_rows(offers))),
+        offers=list(map(ListOffer.model_validate, offer_export_rows(offers, period))),
         warning=describe_left_out(offers) or None,
     )

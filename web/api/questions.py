@@ -10,6 +10,7 @@ from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.period import parse_day
 from ppcfetch.catalogue.views import AdSort
 from web.domain_page.selection import MAX_ID_LENGTH
+from web.lists.periods import RollingPeriod
 
 MAX_LOOK_UP_DOMAINS = 1_000
 MAX_ADS_PER_RESPONSE = 100
@@ -73,6 +74,21 @@ class AdFilter(Question):
     after: str | None = Field(default=None, description="`next` of the previous page")
     limit: int = Field(
         default=MAX_ADS_PER_RESPONSE, ge=1, le=MAX_ADS_PER_RESPONSE, description="up to 100 ads"
+    )
+
+
+class ListPeriod(Question):
+    """The days that a list's figures and offers are about."""
+
+    first_day: Day = Field(
+        default=None, alias="from", description="a Pacific day; by default 29 days before `to`"
+    )
+    last_day: Day = Field(
+        default=None, alias="to", description="a Pacific day; by default, and at the latest, today"
+    )
+    period: RollingPeriod | None = Field(
+        default=None,
+        description="instead of `from` and `to`: `last-week` (Monday to Sunday) or `last-month`",
     )
 
 

@@ -40,7 +40,7 @@ from web.http.problems import InvalidApiRequest, problem_response
 from web.http.responses import request_id
 from web.http.return_path import return_url
 from web.http.unsent import is_long_form, show_unsent
-from web.http.visitor import current_user, is_api, keep_private, sends_key
+from web.http.visitor import current_user, is_identified_by_key, keep_private, sends_key
 
 DEFAULT_EXPLANATIONS = {
     400: (
@@ -85,7 +85,7 @@ def _handle_error(error: Exception, form_renderers: Mapping[str, FormRenderer]) 
         # Plain text, because a page's links cannot be built without a trusted host name.
         return Response(WRONG_HOST, HTTPStatus.BAD_REQUEST, mimetype="text/plain")
     status = _status_of(error)
-    if is_api() or sends_key():
+    if is_identified_by_key() or (status == HTTPStatus.FORBIDDEN and sends_key()):
         return _api_error(status, error)
     # Repair a link that was pasted with trailing punctuation, as in `/domains/oak.example).`
     if _is_broken_link(status) and (url := url_without_stray_ending()):

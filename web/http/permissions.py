@@ -44,6 +44,7 @@ ALWAYS_OPEN = SIGN_IN_ENDPOINTS | frozenset(
         "pages.robots",
         "pages.watch_feed",
         "pictures.show",
+        "lists.load_domains",
         "lists.load_offers",
         "reports.show",
         "reports.show_logo",

@@ -160,6 +160,7 @@ ENDPOINT_LIMITS = (
     ("lists.cancel", "10 per minute", user_or_network),
     ("lists.change", "60 per minute", user_or_network),
     ("lists.download_offers", "30 per minute", user_or_network),
+    ("lists.load_domains", "30 per minute", visitor_network),
     ("lists.load_offers", "30 per minute", visitor_network),
     ("lists.revoke_address", "60 per minute", user_or_network),
     ("lists.replace_address", "30 per minute", user_or_network),

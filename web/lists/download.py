@@ -14,7 +14,7 @@ from ppcfetch.reports.list_records import RECORD_COLUMNS, read_list_records
 from web.domain_page.download import BYTE_ORDER_MARK, TYPES
 from web.http.visitor import require_user, services
 from web.lists import blueprint
-from web.lists.periods import is_over, parse_list_period
+from web.lists.periods import is_over, parse_period_in_url
 from web.lists.table import parse_row_choice
 
 _SEPARATORS = {"countries": " ", "unreviewed_advertisers": "; ", "unreviewed_ids": "; "}
@@ -26,8 +26,13 @@ def download(list_id: int, file_format: str) -> Response:
     """Send a list's rows as a file, filtered and sorted like the table."""
     user_id = require_user().id
     name = services().lists.get(list_id, user_id).name
+    return domains_file(list_id, user_id, name, FileFormat(file_format))
+
+
+def domains_file(list_id: int, user_id: int, name: str, file_format: FileFormat) -> Response:
+    """Return the file of the rows that the URL selects, for a user who may see the list."""
     choice = parse_row_choice(list_id, request.args)
-    period = parse_list_period(request.args.get("from"), request.args.get("to"))
+    period = parse_period_in_url()
     read = services().catalogue.read
     rows = read(read_list_records, choice, user_id, period, is_over=is_over(period))
     records = (_flatten(record) for _row, record in rows)

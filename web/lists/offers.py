@@ -1,35 +1,34 @@
-"""Export the offers of a domain list as CSV, also at a secret URL that a spreadsheet can load.
+"""Export the offers of a domain list as CSV.
 
-An offer is a phrase in an ad that promises the buyer something, such as "20% off". The query
-parameters `from` and `to` select the period. The API builds its rows with `offer_export_rows` too.
+An offer is a phrase in an ad that promises the buyer something, such as "20% off". The API builds
+its rows with `offer_export_rows` too.
 """
 
 from collections.abc import Mapping, Sequence
 from datetime import date
 from decimal import Decimal
 
-from flask import Response, request, url_for
-from werkzeug.wrappers import Response as BaseResponse
+from flask import Response
 
 from ppcfetch.catalogue.export import format_cell
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.errors import NotFound
 from ppcfetch.formatting import _, number, plural
 from ppcfetch.lists.roles import Role
 from ppcfetch.reports.overview import ListOffers, read_list_offers
+from ppcfetch.reports.period import ReportPeriod
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.download import csv_file
-from web.lists.periods import parse_list_period
-from web.lists.responses import redirect_to
+from web.lists.periods import parse_period_in_url
 
 _COLUMNS = (
     *("domain", "role", "state", "headline", "value", "unit", "old_headline", "old_value"),
     *("is_doubted", "ads", "first_shown", "last_shown", "has_ended", "by_somebody_else"),
     *("advertiser_id", "creative_id", "url", "amount_role", "move", "found_in"),
     *("current_kind", "current_rank", "current_value", "current_unit"),
-    *("current_since", "is_since_inferred", "phrase", "is_main"),
+    *("current_since", "is_since_inferred", "phrase", "is_main", "from", "to"),
 )
+_FILE_COLUMNS = (*_COLUMNS, "warning")
 
 type _Cell = str | int | bool | Decimal | date | None
 
@@ -38,28 +37,10 @@ type _Cell = str | int | bool | Decimal | date | None
 def download_offers(list_id: int) -> Response:
     """Send a list's offers to a signed-in user."""
     user = require_user()
-    return _offers_csv(list_id, user.id, f"{services().lists.get(list_id, user.id).name} offers")
+    return offers_file(list_id, user.id, f"{services().lists.get(list_id, user.id).name} offers")
 
 
-@blueprint.get("/reports/<secret>/offers.csv")
-def load_offers(secret: str) -> Response:
-    """Send a list's offers to anybody who has the secret URL, without revealing the list's name."""
-    list_and_user_ids = services().offer_links.find(secret)
-    if list_and_user_ids is None:
-        raise NotFound("there is no such address")
-    return _offers_csv(*list_and_user_ids, "offers")
-
-
-@blueprint.post("/lists/<int:list_id>/offers/address")
-def replace_address(list_id: int) -> BaseResponse:
-    """Replace the user's secret URL for a list's offers, or with `revoke` only delete it."""
-    services().offer_links.replace(
-        list_id, require_user().id, is_wanted="revoke" not in request.form
-    )
-    return redirect_to(url_for("lists.show", list_id=list_id, address="open", _anchor="address"))
-
-
-def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
+def offer_export_rows(listed: ListOffers, period: ReportPeriod) -> Sequence[Mapping[str, _Cell]]:
     """Return one row per offer, as a mapping from column name to value."""
     rivals = set(listed.roles.rivals)
     # The offers that each domain makes now. A topic identifies an offer across its wordings.
@@ -93,6 +74,8 @@ def offer_export_rows(listed: ListOffers) -> Sequence[Mapping[str, _Cell]]:
             "found_in": offer.place,
             "phrase": offer.phrase,
             "is_main": (offer.domain, offer.topic) in main,
+            "from": period.first,
+            "to": period.last,
         }
         if entry := current.get((offer.domain, offer.topic)):
             row["current_kind"] = entry.benefit
@@ -127,10 +110,14 @@ def describe_left_out(listed: ListOffers) -> str:
     return " ".join(reasons)
 
 
-def _offers_csv(list_id: int, user_id: int, name: str) -> Response:
-    period = parse_list_period(request.args.get("from"), request.args.get("to"))
+def offers_file(list_id: int, user_id: int, name: str) -> Response:
+    """Return the file of a list's offers in the URL's period, for a user who may see the list."""
+    period = parse_period_in_url()
     offers = services().catalogue.read(read_list_offers, list_id, period, user_id)
-    rows = [list(map(format_cell, row.values())) for row in offer_export_rows(offers)]
-    if warning := describe_left_out(offers):
-        rows.append([warning if column == "headline" else None for column in _COLUMNS])
-    return csv_file(_COLUMNS, rows, name)
+    warning = describe_left_out(offers) or None
+    records = [{**row, "warning": warning} for row in offer_export_rows(offers, period)]
+    if warning and not records:
+        # An empty file would say that there are no offers.
+        records.append({"from": period.first, "to": period.last, "warning": warning})
+    rows = ([format_cell(record.get(column)) for column in _FILE_COLUMNS] for record in records)
+    return csv_file(_FILE_COLUMNS, rows, name)

@@ -32,6 +32,7 @@ from web.lists.periods import (
     is_over,
     named_periods,
     parse_list_period,
+    parse_period_in_url,
     user_local_date,
 )
 from web.rendering.charts import offer_bars
@@ -57,7 +58,7 @@ def overview_context(domain_list: UserDomainList) -> Mapping[str, object]:
     list_id, user, args = domain_list.id, require_user(), request.args
     problem = None
     try:
-        period = parse_list_period(args.get("from"), args.get("to"))
+        period = parse_period_in_url()
     except InvalidFilter as error:
         period, problem = parse_list_period(None, None), str(error)
     page = args.get("changes", 1, type=int)
@@ -65,7 +66,6 @@ def overview_context(domain_list: UserDomainList) -> Mapping[str, object]:
     overview = services().catalogue.read(
         read_overview, list_id, period, user.id, page=page, offers=limit, is_over=is_over(period)
     )
-    secret = services().offer_links.secret_of(list_id, user.id) if domain_list.can_edit else None
     return {
         "overview": overview,
         "periods": named_periods(user_local_date()),
@@ -80,7 +80,6 @@ def overview_context(domain_list: UserDomainList) -> Mapping[str, object]:
         "has_all_offers": limit == _MAX_OFFERS,
         "states": STATES,
         "offers_left_out": describe_left_out(overview.listed),
-        "offers_address": secret and f"{site().address}/reports/{secret}/offers.csv",
         # The largest domain decides whether to warn that only some ads have had their text read.
         "wording_limit": describe_wording_limit(site().previews, overview.max_active_ads),
         **_facts_context(overview),

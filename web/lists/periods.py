@@ -5,14 +5,24 @@ The ad archive counts days in Pacific time, so its "today" can differ from the u
 
 from collections.abc import Mapping
 from datetime import date
+from enum import StrEnum
 from zoneinfo import ZoneInfo
+
+from flask import request
 
 from ppcfetch.days import archive_today, today_in
 from ppcfetch.errors import InvalidFilter, NotAllowedNow
 from ppcfetch.formatting import _, day
 from ppcfetch.notifications.frequency import is_time_zone
 from ppcfetch.reports.period import ReportPeriod
-from web.http.visitor import require_user
+from web.http.visitor import current_user
+
+
+class RollingPeriod(StrEnum):
+    """A period that moves with the calendar, so that a script or a sheet can keep one URL."""
+
+    LAST_WEEK = "last-week"
+    LAST_MONTH = "last-month"
 
 
 def named_periods(reader_today: date | None = None) -> Mapping[str, ReportPeriod]:
@@ -31,8 +41,9 @@ def named_periods(reader_today: date | None = None) -> Mapping[str, ReportPeriod
 
 
 def user_local_date() -> date:
-    """Return today's date in the signed-in user's time zone."""
-    zone = require_user().time_zone
+    """Return today's date in the signed-in user's time zone, or else in UTC."""
+    user = current_user()
+    zone = user.time_zone if user else "UTC"
     return today_in(ZoneInfo(zone if is_time_zone(zone) else "UTC"))
 
 
@@ -41,23 +52,37 @@ def is_over(period: ReportPeriod) -> bool:
     return period.is_over(user_local_date(), archive_today())
 
 
-def parse_list_period(first: object, last: object) -> ReportPeriod:
-    """Parse a period's first and last day. `last` defaults to today, and the length to 30 days.
+def parse_period_in_url() -> ReportPeriod:
+    """Parse the query parameters `from`, `to` and `period`. Raises: InvalidFilter."""
+    query = request.args
+    return parse_list_period(query.get("from"), query.get("to"), query.get("period"))
 
-    Raises: InvalidFilter.
+
+def parse_list_period(first: object, last: object, name: str | None = None) -> ReportPeriod:
+    """Parse a period's first and last day, or else the `name` of a `RollingPeriod`.
+
+    `last` defaults to today, and the length to 30 days. Raises: InvalidFilter.
     """
     today = archive_today()
+    if name and (first or last):
+        raise InvalidFilter(_("Give either “period”, or “from” and “to”, but not both."))
+    if name == RollingPeriod.LAST_WEEK:
+        return ReportPeriod.week_before(today)
+    if name == RollingPeriod.LAST_MONTH:
+        return ReportPeriod.month_before(today)
+    if name:
+        raise InvalidFilter(_("“period” must be “{}” or “{}”.").format(*RollingPeriod))
     try:
-        # Validate the last day on its own, by parsing it as a period of one day.
-        end = ReportPeriod.parse(str(last or today), str(last or today), today).last
-        if not first:
-            return ReportPeriod.until(end)
-        return ReportPeriod.parse(str(first), str(last or end), today)
+        if first:
+            return ReportPeriod.parse(str(first), str(last or date.max), today)
+        return ReportPeriod.parse_end(str(last or today), today)
     except NotAllowedNow as error:
         raise InvalidFilter(str(error)) from None
 
 
 def describe_early_end(requested: str | None, period: ReportPeriod) -> str:
-    """Explain why a period ends one day before the `requested` date; otherwise return ""."""
+    """Explain why a period ends before the valid date that was `requested`; otherwise return ""."""
+    if not requested or date.fromisoformat(requested) <= period.last:
+        return ""
     sentence = _("The period ends on {}, which is still today in the archive’s Pacific time.")
-    return sentence.format(day(period.last)) if requested == str(period.after) else ""
+    return sentence.format(day(period.last))

@@ -33,6 +33,7 @@ from web.lists import blueprint
 from web.lists.bar import ListBar, build_list_bar
 from web.lists.overview import overview_context
 from web.lists.saved_ads import saved_ads_context
+from web.lists.spreadsheet import read_spreadsheet_urls
 from web.lists.table import (
     COLUMNS,
     TABS,
@@ -167,6 +168,7 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         withheld_news=_describe_withheld_news(domain_list, overview) if bar.checked else (),
         sentence=describe_list_totals(table.totals),
         overview_update=_poll_url(domain_list, part="overview"),
+        spreadsheet_urls=read_spreadsheet_urls(domain_list),
         **_bar_context(domain_list, bar, shown_count=bar.checked),
         **saved_ads_context(domain_list),
         **overview,

@@ -465,7 +465,7 @@ def test_offers_warn_of_ads_whose_words_are_unread(start):
 
     assert re.search(r"The words of only 0 of \d{3} ads have been read", warning)
     assert "Checks may have missed ads of 1 domain." in warning
-    assert readers.csv(offers.replace("?", ".csv?"))[-1]["headline"] == warning
+    assert readers.csv(offers.replace("?", ".csv?"))[-1]["warning"] == warning
 
 
 @pytest.mark.parametrize("layout", ["with_changes = true", "with_changes = false"])

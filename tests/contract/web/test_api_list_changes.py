@@ -1,7 +1,9 @@
 """A script changes and deletes lists with the rights of the pages, and loses nothing unasked."""
 
 import pytest
+from sqlalchemy import Engine, event
 
+from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.lists.lists import MAX_DOMAINS
 from tests.contract.web.test_announced_losses import CHOICES, DRAFT, LINK, TEAM
 from tests.contract.web.test_competitor_report import SALE, link_of, save, store_month
@@ -225,3 +227,19 @@ def test_a_colleague_edits_a_teams_list_at_its_owners_cost_but_cannot_delete_it(
     assert len(site.run("SELECT id FROM audit WHERE who = :bob", bob=f"user {BOB.id}")) == 4
     status, detail = refusal(site, bob.delete, f"{LIST}?confirm=true")
     assert (status, "Only the owner" in detail) == (409, True)
+
+
+def test_a_failure_after_the_commit_does_not_deny_the_change(site):
+    def fail_to_read_rows(_connection, _cursor, statement, *_rest):
+        if "summary.strangers" in statement:
+            raise DatabaseUnavailable("the statement took too long")
+
+    ada = script(site)
+    event.listen(Engine, "before_cursor_execute", fail_to_read_rows)
+    try:
+        failure = ada.patch(LIST, json={"name": "Renamed"})
+    finally:
+        event.remove(Engine, "before_cursor_execute", fail_to_read_rows)
+
+    assert (failure.status_code, ada.get(LIST).json["name"]) == (503, "Renamed")
+    assert "may already have been saved" in failure.json["detail"]

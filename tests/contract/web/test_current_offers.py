@@ -411,7 +411,7 @@ def test_offers_that_are_not_stored_yet_are_not_said_to_be_none(site, ada):
     site.run("UPDATE ad_versions SET shown_until = shown_until")
 
     assert said(row_of(ada, LIST, RIVAL).td) == "We do not know what its ads say."
-    assert "still being stored" in rows_in(ada.get(f"{LIST}/offers.csv"))[-1]["headline"]
+    assert "still being stored" in rows_in(ada.get(f"{LIST}/offers.csv"))[-1]["warning"]
 
 
 def test_a_link_of_an_earlier_release_keeps_the_lowest_prices(site, ada):

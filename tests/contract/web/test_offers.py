@@ -254,7 +254,7 @@ def test_what_is_beyond_a_limit_is_counted_or_on_the_next_page(site, ada):
         assert said in page
     assert texts(ada, "/lists/5?offers=all", "#more-offers") == ["1 more is in the CSV"]
     assert len(texts(ada, "/lists/5?changes=2", ".inbox-events li")) == 1
-    assert "1 domain is left out" in rows_in(ada.get("/lists/5/offers.csv"))[-1]["headline"]
+    assert "1 domain is left out" in rows_in(ada.get("/lists/5/offers.csv"))[-1]["warning"]
 
 
 def test_a_new_offer_is_called_so_and_ranks_above_a_new_wording(ada):
@@ -297,7 +297,9 @@ def test_a_period_that_ends_on_the_readers_today_ends_on_the_last_day_that_there
     for page in ("/lists/5", "/lists/5/report"):
         assert said in texts(ada, f"{page}?{urlencode(period)}", ".note")
         assert said not in texts(ada, f"{page}?to={today}", ".note")
-        assert "must end by" in ada.get(f"{page}?to={theirs + timedelta(days=1)}").text
+        assert said in texts(ada, f"{page}?from={today}&to=9999-12-31", ".note")
+        too_late = f"{page}?from={theirs + timedelta(days=1)}&to=9999-12-31"
+        assert "must begin by" in ada.get(too_late).text
     assert f'value="{theirs}" max="{theirs}"' in ada.get(f"/lists/5/report?to={theirs}").text
     made = send(ada, "/lists/5/report/links", "/account", client=CLIENT, **period)
     assert made.location.endswith(f"&to={today}")

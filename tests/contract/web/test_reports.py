@@ -262,7 +262,7 @@ def test_a_wrong_choice_is_explained(site):
         ({"comment": "語" * 2001}, "comment has 2,001 characters, but at most 2,000 fit"),
         ({"from": "\0"}, "Enter both dates"),
         ({"to": "2024-01-01"}, "ends before it begins"),
-        ({"to": "9999-12-31"}, "must end by"),
+        ({"from": "9999-12-01", "to": "9999-12-31"}, "must begin by"),
         ({"from": "0001-01-01"}, "no exact dates before"),
         (brief(site, days=367), "at most 366 days"),
     ):

@@ -234,6 +234,8 @@ def test_only_the_figures_of_a_period_need_one(reader):
         "are_offers_compared": None,
         "ads_in_period": None,
         "words_known": None,
+        "from": None,
+        "to": None,
     }
     first = str(archive_today() - timedelta(29))
     assert (with_period.json["first_day"], without.json["first_day"]) == (first, None)
@@ -278,7 +280,7 @@ def test_a_wrong_period_is_refused_with_its_reason(site, path):
         "from=soon": "from",
         f"from={today}&to={today - timedelta(1)}": "ends before it begins",
         f"from={today - timedelta(366)}": "at most 366 days",
-        f"to={today + timedelta(2)}": "must end by",
+        f"from={today + timedelta(2)}": "must begin by",
     }.items():
         refusal = reader.api(f"{path}?{query}")
         assert refusal.status_code in {400, 422}

@@ -86,7 +86,7 @@ EXPORTED = {
     "Download a list": RECORD_COLUMNS,
     "Download a chart": ChartDay._fields,
     "Download your watched domains": watch_list.COLUMNS,
-    "Download offers": offers._COLUMNS,  # noqa: SLF001 - no other module needs them
+    "Download offers": offers._FILE_COLUMNS,  # noqa: SLF001 - no other module needs them
     "Kinds of move": list(CopyChangeKind),
 }
 

@@ -65,7 +65,10 @@ class Team(Stage):
         list_id, kept = self._pick(pick)
         if self._post(who, f"/lists/{list_id}/offers/address", may=kept.is_edited_by(who)):
             own = who, list_id
-            secret = self.product.site.services.offer_links.secret_of(list_id, self.people[who].id)
+            secrets = self.product.site.services.offer_links.secrets_of(
+                list_id, self.people[who].id
+            )
+            secret = secrets.get("offers")
             path = f"/reports/{secret}/offers.csv"
             others = {key: one for key, one in self.model.addresses.items() if one != own}
             self.model.addresses = {**others, path: own}
