@@ -74,13 +74,23 @@ def test_a_dash_is_refused_where_it_would_become_a_name(command):
     assert (result.exit_code, "standard output" in result.stderr) == (2, True)
 
 
-MOUNTS = r"""overlay / overlay rw,relatime 0 0
-tmpfs /dev tmpfs rw,nosuid 0 0
-shm /dev/shm tmpfs rw,nosuid 0 0
-/dev/sda1 /etc/hosts ext4 rw,relatime 0 0
-/dev/sda1 /my\040backups ext4 rw,relatime 0 0
-tmpfs /my\040backups/scratch tmpfs rw 0 0
+POD = "/var/lib/kubelet/pods/7f3a/volumes"
+MOUNTS = rf"""20 1 0:40 / / rw,relatime master:9 - overlay overlay rw
+21 20 0:41 / /dev rw,nosuid - tmpfs tmpfs rw
+22 21 0:42 / /dev/shm rw,nosuid - tmpfs shm rw
+23 20 8:1 /containers/9c/hosts /etc/hosts rw,relatime - ext4 /dev/sda1 rw
+24 20 8:1 /srv/a\040-\040b /my\040backups rw,relatime shared:1 master:2 - ext4 /dev/sda1 rw
+25 24 0:43 / /my\040backups/scratch rw - tmpfs tmpfs rw
+26 20 8:1 {POD}/kubernetes.io~empty-dir/work /work rw,relatime - ext4 /dev/sda1 rw
+27 20 8:1 {POD}/kubernetes.io~empty-dir/work/part /sub-path rw,relatime - ext4 /dev/sda1 rw
+28 26 8:16 / /work/claim rw,relatime - ext4 /dev/sdb rw
 """
+
+
+def test_an_empty_dir_of_kubernetes_does_not_outlast_its_pod():
+    paths = ["/work", "/work/nightly", "/sub-path", "/work/claim"]
+
+    assert [path for path in paths if is_in_volume(Path(path), MOUNTS)] == ["/work/claim"]
 
 
 def test_only_a_mounted_disk_outlasts_the_container():
