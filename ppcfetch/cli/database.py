@@ -23,6 +23,7 @@ from ppcfetch.cli.terminal import (
     printable,
     reason_option,
 )
+from ppcfetch.cli.upgrade_backup import require_backup_before_upgrade
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.audit import AuditAction, record_audit
 from ppcfetch.infrastructure.database import migrate
@@ -64,12 +65,23 @@ def upgrade(*, dry_run: bool, as_json: bool) -> None:
 
     The previous release can normally keep running. The command lists that release's processes on
     standard error, and says what to do about them.
+
+    A breaking upgrade, which shuts the previous release out, is refused unless a backup was
+    recorded in the last day, or PPCFETCH_BACKUP_DAYS is 0.
     """
-    url = find_addresses(load_settings()).database
-    old_revision = migrate.revision(url)
+    settings = load_settings()
+    url = find_addresses(settings).database
     if dry_run:
-        _print_upgrade_plan(old_revision, as_json=as_json)
+        _print_upgrade_plan(migrate.revision(url), as_json=as_json)
         return
+    if settings.backup_overdue:
+        require_backup_before_upgrade(url)
+    upgrade_schema(url, as_json=as_json)
+
+
+def upgrade_schema(url: str, *, as_json: bool = False) -> None:
+    """Update the schema and print the result. The caller sees to any backup that is needed."""
+    old_revision = migrate.revision(url)
     has_older_schema = old_revision in migrate.revisions()[:-1]
     if has_older_schema:
         _upgrade_with_progress(url)

@@ -23,7 +23,7 @@ from ppcfetch.archive.postgres.origin import AdKind
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
 from ppcfetch.cli import EXIT_CONFIGURATION, EXIT_FAILED
-from ppcfetch.cli.database import upgrade
+from ppcfetch.cli.database import upgrade_schema
 from ppcfetch.cli.up import DEMO_LOGIN
 from ppcfetch.cli.upgrade_backup import back_up_before_upgrade
 from ppcfetch.domains.domain_name import DomainName
@@ -131,7 +131,7 @@ def _main(arguments: list[str]) -> None:
             url = find_addresses(settings).database
             # These are two steps, so that a migration that waits for a lock repeats no backup.
             retry(lambda: back_up_before_upgrade(url, settings.data_dir, datetime.now(UTC)))
-            retry(lambda: upgrade.main([], standalone_mode=False))
+            retry(lambda: upgrade_schema(url))
         else:
             retry(lambda: _prepare(settings))
     except PpcFetchError as error:

@@ -1,9 +1,9 @@
-"""Before a breaking upgrade, `ppcfetch up` saves a backup that the old release can restore."""
+"""Before a breaking upgrade, `ppcfetch up` saves a backup, and `db upgrade` asks for one."""
 
 import resource
 import subprocess
 import sys
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from io import BytesIO
 from pathlib import Path
 
@@ -16,7 +16,9 @@ from ppcfetch.cli.upgrade_backup import back_up_before_upgrade
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.backup import back_up, verify
 from ppcfetch.infrastructure.database.engine import maintenance_engine
+from ppcfetch.infrastructure.database.facts import write_fact
 from ppcfetch.infrastructure.database.releases import Release, read_oldest_release
+from ppcfetch.operations.upkeep import read_backup_age
 from tests.bench.baseline import run_release
 from tests.contract.cli.commands_rig import NOWHERE
 from tests.contract.releases.test_data import tables
@@ -83,6 +85,8 @@ def test_only_the_start_that_makes_the_breaking_upgrade_saves_a_backup(old_datab
     assert f"The backup is {file}\n" in first.stdout
     assert (revision_in(file), file.stat().st_mode & 0o777) == (OLD_REVISION, 0o600)
     assert migrate.revision(old_database) == migrate.head()
+    with maintenance_engine(old_database).connect() as connection:
+        assert read_backup_age(connection) is None, "or the demo's next backup would be overdue"
 
 
 @pytest.mark.proof
@@ -114,6 +118,40 @@ def test_a_second_attempt_keeps_the_first_backup_and_removes_an_unfinished_one(
     older, newer = sorted(tmp_path.iterdir())
     assert older.read_bytes() == content != newer.read_bytes()
     assert revision_in(newer) == OLD_REVISION
+
+
+def run_command(url, *arguments, **settings):
+    servers = {"PPCFETCH_DATABASE_URL": url, "PPCFETCH_REDIS_URL": NOWHERE}
+    return CliRunner(env=servers | settings).invoke(entry, arguments)
+
+
+def test_the_command_refuses_a_breaking_upgrade_without_a_backup_from_the_last_day(
+    old_database, tmp_path
+):
+    def refusal():
+        return str(run_command(old_database, "db", "upgrade").exception)
+
+    def age_backup(hours):
+        with maintenance_engine(old_database).begin() as connection:
+            write_fact(connection, "last backup", str(datetime.now(UTC) - timedelta(hours=hours)))
+
+    assert "no backup is on record" in refusal()
+    run_command(old_database, "backup", "-")
+    assert "`ppcfetch backup FILE`" in refusal(), "nobody has said that the output was stored"
+    run_command(old_database, "backup", str(tmp_path / "way back"))
+    age_backup(25)
+    assert "the last backup is" in refusal()
+    assert migrate.revision(old_database) == OLD_REVISION
+
+    age_backup(23)
+    assert run_command(old_database, "db", "upgrade").exit_code == 0
+    assert migrate.revision(old_database) == migrate.head()
+
+
+@pytest.mark.proof
+def test_somebody_who_saves_postgresql_in_another_way_needs_no_backup(old_database):
+    assert run_command(old_database, "db", "upgrade", PPCFETCH_BACKUP_DAYS="0").exit_code == 0
+    assert migrate.revision(old_database) == migrate.head()
 
 
 def test_a_dry_run_changes_nothing(old_database, redis_url):

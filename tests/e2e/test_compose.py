@@ -141,6 +141,37 @@ def test_a_new_database_keeps_the_old_one_until_that_is_dropped(compose):
 
 
 @pytest.mark.proof
+def test_a_switch_makes_a_breaking_upgrade_on_a_copy(compose):
+    kept = "ppcfetch_before_1"
+    compose.sql(f"CREATE DATABASE {kept}", "postgres")
+    migrate.upgrade(compose.url(kept), to="0083")
+    compose.sql("INSERT INTO domains (domain) VALUES ('kept.example')", kept)
+
+    assert f"{kept} stays as it is" in compose.run("switch", kept)
+
+    assert compose.domains() == ["kept.example"]
+    assert migrate.revision(compose.url()) == migrate.head()
+    assert migrate.revision(compose.url(kept)) == "0083"
+
+
+@pytest.mark.proof
+def test_the_backup_that_a_refused_upgrade_asks_for_lets_it_go_ahead(compose, tmp_path):
+    migrate.upgrade(compose.url(), to="0083")
+
+    def run_migrate():
+        command = [tmp_path / "ppcfetch", *SERVICES["migrate"]["command"]]
+        environment = compose.environment()
+        return subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
+
+    refused = run_migrate()
+    assert (refused.returncode, "`deploy/compose backup FILE`" in refused.stderr) == (1, True)
+    compose.run("backup", tmp_path / "way back")
+
+    assert run_migrate().returncode == 0
+    assert migrate.revision(compose.url()) == migrate.head()
+
+
+@pytest.mark.proof
 def test_a_database_that_cannot_be_closed_is_not_switched_to(compose, tmp_path):
     compose.sql("CREATE DATABASE ppcfetch_before_1", "postgres")
     compose.sql("ALTER DATABASE ppcfetch_before_1 SET default_transaction_read_only = on")

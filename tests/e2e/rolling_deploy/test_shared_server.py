@@ -99,6 +99,7 @@ def test_both_work_and_the_old_site_cannot_read_the_upgraded_tables(tenants, for
 
     upgraded.stop()
     upgraded.deployment.fork_server = fork_server
+    upgraded.run("backup", "before-upgrade.backup")
     upgraded.run("db", "upgrade")
     upgraded.start()
     old.run("db", "upgrade")  # Renews the shared role's rights, but only in its own database.
