@@ -13,6 +13,7 @@ backups have left.
 import fcntl
 import gzip
 import os
+import shutil
 import time
 import zlib
 from collections.abc import Iterator
@@ -40,16 +41,17 @@ from ppcfetch.infrastructure.database.backup import (
     epoch_in_header,
 )
 
-_UNFINISHED_PREFIX = "unfinished-ppcfetch-backup."
+UNFINISHED_PREFIX = "unfinished-ppcfetch-backup."
 _ABANDONED_SECONDS = 3600
 _MAX_WAIT_SECONDS = 600
 _GZIP_START = b"\x1f\x8b"
 _NO_BACKUP = "this file is not a backup of ppcfetch, and stays as it is: choose another name"
 
 
-def write_backup(url: str, path: Path) -> tuple[Backup, int]:
+def write_backup(url: str, path: Path, *, min_free_bytes: int = 0) -> tuple[Backup, int]:
     """Write a backup to a file or a stream; return its metadata and its size in bytes.
 
+    A backup to a file is abandoned as soon as it would leave less than `min_free_bytes` free.
     Raises: OSError, PpcFetchError.
     """
     if is_stream(path):
@@ -61,11 +63,12 @@ def write_backup(url: str, path: Path) -> tuple[Backup, int]:
         older = OlderBackup(target)
         with atomic_write(
             target,
-            prefix=_UNFINISHED_PREFIX,
+            prefix=UNFINISHED_PREFIX,
             # This runs at the end of the block, when `summary` has been assigned.
             before_replacing=lambda: older.keep_unless_of(summary.epoch),
         ) as out:
-            summary, size = _write_to(url, out)
+            sparing = _SparingWriter(out, target.parent, min_free_bytes)
+            summary, size = _write_to(url, cast("IO[bytes]", sparing))
     if older.kept_as:
         click.echo(
             f"The older file is kept as {older.kept_as}, because it is from before release 0.17.0,"
@@ -79,6 +82,26 @@ def write_backup(url: str, path: Path) -> tuple[Backup, int]:
 def _write_to(url: str, out: IO[bytes]) -> tuple[Backup, int]:
     writer = CountingWriter(out)
     return back_up(url, cast("IO[bytes]", writer)), writer.size
+
+
+class _SparingWriter:
+    """A file wrapper that keeps some of the disk free, because the database may need it."""
+
+    def __init__(self, file: IO[bytes], folder: Path, min_free_bytes: int) -> None:
+        self._file = file
+        self._folder = folder
+        self._min_free_bytes = min_free_bytes
+
+    def write(self, data: bytes) -> int:
+        # The compressor holds most rows back, so most calls have nothing to write.
+        if data and self._min_free_bytes:
+            free_bytes = shutil.disk_usage(self._folder).free - len(data)
+            if free_bytes < self._min_free_bytes:
+                raise PpcFetchError(
+                    f"the backup would leave less than {self._min_free_bytes / 2**20:,.0f} MiB of"
+                    " the disk free"
+                )
+        return self._file.write(data)
 
 
 @contextmanager
@@ -104,7 +127,7 @@ def _wait_for_lock(descriptor: int, folder: Path) -> None:
 
 def _delete_unfinished(folder: Path) -> None:
     """Delete old unfinished backups. On a network drive, a new one may be another machine's."""
-    for unfinished in folder.glob(f"{_UNFINISHED_PREFIX}*"):
+    for unfinished in folder.glob(f"{UNFINISHED_PREFIX}*"):
         # In a shared folder, the file may be another user's, or have been finished meanwhile.
         with suppress(PermissionError, FileNotFoundError):
             if time.time() - unfinished.stat().st_mtime > _ABANDONED_SECONDS:
@@ -139,6 +162,25 @@ class OlderBackup:
             return
         names = (f"{self._path}.kept-{number}" for number in count(1))
         self.kept_as = self._path.rename(next(name for name in names if not os.path.lexists(name)))
+
+
+def has_epoch(path: Path, epoch: str | None) -> bool:
+    """Return whether a file begins as a backup of the database with this epoch."""
+    try:
+        with gzip.open(path) as lines:
+            header = lines.readline(BLOCK_BYTES)
+    except OSError, EOFError, zlib.error:
+        return False
+    return epoch is not None and epoch_in_header(header) == epoch
+
+
+def is_intact(path: Path) -> bool:
+    """Read a whole file, and return whether it is an undamaged backup that has an epoch."""
+    try:
+        with path.open("rb") as file:
+            return _read_epoch(file) is not None
+    except OSError, PpcFetchError:
+        return False
 
 
 def _read_epoch(file: IO[bytes]) -> str | None:

@@ -17,6 +17,7 @@ import click
 
 from ppcfetch.cli.files import refuse_dash
 from ppcfetch.cli.processes import install_ocr_option
+from ppcfetch.infrastructure.local_servers.backup_folder import backup_folder
 from ppcfetch.infrastructure.local_servers.supervisor import Supervisor
 from ppcfetch.settings import Settings, load_settings
 from ppcfetch.wiring.addresses import DEMO_EMAIL, DEMO_RIVALS
@@ -67,6 +68,8 @@ def up(
         is_demo = addresses.emulated and not warning
         stack.wait_until_ready()
         if not supervisor.stopping.is_set():
+            if _makes_backups(settings, is_demo=is_demo):
+                stack.start_backups()
             _print_welcome(settings, password, is_demo=is_demo, started_at=started_at)
             if warning:
                 click.secho(f"{click.wrap_text(warning)}\n", bold=True)
@@ -77,6 +80,10 @@ def up(
         stack.stop()
     _print_line("Stopped. Your data is kept.")
     sys.exit(0)
+
+
+def _makes_backups(settings: Settings, *, is_demo: bool) -> bool:
+    return bool(settings.backup_overdue) and not is_demo
 
 
 def _print_line(line: str) -> None:
@@ -133,5 +140,8 @@ def _print_welcome(
         click.echo(f"  Look up    {site}/domains/{DEMO_DOMAIN}")
         click.echo(f"             {site}/domains/ads-2350.example has exactly 2,350 ads")
         click.echo("  Real ads   make setup, or ppcfetch setup")
+    if _makes_backups(settings, is_demo=is_demo):
+        click.echo(f"  Backups    {backup_folder(settings.data_dir)}")
+        click.echo("             (of real ads, once a day; copy them to another machine)")
     click.echo(f"  Logs       {settings.data_dir / 'logs'}")
     click.echo("  Stop       Ctrl-C\n")

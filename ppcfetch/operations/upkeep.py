@@ -1,7 +1,10 @@
 """Record backup results, and diagnose backups, restores and the site's URL.
 
-`ppcfetch backup` and `db record-backup` record a backup's result in `facts`, a key-value table.
-`ppcfetch doctor` and the `backup_fails` alarm read it.
+`ppcfetch backup`, `db record-backup` and the automatic backups of `ppcfetch up` record a backup's
+result in `facts`, a key-value table. `doctor`, `db upgrade` and the `backup_fails` alarm read it.
+
+The operator's own backups and the automatic ones go to different places. So each kind has its own
+record of a failure, which only a success of that kind clears.
 """
 
 from collections.abc import Iterator
@@ -13,74 +16,105 @@ from sqlalchemy import Connection
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.formatting import duration, sanitise_text
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
-from ppcfetch.infrastructure.database.facts import (
-    delete_fact,
-    read_fact,
-    upsert_fact_sql,
-    write_fact,
-)
+from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact
 from ppcfetch.infrastructure.database.restored import read_restore_notice
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.servers import Diagnosis, good, warn
 
 _MAX_BACKUP_AGE = timedelta(days=2)
 """If the last backup is this old, a nightly run has been missed."""
+_MAX_ERROR_LENGTH = 200
 
 
 def record_backup(url: str) -> None:
-    """Record that a backup has just been completed. Raises: DatabaseUnavailable."""
+    """Record that the operator's backup has just been completed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
         delete_fact(connection, "failed backup")
-        run_sql(connection, upsert_fact_sql(t"'last backup'", t"CAST(clock_timestamp() AS text)"))
+        _record_backup_time(connection)
 
 
 def record_failed_backup(url: str, error: str) -> None:
-    """Record why a backup has failed, until one succeeds. Raises: DatabaseUnavailable."""
+    """Record why the operator's backup has failed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
-        write_fact(connection, "failed backup", sanitise_text(error, 200))
+        write_fact(connection, "failed backup", sanitise_text(error, _MAX_ERROR_LENGTH))
 
 
-def read_backup_problem(connection: Connection, overdue: timedelta) -> str | None:
-    """Describe a failed backup, or a last good one that is `overdue`; None if there is neither."""
-    age, error = read_backup_age(connection), read_fact(connection, "failed backup")
-    if error is not None:
-        return _describe_problem(f"the latest backup failed ({error})", age)
+def record_automatic_backup(url: str) -> None:
+    """Record that an automatic backup has just been completed. Raises: DatabaseUnavailable."""
+    with translate_db_errors(), maintenance_engine(url).begin() as connection:
+        delete_fact(connection, "failed automatic backup")
+        _record_backup_time(connection)
+
+
+def record_failed_automatic_backup(url: str, error: str) -> None:
+    """Record why an automatic backup has failed. Raises: DatabaseUnavailable."""
+    with translate_db_errors(), maintenance_engine(url).begin() as connection:
+        write_fact(connection, "failed automatic backup", sanitise_text(error, _MAX_ERROR_LENGTH))
+
+
+def _record_backup_time(connection: Connection) -> None:
+    now = run_sql(connection, t"SELECT CAST(clock_timestamp() AS text)").scalar_one()
+    write_fact(connection, "last backup", now)
+
+
+def read_failed_backup(connection: Connection) -> str | None:
+    """Describe the failure of the operator's latest backup; None if it did not fail."""
+    error = read_fact(connection, "failed backup")
+    if error is None:
+        return None
+    return _describe_problem(f"the latest backup failed ({error})", read_backup_age(connection))
+
+
+def read_failed_automatic_backup(connection: Connection) -> str | None:
+    """Describe the failure of the latest automatic backup; None if it did not fail."""
+    error = read_fact(connection, "failed automatic backup")
+    if error is None:
+        return None
+    return _describe_problem(
+        f"the automatic backup failed ({error})",
+        read_backup_age(connection),
+        remedy="remove the cause and wait an hour for the next try",
+    )
+
+
+def read_overdue_backup(connection: Connection, overdue: timedelta) -> str | None:
+    """Describe a last backup that is `overdue`, or real ads that have had none for that long."""
+    age = read_backup_age(connection)
     if age is not None and age >= overdue:
         return _describe_problem("a backup is overdue", age)
+    if age is None and has_real_check(connection, older_than=overdue):
+        problem = f"the site has had real ads for more than {duration(overdue)}"
+        return _describe_problem(problem, None)
     return None
 
 
-def read_missing_backup(connection: Connection, overdue: timedelta) -> str | None:
-    """Describe a site with real ads that has no backup, `overdue` after its first check."""
-    has_backup = read_backup_age(connection) is not None
-    has_old_real_check = t"""
+def has_real_check(connection: Connection, *, older_than: timedelta = timedelta(0)) -> bool:
+    """Return whether the ads are real, and a check ended more than `older_than` ago."""
+    select_answer = t"""
         SELECT EXISTS (SELECT FROM facts WHERE name = 'kind of ads' AND value = 'real')
-            AND coalesce(
-                (SELECT min(finished_at) FROM fetches WHERE state <> 'active')
-                    < now() - CAST({overdue} AS interval),
-                false
-            )
+            AND (SELECT min(finished_at) FROM fetches WHERE state <> 'active')
+                < now() - CAST({older_than} AS interval)
     """
-    if has_backup or not run_sql(connection, has_old_real_check).scalar():
-        return None
-    return _describe_problem(f"the site has had real ads for more than {duration(overdue)}", None)
+    return bool(run_sql(connection, select_answer).scalar())
 
 
-def _describe_problem(problem: str, age: timedelta | None) -> str:
+def _describe_problem(
+    problem: str, age: timedelta | None, remedy: str = "make a backup as docs/backup.md says"
+) -> str:
     last = "no backup is on record" if age is None else f"the last good one is {duration(age)} old"
     return (
-        f"{problem}, and {last}; make a backup as docs/backup.md says, or set"
-        " PPCFETCH_BACKUP_DAYS=0 if something else saves PostgreSQL"
+        f"{problem}, and {last}; {remedy}, or set PPCFETCH_BACKUP_DAYS=0 if something else saves"
+        " PostgreSQL"
     )
 
 
 def read_backup_age(connection: Connection) -> timedelta | None:
     """Return the time since the last recorded backup; None if there is none."""
-    backup_age_query = t"""
+    select_age = t"""
         SELECT greatest(clock_timestamp() - CAST(value AS timestamptz), '0')
         FROM facts WHERE name = 'last backup'
     """
-    age: timedelta | None = run_sql(connection, backup_age_query).scalar()
+    age: timedelta | None = run_sql(connection, select_age).scalar()
     return age
 
 
@@ -110,7 +144,10 @@ def diagnose_upkeep(
     A demo's invented ads need no backup. An `overdue` of zero means that backups are made in
     another way and are not monitored.
     """
-    advice = "schedule a nightly backup (docs/backup.md), unless something else saves PostgreSQL"
+    advice = (
+        "`make run` makes a daily backup once a check has ended; elsewhere, schedule a nightly"
+        " backup (docs/backup.md), unless something else saves PostgreSQL"
+    )
     if not overdue:
         yield good("backup", "not watched, because PPCFETCH_BACKUP_DAYS is 0")
     elif backup_age is not None:

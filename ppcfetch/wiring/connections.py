@@ -165,6 +165,7 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
         folder=database_folder if is_embedded else None,
         pictures_mb=settings.pictures_mb,
         backup_overdue=settings.backup_overdue,
+        has_automatic_backups=running.find(settings.data_dir) is not None,
         every=settings.schedule_every,
         https_address=settings.certificate_address,
     )

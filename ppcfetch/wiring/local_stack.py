@@ -1,8 +1,8 @@
 """Start the servers and subprocesses of `ppcfetch up`, the all-in-one launcher, in order.
 
 These are the embedded PostgreSQL and Valkey (Redis), the emulator of Google's ad archive, the site,
-the workers and the transcriber (OCR). The launcher itself only supervises them. On Linux it imports
-the application once and forks, so that the last three share one copy in memory.
+the workers, the transcriber (OCR) and the daily backups. The launcher only supervises them. On
+Linux it imports the application once and forks, so that the last four share one copy in memory.
 """
 
 import gc
@@ -131,6 +131,10 @@ class LocalStack:
         """Run a module to completion and return its output lines; `is_shown` also prints them."""
         program = self._program(name, module, *arguments)
         return self._supervisor.run_once(program, is_shown=is_shown, notices=(DB_WAIT_MESSAGE,))
+
+    def start_backups(self) -> None:
+        """Start the program that backs up real ads once a day."""
+        self._start_program("backups", module="ppcfetch.cli.automatic_backups")
 
     def restart_dead_servers(self) -> None:
         """Restart an embedded server that has died; it keeps its data and address.

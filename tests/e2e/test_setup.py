@@ -1,7 +1,9 @@
 """`ppcfetch setup` at a terminal, with the embedded database."""
 
 import os
+import re
 import sys
+from pathlib import Path
 
 import pytest
 
@@ -18,6 +20,7 @@ OWN = "ann@agency.example"
 @pytest.mark.proof
 def test_ctrl_c_before_the_last_answer_leaves_nothing_and_after_it_everything():
     with short_folder() as home, running_emulator() as provider:
+        home.chmod(0o700)
         own = {"PATH": os.environ["PATH"], "HOME": str(home), "PPCFETCH_SOURCE_URL": provider.url}
 
         def answer_until_mail(last):
@@ -43,4 +46,7 @@ def test_ctrl_c_before_the_last_answer_leaves_nothing_and_after_it_everything():
         assert f"{OWN} has an account" in screen
         assert not [secret for secret in (KEY, PASSWORD) if secret in screen]
         assert f"PPCFETCH_DATA_DIR={home}/ppcfetch-data\n" in (home / ".env").read_text()
+        # Under root, the database lies elsewhere if PostgreSQL's user cannot enter the folder.
+        place = Path(re.search(r"Your data(?:base)? is in ([^\s,]*[^\s,.])", screen)[1])
+        assert list(place.glob("**/data/PG_VERSION"))
         EmbeddedPostgres(home / "ppcfetch-data/postgres").destroy()

@@ -188,6 +188,7 @@ def test_a_first_and_a_second_start_over_one_folder(folder: Path) -> None:
         assert "All data on this site is invented." in held.text
         assert password not in again.text()
         assert "the password is in" in again.text()
+        assert not (folder / "var/logs/backups.log").exists(), "the demo makes no backups"
         assert again.stop() == 0
         assert not any(process.is_running() for process in below)
         assert running.find(folder / "var") is None

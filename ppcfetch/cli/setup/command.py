@@ -33,6 +33,7 @@ from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.local_servers import running
+from ppcfetch.infrastructure.local_servers.system_user import find_data_root
 from ppcfetch.settings import PREFIX, Settings, settings_in_environment
 from ppcfetch.settings.parsing import data_folder
 from ppcfetch.wiring.addresses import DEMO_EMAIL, find_source
@@ -145,8 +146,19 @@ def _ask_and_save(questions: Questions, env_file: SettingsFile, stack: ExitStack
     click.echo(set_up_operator(database, address, password, action, demo=DEMO_EMAIL))
     if settings.database_url is None:
         (settings.data_dir / DEMO_LOGIN).unlink(missing_ok=True)
-        click.echo(f"Your data is in {settings.data_dir}.")
+        click.echo(_describe_data_location(settings.data_dir))
     env_file.save(questions.answers)
+
+
+def _describe_data_location(data_dir: Path) -> str:
+    server_folder = (data_dir / "postgres").resolve()
+    data_root = find_data_root(server_folder)
+    if data_root in {None, server_folder}:
+        return f"Your data is in {data_dir}."
+    return (
+        f"Your database is in {data_root}, because PostgreSQL's user cannot enter {data_dir},"
+        " which holds the rest of your data and the backups."
+    )
 
 
 def _save_country(database: Engine, country: str | None) -> None:

@@ -174,6 +174,7 @@ def restore(
         migrate.upgrade_within(connection)
         # A backup holds the failure of the attempt before it, which its own success has cleared.
         delete_fact(connection, "failed backup")
+        delete_fact(connection, "failed automatic backup")
         record_restore(connection, _parse_made_at(header), record, as_drill=as_drill)
         tables = ", ".join(row.quoted for row in connection.execute(_SELECT_TABLES))
         connection.exec_driver_sql(f"ANALYZE {tables}")

@@ -18,6 +18,7 @@ from urllib.parse import quote
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.local_servers import folder as files
 from ppcfetch.infrastructure.local_servers import system_user, wheels
+from ppcfetch.infrastructure.local_servers.backup_folder import backup_folder, list_backups
 from ppcfetch.infrastructure.local_servers.installed import Installed
 from ppcfetch.infrastructure.local_servers.postgres_locks import DataInUse, sole_server
 from ppcfetch.infrastructure.local_servers.process import PROCESS_TABLE, LaunchSpec, spawn
@@ -88,6 +89,7 @@ class EmbeddedPostgres(EmbeddedServer):
         self._process_table = process_table
         self._installed = installed
         self._data = self.folder / "data"
+        self._data_dir = folder.parent  # `self.folder` may have followed a link out of it.
 
     def destroy(self) -> None:
         """Stop the server and delete all its data, also outside the folder."""
@@ -176,12 +178,22 @@ class EmbeddedPostgres(EmbeddedServer):
         if servers := self._usable_servers(account, version or "unknown"):
             return servers[0].program.parent
         if version != wheels.POSTGRES_MAJOR or not wheels.has_wheel(wheels.POSTGRES_PACKAGE):
-            raise ConfigurationError(
-                f"{self._data} was created by PostgreSQL {version}, which is not installed here:"
-                " install it. To change the version, run `ppcfetch backup` with it and"
-                " `ppcfetch restore` with an empty PPCFETCH_DATA_DIR"
-            )
+            raise self._missing_version_error(version)
         return _wheel_bin_dir(account)
+
+    def _missing_version_error(self, version: str | None) -> ConfigurationError:
+        problem = f"{self._data} was created by PostgreSQL {version}, which is not installed here"
+        backups = list_backups(backup_folder(self._data_dir))
+        if backups:
+            return ConfigurationError(
+                f"{problem}: install it. Or restore the newest backup, {backups[0].path}, into an"
+                " empty PPCFETCH_DATA_DIR as docs/backup.md says; that loses the changes since"
+                f" {backups[0].made_at:%Y-%m-%d %H:%M} UTC"
+            )
+        return ConfigurationError(
+            f"{problem}: install it. To change the version, run `ppcfetch backup` with it and"
+            " `ppcfetch restore` with an empty PPCFETCH_DATA_DIR"
+        )
 
     def _init_atomically(self, initdb: Path, major: int, account: SystemUser) -> None:
         """Run initdb in a staging folder and rename that, so an interruption does no harm."""

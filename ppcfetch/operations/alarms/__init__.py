@@ -19,6 +19,7 @@ from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import archive, deployment, people, queue, storage
+from ppcfetch.operations.alarms.backups import FailingBackup
 from ppcfetch.operations.alarms.lifecycle import MIXED_RELEASES, Alarm, Alarms, is_problem_stored
 from ppcfetch.operations.alarms.problem import AlarmProblem, Cause, hourly_while_healthy
 from ppcfetch.operations.certificate import SiteCertificate
@@ -38,6 +39,7 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
     folder: Path | None = None,
     pictures_mb: int = 1024,
     backup_overdue: timedelta = timedelta(days=2),
+    has_automatic_backups: bool = False,
     every: timedelta | None = None,
     https_address: str | None = None,
 ) -> dict[str, Cause]:
@@ -47,6 +49,7 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
         lease: the duration of a job lease, which is also the alarms' grace period.
         egresses: the names of the routes to the ad archive.
         folder: the embedded database's directory; an external server's free space is unknown.
+        has_automatic_backups: whether `ppcfetch up` runs, which makes backups by itself.
         every: the check interval of watched domains.
     """
     inspector = RedisInspector(redis, Keys())
@@ -64,8 +67,8 @@ def build_alarm_causes(  # noqa: PLR0913 - all but two are keyword-only
         "crash_loop": partial(queue.crash_loop, engine, lease),
         "jobs_die": partial(queue.dying_jobs, engine),
         "mail_fails": partial(people.failing_mail, engine),
-        "backup_fails": partial(
-            storage.failing_backup, engine, backup_overdue, lease, is_embedded=folder is not None
+        "backup_fails": FailingBackup(
+            engine, backup_overdue, lease, is_automatic=has_automatic_backups
         ),
         "closed_after_restore": partial(storage.closed_site, engine, lease),
         "redis_away": partial(storage.refusing_redis, redis),

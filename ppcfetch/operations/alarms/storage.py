@@ -1,4 +1,4 @@
-"""Detect failing backups, an unreviewed restore, and a shortage of disk space or Redis memory.
+"""Detect an unreviewed restore, and a shortage of disk space or Redis memory.
 
 `alarms.build_alarm_causes` registers these detectors. Each returns the current problem, or None.
 """
@@ -23,7 +23,6 @@ from ppcfetch.operations.servers.redis import (
     memory_used,
     require_writes,
 )
-from ppcfetch.operations.upkeep import read_backup_problem, read_missing_backup
 from ppcfetch.pool import Pool
 
 MIB = 2**20
@@ -40,23 +39,11 @@ WHERE state = 'queued' AND wait_reason = :reason LIMIT 1
 """)
 
 
-def failing_backup(
-    engine: Engine, overdue: timedelta, grace_period: timedelta, *, is_embedded: bool
-) -> AlarmProblem | None:
-    """Report that the last backup failed, or that none was made within `overdue`, unless zero.
+def closed_site(engine: Engine, grace_period: timedelta) -> AlarmProblem | None:
+    """Report that the site is closed after a restore.
 
     The problem will not fix itself, so it is backdated by the alarms' `grace_period`.
     """
-    with translate_db_errors(), engine.connect() as connection:
-        message = read_backup_problem(connection, overdue) if overdue else None
-        # An embedded database may be a trial on a laptop, which must not be nagged for ever.
-        if overdue and not is_embedded:
-            message = message or read_missing_backup(connection, overdue)
-    return AlarmProblem(message, lasted=grace_period) if message else None
-
-
-def closed_site(engine: Engine, grace_period: timedelta) -> AlarmProblem | None:
-    """Report that the site is closed after a restore; backdated like `failing_backup`."""
     with translate_db_errors(), engine.connect() as connection:
         if not is_closed_after_restore(connection):
             return None

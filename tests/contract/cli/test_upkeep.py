@@ -28,6 +28,7 @@ def test_an_upgrade_names_the_space_that_it_needs_and_each_step(commands, empty_
     *_, before, last_but_one, last = migrate.revisions()
     migrate.upgrade(empty_database_url, to=before)
     commands = replace(commands, database_url=empty_database_url)
+    commands.settings["PPCFETCH_BACKUP_DAYS"] = "0"  # The last steps may be breaking ones.
 
     space, *steps = commands.run("db", "upgrade", "--json").stderr.splitlines()
 
@@ -110,7 +111,7 @@ def test_a_first_backup_that_fails_is_an_alarm_even_on_a_laptop(commands, tmp_pa
     assert "no such file or directory), and no backup is" in backup_alarm(commands, tmp_path)
 
 
-def test_a_server_with_real_ads_is_told_that_it_has_never_made_a_backup(commands, tmp_path):
+def test_a_site_with_real_ads_is_told_that_it_has_never_made_a_backup(commands, tmp_path):
     rig = commands.database
     rig.run("INSERT INTO facts VALUES ('kind of ads', 'real')")
     assert backup_alarm(commands) is None, "nothing has been checked"
@@ -120,7 +121,7 @@ def test_a_server_with_real_ads_is_told_that_it_has_never_made_a_backup(commands
     assert backup_alarm(commands) is None
     rig.run("UPDATE fetches SET finished_at = now() - interval '49 hours'")
     assert "more than 2 days, and no backup is on record" in backup_alarm(commands)
-    assert backup_alarm(commands, tmp_path) is None, "the database is embedded"
+    assert "no backup is on record" in backup_alarm(commands, tmp_path), "an embedded one too"
     commands.run("db", "kind", "invented")
     assert backup_alarm(commands) is None
 

@@ -295,3 +295,10 @@ def test_data_of_another_release_is_named_in_the_error(server: EmbeddedPostgres)
         ConfigurationError, match="created by PostgreSQL 17, which is not installed"
     ):
         server.start()
+
+    backups = server.folder.parent / "backups"
+    backups.mkdir()
+    for time in ("20270101-090000", "20270102-083000", "20279999-000000"):
+        (backups / f"automatic-{time}.backup").touch()
+    with pytest.raises(ConfigurationError, match=f"newest backup, {backups}/automatic-20270102-08"):
+        server.start()
