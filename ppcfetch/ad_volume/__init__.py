@@ -9,5 +9,6 @@
 
 Start at `counts`. `rules` detects volume changes, and `recount` computes their displayed figures.
 `comparison` compares a period with the previous one, and `comparison_sentences` describes the
-result. `minimums` decides which counts are shown as "at least".
+result. `minimums` decides which counts are shown as "at least", and `known_until` how far a
+claim that nothing happened may reach.
 """

@@ -55,21 +55,16 @@ class Completeness(NamedTuple):
         return self.first_day <= first and last <= self.last_day
 
     @property
-    def was_exact(self) -> bool:
-        """Whether any check has read all running ads."""
-        return self.last_day > date.min
-
-    @property
-    def last_known_day(self) -> date:
+    def last_charted_day(self) -> date:
         """The last day before the counts fall merely because a check has missed running ads.
 
         If no check has read all running ads, there is no such day: all days are minimums.
         """
-        return self.last_day if self.was_exact else date.max
+        return self.last_day if self.last_day > date.min else date.max
 
     def knows(self, first: date, last: date) -> bool:
         """Return whether every day of a period has a count that may be shown, if as a minimum."""
-        return self.first_day <= first and last <= self.last_known_day
+        return self.first_day <= first and last <= self.last_charted_day
 
 
 @dataclass(frozen=True)
@@ -109,6 +104,13 @@ class Activity:
     def running_ads(self) -> int:
         """The ads that were running on the day of the check."""
         return sum(self.running_by_format.values())
+
+    @property
+    def known_until(self) -> date | None:
+        """The last day on which a trusted check read all running ads; see `known_until`."""
+        if self.completeness.last_day == date.min:
+            return None
+        return min(self.checked_on, self.completeness.last_day)
 
     @property
     def first_day(self) -> date:
@@ -198,11 +200,11 @@ class Activity:
     def just_ended(self, day: date) -> Mapping[date, int]:
         """Return the ads that count on a day and are known to have ended, by their last day."""
         # An ad is known to have ended once others were shown well after it, or the lag is over.
-        known_until = max(
+        ended_by = max(
             (self.last_shown_on or self.first_day) - timedelta(days=_MIN_DAYS_BEHIND),
             self.checked_on - timedelta(days=LAG_DAYS + 1),
         )
-        return self.ended_between(day - timedelta(days=LAG_DAYS), min(day, known_until))
+        return self.ended_between(day - timedelta(days=LAG_DAYS), min(day, ended_by))
 
     def removals(self, first: date, last: date) -> Mapping[date, int]:
         """Return how many running ads were found to be removed in a period, by day."""

@@ -102,11 +102,6 @@ def baseline_for(activity: Activity, earlier: tuple[date, date], ads: float) -> 
     return None if is_rise and activity.is_undercounted(*earlier) else before
 
 
-def is_count_outdated(activity: Activity, first: date, last: date) -> bool:
-    """Return whether the last check is too old for its count to describe a period."""
-    return activity.checked_on < first or (last - activity.checked_on).days > CONFIRM_DAYS
-
-
 def compare(activity: Activity, first: date, last: date, *, is_over: bool = False) -> Comparison:
     """Compare a period with the previous one.
 
@@ -132,7 +127,7 @@ def _measure(activity: Activity, first: date, last: date, *, is_over: bool) -> C
     average = activity.average(first, last) if is_over else None
     is_average = average is not None
     ads = average if is_average else activity.running_on(day)
-    is_outdated = not is_average and is_count_outdated(activity, first, last)
+    is_outdated = not is_average and (day < first or (last - day).days > CONFIRM_DAYS)
     is_comparable = not is_outdated and activity.completeness.covers(earlier[0], day)
     before = baseline_for(activity, earlier, ads) if ads is not None and is_comparable else None
     is_low = not is_average and awaits_late_ads(activity, day)

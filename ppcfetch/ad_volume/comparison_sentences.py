@@ -16,12 +16,7 @@ from babel.dates import format_date
 from babel.lists import format_list
 
 from ppcfetch.ad_volume.activity import Activity, is_big_difference, rounded
-from ppcfetch.ad_volume.comparison import (
-    Comparison,
-    is_count_outdated,
-    is_whole_month,
-    shifted_formats,
-)
+from ppcfetch.ad_volume.comparison import Comparison, is_whole_month, shifted_formats
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.formatting import LOCALE, _, day_in_words, days_in_words, number
@@ -55,14 +50,17 @@ class _Remark(NamedTuple):
         return _("{} (provisional)").format(self.words) if self.words else _("provisional")
 
 
-def count_date_suffix(activity: Activity, first: date, last: date, today: date) -> str:
+def count_date_suffix(comparison: Comparison, today: date) -> str:
     """Return the suffix " on <date>" for a period's final count.
 
-    The date is omitted for today and yesterday. An outdated count adds ", when we last looked".
+    The date is omitted for today, and for yesterday unless it limits the claim that no ad ran. An
+    outdated count adds ", when we last looked".
     """
-    counted_on = min(last, activity.checked_on)
-    suffix = "" if counted_on >= today - _DAY else _(" on {}").format(format_day(counted_on))
-    return suffix + (_(", when we last looked") if is_count_outdated(activity, first, last) else "")
+    undated_from = today - _DAY if comparison.ads else today
+    suffix = (
+        "" if comparison.day >= undated_from else _(" on {}").format(format_day(comparison.day))
+    )
+    return suffix + (_(", when we last looked") if comparison.is_outdated else "")
 
 
 def format_ad_count(ads: float | None) -> str:

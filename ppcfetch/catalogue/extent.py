@@ -17,6 +17,7 @@ from typing import Any
 import msgspec
 from sqlalchemy import Connection, Row
 
+from ppcfetch.ad_volume.known_until import KNOWN_UNTIL_SQL
 from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.ad_volume.store import read_each_activity
 from ppcfetch.archive.ad import TotalRange
@@ -95,7 +96,7 @@ MAY_LACK_RUNNING_ADS_SQL = t"(domains.gap_after IS NOT NULL)"
 JOIN_COUNT_SQL = t"""
 LEFT JOIN (
     SELECT domain AS counted_domain, fetch_id AS counted_check, checked_on AS counted_on,
-        running_ads,
+        running_ads, {KNOWN_UNTIL_SQL} AS known_until,
         -- Earlier rules replace a count without updating its mark.
         CASE WHEN rules >= 2 THEN is_minimum END AS is_count_minimum
     FROM domain_activity
@@ -104,7 +105,7 @@ LEFT JOIN (
 """Joins the latest count of running ads to a row of `domains`."""
 EXTENT_COLUMNS = t"""
 {REASON_SQL} AS partial_reason, {MAY_LACK_RUNNING_ADS_SQL} AS has_recent_gap,
-domains.total_lower, domains.total_upper, running_ads, counted_on, is_count_minimum,
+domains.total_lower, domains.total_upper, running_ads, counted_on, is_count_minimum, known_until,
 CASE WHEN counted_check <> domains.complete_fetch_id THEN coalesce(
     (SELECT checked_at FROM complete_checks WHERE id = counted_check),
     {start_of_sql(t"counted_on")} -- Retention has deleted the check.
@@ -139,6 +140,8 @@ class Extent:
     """The latest count of running ads, or else the early count, if there is one."""
     counted_at: datetime | None = None
     """The time of the check that `running` describes, if a newer complete check is not counted."""
+    known_until: date | None = None
+    """The last day on which a trusted check has read all running ads."""
 
     @property
     def is_partial(self) -> bool:
@@ -166,8 +169,8 @@ class Extent:
         return _CAUSES[self.reason] if self.reason else ""
 
     @property
-    def note(self) -> str:
-        """Two sentences on why ads may be missing, and what will change that; or nothing."""
+    def explanation(self) -> str:
+        """A sentence on why ads may be missing, which a client can understand; or nothing."""
         if self.reason is None:
             return ""
         if not self.is_lower_bound:
@@ -176,7 +179,12 @@ class Extent:
             template = _("Only the count of running ads is exact, because {}.")
         else:
             template = _("The counts are minimums, because {}.")
-        return f"{template.format(self.cause)} {_REMEDIES[self.reason]}"
+        return template.format(self.cause)
+
+    @property
+    def note(self) -> str:
+        """The `explanation`, and a sentence on what will change that; or nothing."""
+        return f"{self.explanation} {_REMEDIES[self.reason]}" if self.reason else ""
 
     def time_of_count(self, checked_at: datetime | None) -> datetime | None:
         """Return the time to give beside `running`. `checked_at` is the last complete check's.
@@ -251,7 +259,9 @@ def extent_of(row: Row[Any]) -> Extent:
     if row.is_count_minimum is not None:
         running = RunningCount(row.running_ads, row.counted_on, row.is_count_minimum)
     may_lack_running_ads = row.has_recent_gap or reason is PartialReason.UNFINISHED
-    return Extent(reason, may_lack_running_ads, total_of(row), None, running, row.counted_at)
+    return Extent(
+        reason, may_lack_running_ads, total_of(row), None, running, row.counted_at, row.known_until
+    )
 
 
 def extents_of(connection: Connection, rows: Sequence[Row[Any]]) -> Mapping[str, Extent]:

@@ -50,6 +50,7 @@ _FIELD_ERROR_PATTERN = re.compile("the archive's field .*", re.DOTALL)
 _REFUSAL_PATTERN = re.compile(
     r"\b(?:the archive|(?P<provider>\w+)) rejects the request.*", re.DOTALL
 )
+_QUOTED_ERROR_PATTERN = re.compile("(?<=failed): .*", re.DOTALL)
 _RAW_ERROR_PATTERN = re.compile(rf"(?:^|(?<=: ))(?:(?:{UNEXPECTED} )?[\w.]+: |Expected `)")
 """Matches where an exception ("KeyError: ") or a parser's message ("Expected `int`") begins, at the
 start of the text or after ": ". Older errors were stored without the `UNEXPECTED` prefix."""
@@ -61,6 +62,11 @@ def public_error(text: str | None) -> str:
     text = _REFUSAL_PATTERN.sub(_describe_refusal, text)
     raw_error = _RAW_ERROR_PATTERN.search(text)
     return text[: raw_error.start()] + HIDDEN_ERROR if raw_error else text
+
+
+def without_error(sentence: str) -> str:
+    """Shorten a sentence such as "The last attempt failed: …" for a client, to whom it is noise."""
+    return _QUOTED_ERROR_PATTERN.sub(".", sentence)
 
 
 def _describe_refusal(refusal: re.Match[str]) -> str:

@@ -9,16 +9,16 @@ notify nobody.
 """
 
 import time
-from datetime import date, timedelta
+from datetime import date, datetime, timedelta
 from typing import Any
 
 from sqlalchemy import Connection, Engine, Row
 
-from ppcfetch.ad_volume.activity import Activity, Completeness
+from ppcfetch.ad_volume.activity import Completeness
 from ppcfetch.ad_volume.counting import count_by_day
 from ppcfetch.ad_volume.store import read_activity, store_activity
 from ppcfetch.ad_volume.thresholds import HORIZON, LAG_DAYS
-from ppcfetch.checks.lifecycle.gaps import WAS_EXACT_SQL, Gaps
+from ppcfetch.checks.lifecycle.gaps import ALL_RUNNING_READ_AT_SQL, Gaps
 from ppcfetch.days import archive_day
 from ppcfetch.events.day_queue import QueuedDays, process_day_queue, take_step
 from ppcfetch.events.volume_changes import CountedCheck, write_volume_changes
@@ -108,7 +108,7 @@ def _read_last_check(connection: Connection, domain: str) -> Row[Any] | None:
                 WHERE domain = {domain} AND kind = {Kind.TRACKING_BEGAN} AND advertiser_id IS NULL
             ) AS tracked_from,
             (counted.rules < {COUNTING_RULES:literal}) IS true AS has_earlier_rules,
-            {WAS_EXACT_SQL} AS was_exact,
+            {ALL_RUNNING_READ_AT_SQL} AS all_running_read_at,
             stays_short AND may_be_cut_since IS NOT NULL AS may_be_cut,
             -- Whether a full check has ended since the previous count.
             (walked_in > counted.fetch_id) IS true AS follows_full_check,
@@ -131,11 +131,11 @@ def _count_and_store(
     today = archive_day(last_check.checked_at)
     tracked_from = last_check.tracked_from or today
     previous = read_activity(connection, [domain]).get(domain)
-    judged_on = _last_judged_day(previous)
+    judged_on = previous.known_until if previous else None  # No count in a gap looks for changes.
     days_since_judged = max((today - judged_on).days, 0) if judged_on else 0
     counts = count_by_day(connection, domain, today, days_since_judged)
     gaps = Gaps(last_check.stays_short, last_check.gap_before, last_check.gap_after)
-    completeness = _completeness(gaps, was_exact=last_check.was_exact)
+    completeness = _completeness(gaps, last_check.all_running_read_at)
     store_activity(
         connection,
         domain,
@@ -170,25 +170,18 @@ def _count_and_store(
     write_volume_changes(connection, check, counts)
 
 
-def _completeness(gaps: Gaps, *, was_exact: bool) -> Completeness:
-    """Return the days that a domain's gaps leave complete. None are, unless a check `was_exact`."""
+def _completeness(gaps: Gaps, all_running_read_at: datetime | None) -> Completeness:
+    """Return the days that a domain's gaps leave complete, which decides its `known_until`."""
     first_day, last_day = date.min, date.max
     # The ads that a delayed first check lacks have probably moved to the top. Its chart stays, with
     # every day marked as a minimum, unless the next check finds that the listing is short.
-    is_only_delayed = not (was_exact or gaps.stays_short)
+    is_only_delayed = gaps.gap_after and not (all_running_read_at or gaps.stays_short)
     if gaps.gap_before and not is_only_delayed:
         # An ad counts as running for some days after it was last shown.
         first_day = archive_day(gaps.gap_before) + timedelta(days=LAG_DAYS + 1)
     if gaps.gap_after:
-        last_day = archive_day(gaps.gap_after) if was_exact else date.min
+        last_day = archive_day(all_running_read_at) if all_running_read_at else date.min
     return Completeness(gaps.exist, first_day, last_day)
-
-
-def _last_judged_day(previous: Activity | None) -> date | None:
-    """Return the day of the last count that looked for volume changes; None if there was none."""
-    if previous is None or previous.completeness.last_day == date.min:
-        return None
-    return min(previous.checked_on, previous.completeness.last_day)
 
 
 def _record_queued(connection: Connection, queued: QueuedDays) -> date:

@@ -11,7 +11,6 @@ from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.catalogue.withheld_news import MAY_WITHHOLD_NEWS_SQL
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import followed_domains_sql
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -52,8 +51,6 @@ class FollowedDomains:
     """The age of the stalest domain's last check; decades if a domain was never checked."""
     partly_read: Sequence[str] = ()
     """The domains whose first check stopped at its cost limit; the most running ads first."""
-    may_withhold_news: Sequence[str] = ()
-    """The domains that pass the pre-filter of `ppcfetch.catalogue.withheld_news`."""
 
     @property
     def count(self) -> int:
@@ -78,7 +75,6 @@ def read_followed_domains(
         failed=row.failed,
         longest_unchecked=row.longest_unchecked or timedelta(0),
         partly_read=row.partly_read or (),
-        may_withhold_news=row.may_withhold_news or (),
         failures=[
             Failure(DomainName(domain), check_id, datetime.fromisoformat(at), error)
             for domain, check_id, at, error in row.failures
@@ -104,8 +100,7 @@ def _read_check_status(
         WITH followed AS MATERIALIZED (
             -- One row per domain, with the time of its last complete or else partial check.
             SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at,
-                early_count,
-                {MAY_BE_FAILING} AS may_be_failing, {MAY_WITHHOLD_NEWS_SQL} AS may_withhold_news
+                early_count, {MAY_BE_FAILING} AS may_be_failing
             FROM ({followed_domains_sql(user_id)}) own LEFT JOIN domains USING (domain)
         ), totals AS MATERIALIZED (
             SELECT coalesce(string_agg(domain, ' '), '') AS domains,
@@ -115,7 +110,6 @@ def _read_check_status(
                     AS unchecked,
                 -- Narrows down `failed`.
                 array_agg(domain) FILTER (WHERE may_be_failing) AS suspected,
-                array_agg(domain) FILTER (WHERE may_withhold_news) AS may_withhold_news,
                 -- Most running ads first.
                 array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)
                     FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
@@ -131,8 +125,7 @@ def _read_check_status(
                 ORDER BY id DESC LIMIT 1
             ) latest
         )
-        SELECT domains, checked, partly_read, may_withhold_news,
-            now() - oldest AS longest_unchecked,
+        SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
             ARRAY(
                 (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST
                     LIMIT {_MAX_NEXT_DUE:literal})

@@ -27,6 +27,7 @@ from ppcfetch.news.queries.selection import (
 )
 from ppcfetch.news_kinds import Kind
 from ppcfetch.watches.domain_status import DomainStatus, read_domain_statuses, read_now
+from ppcfetch.watches.known_days import read_known_days
 
 _MAX_DOMAIN_EVENTS = 50
 """The maximum number of events described per domain. Further events are only counted."""
@@ -46,6 +47,8 @@ class WatchedDomainNews:
     """The number of events that did not fit into `events`."""
     began: date | None
     """The day of the domain's first complete check."""
+    warning: str = ""
+    """The sentence that says why the domain's latest days are unknown, if that needs saying."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -143,6 +146,14 @@ def _read_by_domain(
     top_rows = [row for rows in merged.values() for row in rows[:_MAX_DOMAIN_EVENTS]]
     shown = group_events(with_details(connection, top_rows), lambda event: event.domain)
     ranks = {domain: index for index, domain in enumerate(merged)}
+    known = read_known_days(connection, domains, since.date(), date.max)
+    warnings = {
+        name: warning
+        for warning in known.warnings
+        if warning.has_unknown_days
+        for name, known_until in warning.domains.items()
+        if known_until
+    }
 
     def sort_key(status: DomainStatus) -> tuple[int, bool, str]:
         return ranks.get(status.domain, len(ranks)), not status.failing_since, status.title
@@ -150,12 +161,14 @@ def _read_by_domain(
     news = []
     for status in sorted(statuses, key=sort_key):
         rows = merged.get(status.domain, [])
+        warning = warnings.get(status.domain.name)
         news.append(
             WatchedDomainNews(
                 status=replace(status, new=sum(row.new_ads for row in rows)),
                 events=shown.get(status.domain, ()),
                 more=sum(row.count for row in rows[_MAX_DOMAIN_EVENTS:]),
                 began=began.get(status.domain.name),
+                warning=warning.describe(status.domain.name, status.title) if warning else "",
             )
         )
     return news

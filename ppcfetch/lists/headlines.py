@@ -9,7 +9,6 @@ from datetime import date, timedelta
 
 from sqlalchemy import Connection
 
-from ppcfetch.catalogue.withheld_news import MAY_WITHHOLD_NEWS_SQL, describe_withheld_news
 from ppcfetch.days import ACTIVE_PERIOD, RECENT_PERIOD, archive_day, archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
@@ -97,17 +96,3 @@ def read_taken_down(connection: Connection, list_id: int) -> Sequence[DomainName
         WHERE list_id = {list_id} ORDER BY day DESC, domain
     """
     return [DomainName(name) for name in run_sql(connection, query).scalars()]
-
-
-def describe_withheld_news_of_list(
-    connection: Connection, list_id: int, first_day: date, last_day: date
-) -> Sequence[str]:
-    """Say which of a list's domains may have news in a period that cannot be reported."""
-    query = t"""
-        SELECT ARRAY(
-            SELECT domain FROM list_domains LEFT JOIN domains USING (domain)
-            WHERE list_id = {list_id} AND {MAY_WITHHOLD_NEWS_SQL}
-        )
-    """
-    domains = run_sql(connection, query).scalar_one()
-    return describe_withheld_news(connection, domains, first_day, last_day)

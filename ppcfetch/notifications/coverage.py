@@ -6,17 +6,17 @@ example is "Not checked since 3 May: Oak; Elm."
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import UTC, datetime, tzinfo
+from datetime import UTC, date, datetime, tzinfo
 from zoneinfo import ZoneInfo
 
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.catalogue.withheld_news import describe_withheld_news
 from ppcfetch.days import archive_day
-from ppcfetch.formatting import _, isolate_bidi, number, plural, with_one_full_stop
+from ppcfetch.formatting import _, day_in_words, isolate_bidi, number, plural, with_one_full_stop
 from ppcfetch.news.sentences.descriptions import name_day
 from ppcfetch.notifications.draft import Draft
 from ppcfetch.notifications.frequency import Frequency, is_time_zone
 from ppcfetch.notifications.notice import MAX_NAMES, Notice
+from ppcfetch.watches.known_days import read_news_limits
 
 _SUBJECTS = {
     Frequency.WEEKLY: _("Your week: {}"),
@@ -42,10 +42,13 @@ class SubscriptionCoverage:
     """The domains that were not checked, have no news and are not failing."""
     failing: Mapping[str, datetime] = field(default_factory=dict, hash=False)
     """When each failing domain's checks began to fail, by name."""
+    failing_known_until: Mapping[str, date | None] = field(default_factory=dict, hash=False)
     unread: Sequence[str] = ()
     """The checked domains without news so far, whose ad texts have not all been read yet."""
-    withheld: Sequence[str] = ()
-    """The sentences about domains whose news is withheld, because checks have missed ads."""
+    warnings: Sequence[str] = ()
+    """The sentences about the other domains whose news may be missing."""
+    known_until: date | None = None
+    """The day until which all checked domains are known."""
     last_checks: Mapping[str, datetime | None] = field(default_factory=dict, hash=False)
     """When each `unchecked` domain was last checked; None if never."""
     checked_with_news: int = 0
@@ -83,12 +86,16 @@ class SubscriptionCoverage:
             return Notice(lead.removesuffix("."), lead, notes=self.notes())
         lead = self._describe_checks()
         subject = self.neutral_subject if self.has_checks else lead.removesuffix(".")
-        return Notice(subject, lead, notes=self.notes())
+        notes = self.notes()
+        if self.has_checks and self.known_until:
+            known_until = day_in_words(self.known_until, archive_day(self.now))
+            notes = (_("This covers what Google had listed by {}.").format(known_until), *notes)
+        return Notice(subject, lead, notes=notes)
 
     def _describe_gaps(self) -> Iterator[str]:
         if self.unchecked:
             yield with_one_full_stop(self._describe_unchecked())
-        yield from self.withheld
+        yield from self.warnings
         if self.unread:
             names = _join_names([isolate_bidi(name) for name in self.unread])
             yield with_one_full_stop(
@@ -96,13 +103,14 @@ class SubscriptionCoverage:
             )
         if self.failing:
             newest_first = sorted(self.failing.items(), key=lambda item: item[1], reverse=True)
-            names = _join_names(
-                [
-                    _("{} since {}").format(isolate_bidi(name), self._format_day(at))
-                    for name, at in newest_first
-                ]
-            )
+            names = _join_names([self._describe_failing(name) for name, _at in newest_first])
             yield _("Could not be checked completely: {}. We keep trying.").format(names)
+
+    def _describe_failing(self, name: str) -> str:
+        if known_until := self.failing_known_until.get(name):
+            day = day_in_words(known_until, archive_day(self.now))
+            return _("{}, whose ads are known until {}").format(isolate_bidi(name), day)
+        return _("{} since {}").format(isolate_bidi(name), self._format_day(self.failing[name]))
 
     def _describe_unchecked(self) -> str:
         """List the unchecked domains. If all were last checked on one day, name it only once."""
@@ -170,16 +178,25 @@ def read_coverage(draft: Draft) -> SubscriptionCoverage:
         followed=followed.total,
         has_advertisers=followed.advertisers > 0,
         failing={titles[domain]: began for domain, began in followed.failing_since.items()},
+        failing_known_until={
+            titles[domain]: followed.failing_known_until[domain] for domain in failing
+        },
     )
     if subscription.is_at_once and (draft.items or draft.watch_notes.sentences):
         return only_failures  # This notification is about the latest checks, not about all domains.
     busy_advertisers = sum(bool(domain.advertiser_id) for domain in not_quiet)
     quiet_advertisers = followed.advertisers - busy_advertisers
-    with_gap = [domain.name for domain in followed.with_gap]
-    first_day, last_day = archive_day(period.since), archive_day(period.now)
+    # Other notes give the last check of these domains, but do not say that it has missed ads.
+    explained = {domain.name for domain in (failing | late | unchecked) - set(followed.with_gap)}
+    explained.update(domain.name for domain in followed.without_complete_check)
+    others = [name for name in followed.names if name not in explained]
+    limits = read_news_limits(
+        draft.connection, others, archive_day(period.since), archive_day(period.now)
+    )
     return replace(
         only_failures,
-        withheld=describe_withheld_news(draft.connection, with_gap, first_day, last_day),
+        warnings=limits.warnings,
+        known_until=limits.known_until,
         last_checks={titles[domain]: followed.unchecked[domain] for domain in unchecked},
         quiet_domains=followed.total - len(not_quiet) - quiet_advertisers,
         quiet_advertisers=quiet_advertisers,

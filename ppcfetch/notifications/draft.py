@@ -68,7 +68,7 @@ def read_draft(connection: Connection, subscription: Subscription, *, is_test: b
         connection, subscription, period, followed, brand_events=brands.events
     )
     watch_notes = read_watch_notes(
-        connection, subscription.id, user_id, names_operators=not subscription.may_reach_client
+        connection, subscription.id, user_id, may_reach_client=subscription.may_reach_client
     )
     # A domain is also new if its first check has just ended, or has been put off halfway.
     new_domains = {*followed.added, *news.newly_tracked, *watch_notes.partly_read}

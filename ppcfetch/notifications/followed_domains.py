@@ -6,7 +6,7 @@ A user may also follow an advertiser, whose ID then takes the place of a domain.
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import date, datetime
 from typing import Any
 
 from sqlalchemy import Connection, Row
@@ -26,15 +26,18 @@ from ppcfetch.watches.domain_status import MAY_BE_FAILING, read_domain_statuses
 class FollowedDomains:
     """A subscription's domains, and what has happened to them in a notification's period."""
 
+    names: Sequence[str]
     total: int
     advertisers: int  # How many of `total` are advertisers.
     added: Sequence[DomainName]  # The user added them in the period. In a test, all count as added.
     muted_until: Mapping[str, datetime]  # By domain name; see `_read_muted_until`.
     with_events: Sequence[DomainName]  # They have events after the last one that was reported.
     with_gap: Sequence[DomainName]
+    without_complete_check: Sequence[DomainName]
     unread: Sequence[DomainName]  # They were checked, but some text of their ads is not read yet.
     unchecked: Mapping[DomainName, datetime | None]  # With the time of their last check, if any.
     failing_since: Mapping[DomainName, datetime]
+    failing_known_until: Mapping[DomainName, date | None]
 
 
 def read_followed(
@@ -45,17 +48,20 @@ def read_followed(
     muted_until = _read_muted_until(connection, subscription, period)
     statuses = read_domain_statuses(connection, _domains(summary.maybe_failing), period.since)
     return FollowedDomains(
+        names=summary.names.split(),
         total=summary.total,
         advertisers=summary.advertisers,
         added=[domain for domain in _domains(summary.added) if domain.name not in muted_until],
         muted_until=muted_until,
         with_events=_domains(summary.with_events),
         with_gap=_domains(summary.with_gap),
+        without_complete_check=_domains(summary.without_complete_check),
         unread=_domains(summary.unread),
         unchecked=dict(zip(_domains(summary.unchecked), summary.last_checks or (), strict=True)),
         failing_since={
             status.domain: status.failing_since for status in statuses if status.failing_since
         },
+        failing_known_until={status.domain: status.extent.known_until for status in statuses},
     )
 
 
@@ -109,11 +115,12 @@ def _read_summary(connection: Connection, subscription: Subscription, period: Pe
                     AND CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' = '0'
             )
         )
-        SELECT count(*) AS total,
+        SELECT count(*) AS total, coalesce(string_agg(domain, ' '), '') AS names,
             count(*) FILTER (WHERE NOT {is_domain_sql(t"domain")}) AS advertisers,
             array_agg(domain) FILTER (WHERE is_newly_covered OR {period.is_test}) AS added,
             array_agg(domain) FILTER (WHERE may_be_failing) AS maybe_failing,
             array_agg(domain) FILTER (WHERE has_gap) AS with_gap,
+            array_agg(domain) FILTER (WHERE has_no_complete_check) AS without_complete_check,
             array_agg(domain) FILTER (WHERE last_check IS NULL OR last_check <= {period.since})
                 AS unchecked,
             array_agg(last_check) FILTER (WHERE last_check IS NULL OR last_check <= {period.since})

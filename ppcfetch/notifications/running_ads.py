@@ -139,7 +139,7 @@ def _read_headings(
 
 def _describe_change(activity: Activity, comparison: Comparison, today: date) -> str:
     """Return the text after a count: its date if it is old, the earlier average, and a remark."""
-    count_date = count_date_suffix(activity, comparison.first, today, today).strip(", ")
+    count_date = count_date_suffix(comparison, today).strip(", ")
     baseline = ", ".join(filter(None, (count_date, describe_before(comparison))))
     remark = str(remark_on(activity, comparison, today)) or describe_formats(activity, comparison)
     return "; ".join(filter(None, (baseline, remark)))

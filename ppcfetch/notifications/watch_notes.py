@@ -13,6 +13,7 @@ from functools import partial
 from sqlalchemy import Connection
 
 from ppcfetch.catalogue.titles import read_titles
+from ppcfetch.catalogue.words import without_error
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, number, plural
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -41,7 +42,7 @@ class WatchNotes:
 
 
 def read_watch_notes(
-    connection: Connection, subscription_id: int, user_id: int, *, names_operators: bool = True
+    connection: Connection, subscription_id: int, user_id: int, *, may_reach_client: bool = False
 ) -> WatchNotes:
     """Return the sentences for a subscription's next notification, the most serious first."""
     # The notices after `told_notice`, the serial number of the last one reported. Cost increases
@@ -81,7 +82,11 @@ def read_watch_notes(
     resumed = by_kind[WatchConcern.RESUMED]
     is_covered = partial(_is_covered, connection, subscription_id)
     delays = explain_late(
-        connection, user_id, [*late.values(), *resumed], is_covered, names_operators=names_operators
+        connection,
+        user_id,
+        [*late.values(), *resumed],
+        is_covered,
+        may_reach_client=may_reach_client,
     )
     sentences = []
     for delay in delays:
@@ -111,10 +116,9 @@ def read_watch_notes(
         subject = _("A full check is postponed")
     # A request for agreement has a `reason` if a check that the user had agreed to has failed.
     failed = [notice for notice in by_kind[WatchConcern.ASKING] if notice.reason]
-    sentences += [
-        f"{_join_titles(connection, [notice.domain])}: {notice.reason}"
-        for notice in failed[:MAX_NAMES]
-    ]
+    for notice in failed[:MAX_NAMES]:
+        reason = without_error(notice.reason) if may_reach_client else notice.reason
+        sentences.append(f"{_join_titles(connection, [notice.domain])}: {reason}")
     agreement_note = _describe_agreement_request(connection, need_agreement)
     postponed_note = _describe_postponed(connection, postponed)
     sentences += filter(None, (agreement_note, cost_note, postponed_note))

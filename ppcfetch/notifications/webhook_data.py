@@ -155,6 +155,7 @@ def _domain_data(
         "more_standing": len(standing[MAX_NAMES:]),
         "gone_quiet": advertisers(of_kind(Kind.ADVERTISER_QUIET)),
         "unreadable_since": status.failing_since and status.failing_since.isoformat(),
+        "known_until": status.extent.known_until and status.extent.known_until.isoformat(),
     }
 
 

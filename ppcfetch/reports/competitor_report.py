@@ -14,12 +14,11 @@ from sqlalchemy import Connection, text
 
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.catalogue.withheld_news import read_withheld_news
 from ppcfetch.checks.lifecycle.early_count import EarlyCount
 from ppcfetch.checks.lifecycle.postgres.early_counts import read_early_counts
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.formatting import isolate_bidi
+from ppcfetch.formatting import _
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS
 from ppcfetch.news.queries.history import is_unfinished
@@ -56,6 +55,7 @@ from ppcfetch.reports.report import (
 )
 from ppcfetch.reports.saved_ads import SavedAd
 from ppcfetch.reports.unticked import Unticked, read_repeats
+from ppcfetch.watches.known_days import read_known_days
 
 # The events found after a link was created (:listed_by). An event does not count if it replaces an
 # older one about the same ads (`earlier`), because the author has already read that news.
@@ -113,8 +113,8 @@ class CompetitorReport:
     """Maps the key of each duplicate (same text or picture) of an unticked ad to that ad's key."""
     early_counts: Mapping[DomainName, EarlyCount] = field(default_factory=dict)
     """Provisional ad counts of the partly checked domains, which have no `facts`."""
-    withheld_news: Mapping[str, str] = field(default_factory=dict)
-    """For each rival whose news of the period may be missing, the sentence that says why."""
+    news_warnings: Mapping[str, str] = field(default_factory=dict)
+    """For each domain whose news of the period may be missing, the sentence that says why."""
 
     @property
     def offered_rows(self) -> Sequence[RivalChange]:
@@ -198,7 +198,7 @@ def read_competitor_report(
         shops=unticked.shorten_quotes(connection, redact_shops(hidden, shops)),
         more_shops=base.listed - len(shops),
         early_counts=early_counts,
-        withheld_news=_describe_withheld_news(connection, options, names),
+        news_warnings=_describe_missing_news(connection, options, names),
     )
 
 
@@ -215,22 +215,24 @@ def _read_examples(
     ]
 
 
-def _describe_withheld_news(
+def _describe_missing_news(
     connection: Connection, options: ReportOptions, names: Mapping[str, str]
 ) -> Mapping[str, str]:
-    """Return a sentence for each rival, so that a stored link can drop it with that rival.
+    """Return a sentence for each domain, so that a stored link can drop it with its rival.
 
     A legacy link gets none, since its author never saw them.
     """
     if options.listed_by:
         return {}
-    rivals = names.keys() - {options.client.name}
-    groups = read_withheld_news(connection, rivals, options.period.first, options.period.last)
-    return {
-        domain: group.describe(isolate_bidi(names[domain]))
-        for group in groups
-        for domain in group.domains
-    }
+    known = read_known_days(connection, names, options.period.first, options.period.last)
+    sentences = {}
+    for warning in known.warnings:
+        for domain, known_until in warning.domains.items():
+            if domain != options.client.name:
+                sentences[domain] = warning.describe(domain, names[domain])
+            elif known_until and warning.has_unknown_days:  # Only its figures are reported.
+                sentences[domain] = warning.describe(domain, _("your site"))
+    return sentences
 
 
 def _read_early_counts(connection: Connection, base: Report) -> Mapping[DomainName, EarlyCount]:

@@ -14,9 +14,9 @@ from typing import Any
 
 from sqlalchemy import Connection, Row
 
+from ppcfetch.ad_volume.known_until import known_until_sql, offers_known_until_sql
 from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.catalogue.titles import read_brand_names
-from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -89,6 +89,8 @@ class Shop:
     """The total number of offers per benefit, since `offers` may hold only the first few."""
     has_other_offers: bool = False
     """Whether offers are left out because their accounts do not advertise for the owner."""
+    known_until: date | None = None
+    """The day until which all its offers are known. Later checks may have seen some of them."""
 
     @property
     def main_offers(self) -> Sequence[CurrentOffer]:
@@ -226,6 +228,7 @@ def fill_shops(
             continue
         checked_on = archive_day(row.checked_at)
         shop = Shop(domain, name, checked_on, tracked_since.get(row.domain), row.is_read)
+        shop = replace(shop, known_until=row.known_until)
         shops.append(_with_offers(shop, rows_by_domain[domain.name], by_topic, period.last))
     return shops
 
@@ -237,14 +240,15 @@ def _read_checked_domains(
     # `is_read` means that an empty list of offers can be trusted: the domain has no ads, has stored
     # offers, or has ad texts of which none still waits in `offer_queue`.
     query = t"""
-        SELECT domain, {DATES_AS_OF_SQL} AS checked_at,
+        SELECT domain, checked_at,
+            CASE WHEN ads = 0 THEN {known_until_sql(t"domains.domain")}
+                ELSE {offers_known_until_sql(t"domains.domain")} END AS known_until,
             ads = 0 AND NOT {IS_LOWER_BOUND_SQL}
             OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain) OR (
                 EXISTS (SELECT FROM ad_versions WHERE domain = domains.domain)
                 AND NOT EXISTS (SELECT FROM offer_queue WHERE domain = domains.domain)
             ) AS is_read
-        FROM domains WHERE domain = ANY(CAST({names} AS text[]))
-            AND {DATES_AS_OF_SQL} >= {period.start}
+        FROM domains WHERE domain = ANY(CAST({names} AS text[])) AND checked_at >= {period.start}
     """
     return {row.domain: row for row in run_sql(connection, query)}
 
@@ -266,7 +270,9 @@ def _with_offers(
         is_inferred = (since or date.min) < (shop.tracked_since or date.max)
         benefit = Benefit(row.benefit)
         entry = CurrentOffer(offer, benefit, value, unit, written, since, is_inferred, row.rank)
-        has_paused = offer.last_day < min(day, shop.checked_on or day) - ARCHIVE_LAG
+        has_paused = (
+            offer.last_day < min(day, shop.known_until or shop.checked_on or day) - ARCHIVE_LAG
+        )
         current.append(replace(entry, last_seen=offer.last_day) if has_paused else entry)
     return replace(
         shop,

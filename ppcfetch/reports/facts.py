@@ -86,11 +86,6 @@ class Facts:
         return self.running_ads == 0 and not is_count_minimum(self.activity, self.day)
 
     @property
-    def dates_as_of(self) -> date:
-        """The day up to which an ad's last-shown date says whether the ad still ran."""
-        return min(self.day, self.activity.completeness.last_known_day)
-
-    @property
     def is_outdated(self) -> bool:
         """Whether the last check is too old to say anything about the period."""
         return self.numbers.is_outdated

@@ -27,7 +27,7 @@ RECORD_COLUMNS = (
     *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids", "role"),
     *("taken_down_on", "running_ads", "average_running_ads", "average_running_ads_before"),
     *EXTENT_FIELDS,
-    *("are_offers_compared", "ads_in_period", "words_known"),
+    *("are_offers_compared", "ads_in_period", "words_known", "known_until"),
     *("from", "to"),
 )
 """The keys of a record, in the order of the file's columns."""
@@ -90,6 +90,7 @@ def read_list_records(
             "are_offers_compared": are_offers_compared,
             "ads_in_period": ads_in_period if has_figures else None,
             "words_known": words_known if has_figures else None,
+            "known_until": extent.known_until,
             "from": period.first if period else None,
             "to": period.last if period else None,
         }

@@ -9,12 +9,13 @@ from typing import NamedTuple
 
 from sqlalchemy import Connection
 
+from ppcfetch.ad_volume.known_until import known_until_sql, offers_known_until_sql
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
-from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL, WAS_EXACT_SQL
-from ppcfetch.days import archive_day_sql, end_of
+from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.watches.known_days import read_known_days
 
 
 class OfferCoverage(NamedTuple):
@@ -25,7 +26,7 @@ class OfferCoverage(NamedTuple):
     read_ads: int
     """Those of them whose words were read. Only these can show offers."""
     is_compared: bool
-    """Whether its offers were compared up to the period's end, or else up to its last check."""
+    """Whether its offers were compared up to the period's end, or as far as its schedule allows."""
 
 
 def read_offer_coverage(
@@ -35,6 +36,9 @@ def read_offer_coverage(
     names = list(map(str, domains))
     formats = sorted(FORMATS_BY_CODE)
     end = end_of(period.last)
+    known = read_known_days(connection, names, period.first, period.last)
+    with_unknown_days = list(known.with_unknown_days)
+    known_until = known_until_sql(t"name")
     # One row per domain, with the fields of `OfferCoverage`.
     query = t"""
         WITH read_ads AS MATERIALIZED (
@@ -55,15 +59,12 @@ def read_offer_coverage(
             GROUP BY domain
         )
         SELECT name, shown.active, coalesce(read_ads.ads, 0), (
-            -- Offers are compared only as far as a check has read all running ads.
-            SELECT {WAS_EXACT_SQL} AND {DATES_AS_OF_SQL} >= {period.start} AND (
+            name <> ALL(CAST({with_unknown_days} AS text[])) AND {known_until} >= {period.first}
+            -- The words must have been read as far as the ads of the period are known.
+            AND (
                 shown.active = 0
-                -- Enough words must have been read and compared since the check that the period
-                -- needs.
-                OR (SELECT all_read_on FROM phrase_rules WHERE domain = name)
-                    >= least({period.last}, {archive_day_sql(t"checked_at")})
+                OR {offers_known_until_sql(t"name")} >= least({period.last}, {known_until})
             )
-            FROM domains WHERE domain = name
         ) IS true
         FROM unnest(CAST({names} AS text[])) AS name
         LEFT JOIN read_ads ON read_ads.domain = name

@@ -26,8 +26,8 @@ from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL
-from ppcfetch.days import ACTIVE_PERIOD, archive_day_sql
+from ppcfetch.ad_volume.known_until import known_until_sql
+from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -38,6 +38,15 @@ from ppcfetch.verdicts.store import read_user_verdicts
 _NONE_STEADY = "-infinity"
 """The value of `steady_by` with which no run counts as steady."""
 
+_MAY_STILL_RUN_SQL = t"""(
+    -- An offer that was seen to change has ended, even if that check missed other ads.
+    NOT is_replaced AND ends_on > CASE
+        -- Only an edit closes a run that was shown this recently.
+        WHEN last_day > known_until - {ARCHIVE_LAG.days:literal} THEN checked_on
+        ELSE known_until
+    END
+)"""
+"""Whether a shop's run does not count as ended yet. Being unseen proves nothing on unknown days."""
 
 # One row per steady run of one shop. `IS true` keeps the planner from searching a whole index for
 # the advertiser.
@@ -141,15 +150,19 @@ class OfferSelection:
         # which all ad texts were known. After Google has removed the domain's ads (`removed_on`),
         # no run counts as steady.
         return t"""
-            SELECT name, string_to_array(accounts, ' ') AS owners, checked_on, removed_on,
-                (SELECT all_read_on FROM phrase_rules WHERE domain = name),
-                CASE WHEN removed_on IS NULL THEN least(CAST({steady_by} AS date), checked_on)
+            SELECT name, string_to_array(accounts, ' ') AS owners, checked_on, known_until,
+                removed_on, (SELECT all_read_on FROM phrase_rules WHERE domain = name),
+                CASE WHEN removed_on IS NULL THEN least(CAST({steady_by} AS date), known_until)
                     ELSE '-infinity' END AS steady_by
             FROM unnest(CAST({names} AS text[]), CAST({owners} AS text[]))
                 AS requested (name, accounts)
             CROSS JOIN LATERAL (
-                SELECT {archive_day_sql(DATES_AS_OF_SQL)} AS checked_on
-                FROM domains WHERE domain = name OFFSET 0
+                SELECT checked_on, coalesce({known_until_sql(t"name")}, checked_on) AS known_until
+                FROM (
+                    SELECT {archive_day_sql(t"checked_at")} AS checked_on
+                    FROM domains WHERE domain = name
+                ) last_check
+                OFFSET 0
             ) checked
             CROSS JOIN LATERAL (
                 SELECT max(day) AS removed_on FROM removals WHERE domain = name AND day <= {last}
@@ -211,7 +224,7 @@ def _changing_sql(first: date, last: date) -> Template:
                 AS cut_off
         ) latest
         WHERE domain || '' = name AND ends_on > {first} AND first_day <= {last}
-            AND steady_from > steady_by AND (last_day >= {first} OR ends_on > checked_on)
+            AND steady_from > steady_by AND (last_day >= {first} OR {_MAY_STILL_RUN_SQL})
     """
 
 
@@ -311,7 +324,7 @@ def _current_offers_sql(first: date, last: date) -> Template:
             ) AS ads
         FROM ({_changing_sql(first, last)}) runs
         WHERE is_owners AND NOT is_cut_off AND benefit IS NOT NULL
-            AND (last_day >= {last} OR ends_on > checked_on)
+            AND (last_day >= {last} OR {_MAY_STILL_RUN_SQL})
         GROUP BY topic, benefit, unit
         UNION ALL
         SELECT topic, benefit, unit, advertiser_id, cost, is_doubted, last_ads
@@ -332,12 +345,12 @@ def _third_party_shops_sql(shops: Template, period: ReportPeriod) -> Template:
         ) THEN EXISTS (
             SELECT FROM offer_runs run
             WHERE domain || '' = name AND ends_on > {first} AND first_day <= {last}
-                AND (last_day >= {last} OR ends_on > checked_on) AND benefit IS NOT NULL
+                AND (last_day >= {last} OR {_MAY_STILL_RUN_SQL}) AND benefit IS NOT NULL
                 AND advertiser_id <> ALL(owners) AND NOT EXISTS (
                     SELECT FROM offer_runs
                     WHERE domain = name AND topic = run.topic
                         AND advertiser_id = ANY(owners) IS true
-                        AND first_day <= {last} AND (last_day >= {last} OR ends_on > checked_on)
+                        AND first_day <= {last} AND (last_day >= {last} OR {_MAY_STILL_RUN_SQL})
                     OFFSET 0
                 )
         ) END
@@ -442,7 +455,8 @@ def _details_sql(offers: Sequence[Row[Any]], period: ReportPeriod) -> Template:
         SELECT nullif(run.first_day, '-infinity') AS first_day, nullif(since, '-infinity') AS since,
             shown.*, event.*,
             coalesce(nullif(run.last_day, 'infinity'), seen_on, (
-                SELECT {archive_day_sql(DATES_AS_OF_SQL)} FROM domains WHERE domain = name
+                SELECT coalesce({known_until_sql(t"name")}, {archive_day_sql(t"checked_at")})
+                FROM domains WHERE domain = name
             )) AS last_day, (
                 -- The ads that made the offer in the period, from any advertiser.
                 SELECT sum(

@@ -35,6 +35,7 @@ from ppcfetch.reports.offers import Offer, OfferState, offers_from_rows, read_al
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import MAX_COMPARED
 from ppcfetch.reports.tense import in_tense_of
+from ppcfetch.watches.known_days import KnownDays, read_known_days
 
 _MAX_CHARTS = 15
 """This many domains are shown side by side, each with a chart."""
@@ -65,6 +66,7 @@ class ListOffers:
     ads: int = 0
     read_ads: int = 0
     """The stored `ads` of the period whose words were read. Only those can show offers."""
+    known_days: KnownDays = KnownDays()  # noqa: RUF009 - frozen
 
     # The remaining fields are set only if `read_overview` limits the number of offers.
     count: int = 0
@@ -121,6 +123,7 @@ def read_list_offers(
         partial_domains=sum(extent.is_lower_bound for extent in extents),
         ads=sum(coverage.ads for coverage in coverages),
         read_ads=sum(coverage.read_ads for coverage in coverages),
+        known_days=read_known_days(connection, list(map(str, domains)), period.first, period.last),
     )
 
 

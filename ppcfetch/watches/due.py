@@ -2,10 +2,11 @@
 
 Watches, lists and brand alerts each have a check interval. A domain is due one interval after its
 last complete check, plus up to 25% jitter so that domains drift apart. No calendar is stored, so
-none needs repair after an outage. Only three things change the due time:
+none needs repair after an outage. Only four things change the due time:
 
 - A scheduled check that began after the due time and failed is retried with backoff. If the
   archive's listing broke off, only the first retry is early, because each costs all its pages.
+- A first listing that may have been cut is checked again within two days, unless a share is short.
 - A user who cancels a check delays only their own next check.
 - A last check dated in the future means that the clock was set back, so the domain is due now.
 
@@ -24,7 +25,7 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES, read_allowance
-from ppcfetch.checks.lifecycle.check import IN_THE_FUTURE, IS_OUT_OF_ORDER
+from ppcfetch.checks.lifecycle.check import CONFIRM_LOSS_AFTER, IN_THE_FUTURE, IS_OUT_OF_ORDER
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import WaitReason
 from ppcfetch.followed import WANTED_DOMAINS_SQL
@@ -201,6 +202,14 @@ def due_times_sql(every: timedelta | None) -> Template:
                     ELSE actual.every END
                 * (abs(hashtextextended(wanted.domain, coalesce(domains.complete_fetch_id, 0))
                     % 1000) / 4e3) AS at
+        ) by_interval
+        CROSS JOIN LATERAL (
+            -- A listing that may be cut gets one early check, which can settle its size.
+            SELECT least(by_interval.at, CASE
+                WHEN domains.stays_short AND actual.stretch <= 1
+                    AND domains.checked_at < domains.may_be_cut_since + {CONFIRM_LOSS_AFTER:literal}
+                THEN domains.may_be_cut_since + 2 * {CONFIRM_LOSS_AFTER:literal}
+            END) AS at
         ) regular
         CROSS JOIN LATERAL (
             -- The earliest retry after incomplete checks. Stopped checks (`needs_consent`) cause no

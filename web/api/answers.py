@@ -61,6 +61,15 @@ _ArchiveTotalMin = Annotated[
 ]
 
 
+KnownUntil = Annotated[
+    date | None,
+    Field(
+        description="the last Pacific day on which a trusted check read all running ads; the lack"
+        " of news says nothing about later days; null: no check has"
+    ),
+]
+
+
 class Answer(BaseModel):
     """The base class of response bodies and their nested objects."""
 
@@ -159,6 +168,7 @@ class Domain(WithExtent):
         default=None, description="day of a takedown that lasts; only ads shown later are active"
     )
     only_country: _OnlyCountry = None
+    known_until: KnownUntil = None
 
 
 class Ad(Answer):

@@ -11,7 +11,7 @@ from ppcfetch.reports.list_records import read_list_records
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import MAX_COMPARED
 from ppcfetch.verdicts import Verdict
-from web.api.answers import RunningAds, WithExtent
+from web.api.answers import KnownUntil, RunningAds, WithExtent
 from web.http.visitor import require_user, services
 from web.lists.periods import is_over
 
@@ -61,8 +61,9 @@ class ListRow(WithExtent):
     )
     are_offers_compared: bool | None = Field(
         default=None,
-        description="false if changes of its offers may be missing, because no check of the period"
-        f" has read all running ads or too few words are read; {_NEEDS_OFFERS}",
+        description="false if changes of its offers may be missing, because checks fail or are"
+        " late, none of the period has read all running ads, or too few words are read;"
+        f" {_NEEDS_OFFERS}",
     )
     ads_in_period: int | None = Field(
         default=None, description=f"stored ads that ran in the period; {_NEEDS_OFFERS}"
@@ -70,6 +71,7 @@ class ListRow(WithExtent):
     words_known: int | None = Field(
         default=None, description="of `ads_in_period`, those whose words were read"
     )
+    known_until: KnownUntil = None
     first_day: date | None = Field(
         default=None, alias="from", description="the first Pacific day of the period"
     )

@@ -22,7 +22,7 @@ from ppcfetch.news.sentences.volume_changes import volume_change_data
 from ppcfetch.news_kinds import CopyChangeKind, Kind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.watches.watch_list import read_news_start
-from web.api.answers import Answer, RunningAds, WithExtent
+from web.api.answers import Answer, KnownUntil, RunningAds, WithExtent
 from web.api.questions import Question
 from web.http.visitor import require_user, services
 from web.inbox.summary import event_sentences
@@ -71,6 +71,7 @@ class News(WithExtent):
     checked_at: datetime | None
     sentences: list[str] = Field(description="the most important first")
     tracked_since: date | None = Field(default=None, description="the day of its first check")
+    known_until: KnownUntil = None
 
 
 class NewsEvent(Answer):
@@ -111,7 +112,7 @@ class NewsEvent(Answer):
 
 
 class WatchedNews(Answer):
-    """What is new on the domains that you follow; those without news are left out."""
+    """What is new on the domains that you follow; those without news or a warning are left out."""
 
     since: datetime
     watched: int
@@ -137,7 +138,7 @@ def get_news(params: Since) -> WatchedNews:
         domains=[
             _summarise_domain(entry, news_page.now)
             for entry in news_page.domains
-            if entry.events or entry.status.failing_since
+            if entry.events or entry.warning or entry.status.failing_since
         ],
         position=news_page.position,
         events=list(map(_serialise_event, news_page.events)),
@@ -177,6 +178,7 @@ def _summarise_domain(entry: WatchedDomainNews, now: datetime) -> News:
         checked_at=entry.status.checked_at,
         sentences=list(event_sentences(entry, now)),
         tracked_since=entry.began,
+        known_until=entry.status.extent.known_until,
     )
 
 

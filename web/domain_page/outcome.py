@@ -29,7 +29,7 @@ def describe_new_ads(check: Check, outcome: CheckOutcome, since: str) -> str:
         ads = plural(outcome.new_ads, "{} new ad", "{} new ads")
         template = _("at least {} since {}") if may_be_more else _("{} since {}")
         return template.format(ads, since)
-    if may_be_more or not is_complete or check.shrunk:
+    if may_be_more or not is_complete or check.shrunk or check.is_doubted:
         return ""
     if check.new:
         older_ads = plural(check.new, "{} older ad", "{} older ads")

@@ -13,6 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotFound
 from ppcfetch.news.queries.history import describe_wording_limit, start_of_30_days
 from ppcfetch.news.queries.timeline import read_check_events, read_timeline
+from ppcfetch.watches.known_days import read_news_limits
 from web.domain_page.history import check_rows
 from web.domain_page.latest import is_rival_of
 from web.http.visitor import current_user, services, site
@@ -53,6 +54,7 @@ def render_history(domain: DomainName) -> Response:
         period=period,
         problem=problem,
         timeline=timeline,
+        news_limits=read(read_news_limits, [domain.name], first_day, period.last or date.max),
         wording_limit=describe_wording_limit(site().previews, timeline.active),
         page_link=lambda page: history_url(period.first, period.last, page),
         earlier=earlier_url,

@@ -14,7 +14,6 @@ from flask import render_template, request, url_for
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.brand_alerts.alerts import read_full_alerts
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.catalogue.withheld_news import describe_withheld_news
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.catalogue.words import count_targets
 from ppcfetch.checks.billing.user_limits import pages_read
@@ -35,6 +34,7 @@ from ppcfetch.notifications.subscriptions import describe_frequency
 from ppcfetch.watches.budget.share import DAY
 from ppcfetch.watches.budget.watch_cost import read_growth
 from ppcfetch.watches.domain_status import read_now
+from ppcfetch.watches.known_days import read_news_limits
 from ppcfetch.watches.lateness.late_reasons import Stoppage, explain_late
 from ppcfetch.watches.lateness.lateness import read_late_watches
 from ppcfetch.watches.lateness.stoppages import read_stoppages
@@ -111,7 +111,7 @@ def show() -> str:
         found=followed,
         late=overdue,
         news=news,
-        withheld_news=_describe_withheld(followed, table_domains, since, now),
+        news_limits=read(read_news_limits, table_domains, since.date(), archive_day(now)),
         busiest=busiest,
         now=now,
         chosen_list=chosen_list,
@@ -178,16 +178,6 @@ def _explain_overdue_checks(user_id: int, followed: FollowedDomains) -> Sequence
     stoppages = read(explain_late, user_id, late_watches)
     # A stoppage with an `interval` is about checks that are merely less frequent, not overdue.
     return [stoppage for stoppage in stoppages if not stoppage.interval]
-
-
-def _describe_withheld(
-    followed: FollowedDomains, shown: Sequence[str], since: datetime, now: datetime
-) -> Sequence[str]:
-    """Say which of the `shown` domains may have news that cannot be reported."""
-    domains = set(followed.may_withhold_news).intersection(shown)
-    if not domains:
-        return ()
-    return services().catalogue.read(describe_withheld_news, domains, since.date(), now.date())
 
 
 def _title(selection: NewsSelection, since: datetime, now: datetime) -> str:

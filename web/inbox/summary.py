@@ -66,12 +66,14 @@ def count_new_ads(events: Sequence[Event], followed: int | None) -> str:
 
 
 def event_sentences(watched: WatchedDomainNews, now: datetime) -> Sequence[str]:
-    """Return a sentence per event of a domain, then a link to omitted events and any failure."""
+    """Return a sentence per event of a domain, then a link to omitted events and any warning."""
     status = watched.status
     sentences = [str(describe(event, now)) for event in watched.events]
     if watched.more:
         sentences.append(f"{count_more(watched.more)}: {history_address(status.domain)}")
-    if status.failing_since:
+    if watched.warning:
+        sentences.append(watched.warning)
+    elif status.failing_since:
         sentences.append(describe_failing(status.failing_since, now))
     return sentences
 

@@ -36,6 +36,7 @@ COLUMNS = (
     *("domain", "what_is_new", "new", "gone_quiet", "active"),
     *("checked_at", "not_read_completely_since", "also_new", "tracked_since", "running_ads"),
     *EXTENT_FIELDS,
+    "known_until",
 )
 
 blueprint = Blueprint("watch_list", __name__)
@@ -122,7 +123,7 @@ def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
     status = watched.status
     first, *others = event_sentences(watched, now) or [""]
     # Leave counts blank where a zero could just mean that checks are missing or failing.
-    has_counts = status.checked_at and (status.new or not status.failing_since)
+    has_counts = status.checked_at and (status.new or not (watched.warning or status.failing_since))
     times = (status.checked_at, status.failing_since)
     return (
         status.domain.name,
@@ -135,6 +136,7 @@ def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
         watched.began.isoformat() if watched.began else None,
         status.running_ads,
         *map(format_cell, status.extent.fields.values()),
+        format_cell(status.extent.known_until),
     )
 
 

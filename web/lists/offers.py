@@ -88,8 +88,11 @@ def offer_export_rows(listed: ListOffers, period: ReportPeriod) -> Sequence[Mapp
     return rows
 
 
-def describe_left_out(listed: ListOffers) -> str:
-    """Explain why some offers may be missing, or return "" if there is no such reason."""
+def describe_left_out(listed: ListOffers, *, may_name: bool = True) -> str:
+    """Explain why some offers may be missing, or return "" if there is no such reason.
+
+    Without `may_name`, domains are only counted: a secret URL reveals none that has no offer.
+    """
     reasons = []
     if count := listed.left_out:
         reasons.append(plural(count, "{} domain is left out.", "{} domains are left out."))
@@ -107,14 +110,17 @@ def describe_left_out(listed: ListOffers) -> str:
                 "Checks may have missed ads of {} domains.",
             )
         )
+    for warning in listed.known_days.warnings:
+        if warning.has_unknown_days and any(warning.domains.values()):
+            reasons.append(warning.describe_all() if may_name else warning.describe_unnamed())
     return " ".join(reasons)
 
 
-def offers_file(list_id: int, user_id: int, name: str) -> Response:
+def offers_file(list_id: int, user_id: int, name: str, *, may_name: bool = True) -> Response:
     """Return the file of a list's offers in the URL's period, for a user who may see the list."""
     period = parse_period_in_url()
     offers = services().catalogue.read(read_list_offers, list_id, period, user_id)
-    warning = describe_left_out(offers) or None
+    warning = describe_left_out(offers, may_name=may_name) or None
     records = [{**row, "warning": warning} for row in offer_export_rows(offers, period)]
     if warning and not records:
         # An empty file would say that there are no offers.

@@ -17,7 +17,7 @@ from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.days import archive_today
 from ppcfetch.formatting import _
 from ppcfetch.lists.choice import RowChoice, Tab
-from ppcfetch.lists.headlines import describe_withheld_news_of_list, read_headlines, read_taken_down
+from ppcfetch.lists.headlines import read_headlines, read_taken_down
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.lists.rows import backlog_of_list
 from ppcfetch.lists.table import LIST_PAGE_SIZE, ListTable, Totals, read_table
@@ -27,6 +27,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.reports.overview import ListOverview, is_list_unfinished
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.watches.finishing import describe_waiting_checks, read_last_forecast
+from ppcfetch.watches.known_days import NewsLimits, read_news_limits_of_list
 from web.domain_page.views import FULL_UPDATE_HEADERS
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
@@ -165,7 +166,7 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         and read(has_disputed_account, domain_list.id, user_id),
         headlines=read(read_headlines, table.rows, user_id),
         taken_down=read(read_taken_down, domain_list.id),
-        withheld_news=_describe_withheld_news(domain_list, overview) if bar.checked else (),
+        news_limits=_read_news_limits(domain_list, overview) if bar.checked else NewsLimits(),
         sentence=describe_list_totals(table.totals),
         overview_update=_poll_url(domain_list, part="overview"),
         spreadsheet_urls=read_spreadsheet_urls(domain_list),
@@ -175,15 +176,13 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
     )
 
 
-def _describe_withheld_news(
-    domain_list: UserDomainList, context: Mapping[str, object]
-) -> Sequence[str]:
+def _read_news_limits(domain_list: UserDomainList, context: Mapping[str, object]) -> NewsLimits:
     """Say whose news may be missing in the period of the list's overview, or else today."""
     overview, today = context["overview"], archive_today()
     period = (today, today)
     if isinstance(overview, ListOverview):
         period = (overview.period.first, overview.period.last)
-    return services().catalogue.read(describe_withheld_news_of_list, domain_list.id, *period)
+    return services().catalogue.read(read_news_limits_of_list, domain_list.id, *period)
 
 
 def _poll_url(domain_list: UserDomainList, part: str = "bar", **state: object) -> str:

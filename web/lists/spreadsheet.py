@@ -30,7 +30,7 @@ class SpreadsheetUrls(NamedTuple):
 def load_offers(secret: str) -> Response:
     """Send a list's offers to anybody who has the secret URL, without revealing the list's name."""
     list_id, user_id = services().offer_links.find(secret, ListFile.OFFERS)
-    return offers_file(list_id, user_id, "offers")
+    return offers_file(list_id, user_id, "offers", may_name=False)
 
 
 @blueprint.get("/reports/<secret>/domains.csv")

@@ -91,6 +91,8 @@ class ShownFacts:
     """The key under which a stored report tracks the down arrow, in case it proves wrong."""
     idle_dependency: str = ""
     """The corresponding key for the statement "none since …"."""
+    is_for_client: bool = False
+    """Whether a client reads this, who is not told which kind of check would fill a gap."""
 
     @property
     def gap_note(self) -> str:
@@ -98,9 +100,10 @@ class ShownFacts:
         if not self.chart.is_minimum:
             return ""
         # Missed running ads lower the recent days most, and no earlier check shows by how much.
-        may_fake_fall = self.chart.formats and not self.facts.activity.completeness.was_exact
+        may_fake_fall = self.chart.formats and self.facts.activity.known_until is None
         caveat = _("A fall in the chart may be due to missed ads.") if may_fake_fall else ""
-        return f"{self.facts.extent.note} {caveat}".strip()
+        extent = self.facts.extent
+        return f"{extent.explanation if self.is_for_client else extent.note} {caveat}".strip()
 
     def format_average(self, first: date, last: date) -> str:
         """Format the average count of some days, such as "22" or "at least 10"."""
@@ -148,7 +151,9 @@ def show_facts(
     if comparison.is_outdated:
         return ShownFacts(facts, count, qualifier, "", chart, dated=qualifier, figure=figure)
     baseline, caveat = describe_before(comparison), remark_on(activity, comparison, today)
-    sentences = [_describe_started(facts, caveat.began), _explain_mismatch(facts)] if axis else []
+    sentences = (
+        [_describe_started(facts, caveat.began, today), _explain_mismatch(facts)] if axis else []
+    )
     needs_disclaimer = bool(caveat.words) and not facts.running_ads and not is_stop_reported
     sentences += _archive_notes(facts, needs_disclaimer=needs_disclaimer)
     # Either "53 running ads, up from about 28" or "22 … on average (June: 20)".
@@ -200,8 +205,8 @@ def _count_suffix(facts: Facts, today: date) -> str:
     """Return the main number's suffix: " on average", or the day of an older count."""
     period = facts.period
     if not facts.numbers.is_average:
-        return count_date_suffix(facts.activity, period.first, period.last, today)
-    is_full = facts.day >= period.last - _DAY
+        return count_date_suffix(facts.numbers, today)
+    is_full = facts.day >= period.last - (_DAY if facts.numbers.ads else timedelta(0))
     return _(" on average") if is_full else _(" on average until {}").format(format_day(facts.day))
 
 
@@ -251,17 +256,25 @@ def describe_top_rival(
     return domain, f"{template.format(name, summary.phrase)} {summary.formats}".strip()
 
 
-def _describe_started(facts: Facts, mentioned: int) -> str:
+def _describe_started(facts: Facts, mentioned: int, today: date) -> str:
     """Say how many ads began in the period, unless the text has `mentioned` that number."""
     started = facts.activity.started(facts.period.first, facts.period.last)
     total = sum(started.values())
-    if facts.activity.completeness.is_lower_bound:
+    known_until = facts.activity.known_until
+    if known_until is None or facts.activity.completeness.is_lower_bound:
         return _("At least {} began in the period.").format(count_ads(total)) if total else ""
+    known_day = day_in_words(known_until, today)
     if not total:
-        return _("No new ad began in the period.") if facts.running_ads else ""
+        if not facts.running_ads:
+            return ""
+        if known_until > facts.period.last:
+            return _("By {}, Google had listed no new ad for the period.").format(known_day)
+        return _("Google had listed no new ad by {}.").format(known_day)
     if total == mentioned:
         return ""
     when = _("in the whole period") if mentioned else _("in the period")
+    if known_until < facts.period.last - _DAY:
+        when = _("in the period up to {}").format(known_day)
     if len(started) == 1:
         template = plural(total, "{} {{}} ad began {{}}.", "{} {{}} ads began {{}}.")
         return template.format(FORMAT_LABELS[next(iter(started))], when)
@@ -311,7 +324,7 @@ def plot_counts(activity: Activity, axis: TimeAxis) -> ActivityChart:
     completeness = activity.completeness
     # Drawing the days in a gap would show a rise or a fall that never happened.
     first = max(axis.first, activity.first_day, completeness.first_day)
-    last = min(axis.last, completeness.last_known_day)
+    last = min(axis.last, completeness.last_charted_day)
     visible = slice((first - activity.first_day).days, max((last - activity.first_day).days + 1, 0))
     unseen_days = (activity.first_day + index * _DAY for index in activity.unseen)
     # A domain without ads has no formats, but its days are known to have a count of 0.
@@ -332,12 +345,12 @@ def plot_counts(activity: Activity, axis: TimeAxis) -> ActivityChart:
 def _gap_spans(activity: Activity, axis: TimeAxis) -> Iterator[tuple[date, date]]:
     """Yield the first and last day of each stretch of the axis whose counts a gap has hidden."""
     completeness, last = activity.completeness, min(axis.last, activity.checked_on)
-    if not completeness.was_exact:  # Any day may have had far more ads than are drawn.
+    if activity.known_until is None:  # Any day may have had far more ads than are drawn.
         yield axis.first, last
     elif completeness.first_day > axis.first:
         yield axis.first, min(completeness.first_day - _DAY, last)
-    if completeness.last_known_day < last:
-        yield max(completeness.last_known_day + _DAY, axis.first), last
+    if completeness.last_charted_day < last:
+        yield max(completeness.last_charted_day + _DAY, axis.first), last
 
 
 def _average_lines(comparison: Comparison) -> Iterator[AverageLine]:

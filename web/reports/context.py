@@ -177,6 +177,7 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
         marks = [mark for mark in display.chart.events if mark.day >= facts.period.first]
         display = replace(
             display,
+            is_for_client=True,
             chart=replace(display.chart, events=marks),
             fall_dependency=f"{FALL}:{domain.name}" if display.direction < 0 else "",
             idle_dependency=f"{IDLE}:{domain.name}/{since}/{facts.day}" if since else "",

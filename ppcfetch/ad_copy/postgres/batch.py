@@ -16,7 +16,7 @@ from ppcfetch.ad_copy.history import AdVersion, PhraseHistory
 from ppcfetch.ad_copy.postgres import sightings
 from ppcfetch.ad_copy.postgres.event_store import NewEvent, Origin, insert_events, update_events
 from ppcfetch.ad_copy.postgres.stored_history import StoredHistory
-from ppcfetch.checks.lifecycle.gaps import DATES_AS_OF_SQL, WAS_EXACT_SQL
+from ppcfetch.checks.lifecycle.gaps import ALL_RUNNING_READ_AT_SQL, DATES_AS_OF_SQL
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.events.checks import BACKFILL_PERIOD
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -103,7 +103,8 @@ def begin_batch(connection: Connection, domain: str, limit: int) -> Batch | None
     domain_query = t"""
         SELECT domain, clock_timestamp() AS now, {DATES_AS_OF_SQL} AS checked_at,
             began.day AS tracked_from, began.fetch_id AS first_check_id,
-            complete_fetch_id AS last_check_id, {WAS_EXACT_SQL} AS has_read_all_running, gap_before,
+            complete_fetch_id AS last_check_id, gap_before,
+            gap_after IS NULL OR {ALL_RUNNING_READ_AT_SQL} IS NOT NULL AS has_read_all_running,
             EXISTS (SELECT FROM takedowns WHERE domain = {domain}) AS is_taken_down
         FROM domains JOIN events began USING (domain)
         WHERE domain = {domain} AND kind = {Kind.TRACKING_BEGAN} AND advertiser_id IS NULL

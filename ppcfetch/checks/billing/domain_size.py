@@ -12,7 +12,12 @@ from datetime import datetime, timedelta
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.pace import DEFAULT_SEARCH_CEILING, read_default_ceiling
-from ppcfetch.checks.lifecycle.check import CheckDepth, CheckKind, choose_check_kind
+from ppcfetch.checks.lifecycle.check import (
+    CONFIRM_LOSS_AFTER,
+    CheckDepth,
+    CheckKind,
+    choose_check_kind,
+)
 
 RETRY_STOPPED_AFTER = timedelta(days=30)
 """For this long after a check has stopped, the next check is expected to be longer than it was."""
@@ -24,7 +29,8 @@ FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (
     SELECT checked_at, walked_at AS fully_checked_at, mark AS high_water_mark, ads AS expected_ads,
         agreed_ads AS most_ads_read, short_requests AS short_check_pages,
-        doubted_from AS missing_ads_since
+        doubted_from AS missing_ads_since,
+        (SELECT may_be_cut_since FROM domains WHERE domain = asked.domain AND stays_short)
     FROM check_sizes WHERE domain = asked.domain OFFSET 0
 ) complete ON true
 LEFT JOIN LATERAL (
@@ -69,6 +75,8 @@ class DomainSize:
     short_check_pages: int = 1
     missing_ads_since: datetime | None = None
     """If the ads shown since this time seem to have vanished, which another check must confirm."""
+    may_be_cut_since: datetime | None = None
+    """When the first listing ended on a full page, until a check shows whether more ads follow."""
     insufficient_pages: int = 0
     """The most pages after which a check has recently stopped, with no complete check since."""
     partly_read_ads: int = 0
@@ -88,11 +96,20 @@ class DomainSize:
         """Whether a stopped check has stored some ads, but no check has been complete."""
         return self.checked_at is None and self.partly_read_ads > 0
 
+    @property
+    def _can_settle_size(self) -> bool:
+        """Whether a full check would now be the first to show if a listing was cut or whole."""
+        if self.may_be_cut_since is None or self.fully_checked_at is None:
+            return False
+        return self.fully_checked_at < self.may_be_cut_since + CONFIRM_LOSS_AFTER <= self.now
+
     def plan_check(self, depth: CheckDepth) -> tuple[CheckKind, datetime | None]:
         """Return whether the next check is full or short, and how far back a short one reads."""
         is_full_ruled_out = depth == depth.without_full_checks
         if self.missing_ads_since and is_full_ruled_out:
             return CheckKind.SHORT, self.missing_ads_since  # Look for the missing ads again.
+        if self._can_settle_size and not is_full_ruled_out:
+            return CheckKind.FULL, None
         mark = self.high_water_mark
         kind = choose_check_kind(
             mark, self.fully_checked_at, now=self.now, full_every=depth.full_every, full=depth.full

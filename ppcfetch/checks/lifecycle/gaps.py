@@ -18,11 +18,16 @@ from ppcfetch.checks.lifecycle.remainder import Remainder
 HAS_GAP_SQL = t"(stays_short OR gap_after IS NOT NULL)"
 """`Gaps.exist` for a row of `domains`: the domain's counts are only lower bounds."""
 DATES_AS_OF_SQL = t"coalesce(gap_after, checked_at)"
-"""For a row of `domains`, the time up to which an ad's last-shown date proves that it stopped."""
-WAS_EXACT_SQL = t"""(gap_after IS NULL OR EXISTS (
-    SELECT FROM complete_checks exact WHERE exact.domain = domains.domain AND NOT has_recent_gap
-))"""
-"""For a row of `domains`, whether any of its complete checks has read all running ads."""
+"""For a row of `domains`, the time up to which an ad's last-shown date proves that it stopped.
+
+This and the next fragment serve workers, which cannot wait for a count. Whatever reports to users
+takes its day from `ad_volume.known_until`."""
+ALL_RUNNING_READ_AT_SQL = t"""(
+    SELECT exact.checked_at FROM complete_checks exact
+    WHERE exact.domain = domains.domain AND NOT (exact.has_recent_gap OR exact.is_doubted)
+    ORDER BY exact.id DESC LIMIT 1
+)"""
+"""For a row of `domains`, the time of the last trusted check that has read all running ads."""
 
 
 @dataclass(frozen=True, slots=True)

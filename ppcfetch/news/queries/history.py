@@ -28,7 +28,7 @@ MAX_HEADLINE_AGE = timedelta(days=14)
 
 # Whether any background work that produces events is pending for the domains. Texts are ignored if
 # they wait for a check that may never come: one that a user agrees to complete (`partly_read_at`),
-# or one that reads all running ads (`gap_after`). `catalogue.withheld_news` describes that wait.
+# or one that reads all running ads (`gap_after`). `watches.known_days` describes that wait.
 _HAS_PENDING_WORK = text("""
 SELECT EXISTS (
     SELECT FROM event_queue

@@ -16,7 +16,6 @@ from ppcfetch.catalogue.domain_page import as_of_page
 from ppcfetch.catalogue.figures import read_as_of, read_figures
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage
-from ppcfetch.catalogue.withheld_news import describe_withheld_news
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.news.event import Event
@@ -67,8 +66,6 @@ class Timeline:
     """The domain's active ads."""
     is_unfinished: bool
     """Whether background work may still add events."""
-    withheld_news: Sequence[str]
-    """The sentence that says why news of the period may be missing, if any."""
     pauses: Sequence[HistoryRow] = ()
     """The rows about a rival's accounts pausing or returning, listed apart from `entries`."""
 
@@ -177,9 +174,6 @@ def read_timeline(
         began=read_tracking_began(connection, [domain]).get(domain.name),
         active=sum(counts.active for counts in figures.values()),
         is_unfinished=is_unfinished(connection, [domain]),
-        withheld_news=describe_withheld_news(
-            connection, [domain.name], period.first or date.min, period.last or date.max
-        ),
     )
 
 

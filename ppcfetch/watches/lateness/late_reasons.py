@@ -17,7 +17,7 @@ from sqlalchemy import Connection, Row, text
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.archive.postgres.quota import QuotaPause, read_quota
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.catalogue.words import public_error
+from ppcfetch.catalogue.words import public_error, without_error
 from ppcfetch.checks.billing.allowance import PAYER_LIMITS, read_allowance
 from ppcfetch.checks.billing.user_limits import checks_left
 from ppcfetch.checks.lifecycle.check import CheckState
@@ -102,15 +102,16 @@ def explain_late(
     late: Sequence[WatchNotice],
     may_name: Callable[[DomainName], bool] = lambda _domain: True,
     *,
-    names_operators: bool = True,
+    may_reach_client: bool = False,
 ) -> Sequence[Stoppage]:
     """Group a user's late watches by reason, in the order of `late`.
 
     A domain that slows the others is named to its payer alone, and only if `may_name` allows it.
+    Text that `may_reach_client` names no operator and quotes no error.
     """
     if not late:
         return ()
-    contact = who_can_fix(connection, user_id if names_operators else None)
+    contact = who_can_fix(connection, None if may_reach_client else user_id)
     explained = list(zip(late, _read_reasons(connection, late), strict=True))
     at_own_limit = {
         watch.domain for watch, reason in explained if reason.is_limit and watch.payer == user_id
@@ -120,7 +121,7 @@ def explain_late(
     groups = defaultdict[tuple[str, WatchConcern], list[WatchNotice]](list)
     intervals = defaultdict[tuple[str, WatchConcern], list[float]](list)
     for watch, reason in explained:
-        sentences = [reason.sentence]
+        sentences = [without_error(reason.sentence) if may_reach_client else reason.sentence]
         if reason.is_limit and watch.payer == user_id:
             sentences.append(costliest_note)
         if reason.needs_fix:

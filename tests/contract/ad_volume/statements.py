@@ -72,9 +72,11 @@ def check_fact_line(line, arrow, seen, period, *, today, is_over=False):
     assert bool(said["average"]) == (average is not None), line
     is_current = (today if average is None else last) - day <= DAY
     assert read_day(said["day"], today) == day if said["day"] else is_current, line
-    if began := re.search(r"(No|\d+) [^.]*began in the (whole )?period[^.]*", said["rest"] or ""):
+    if began := re.search(r"(\d+) [^.]*began in the (whole )?period[^.]*", said["rest"] or ""):
         formats = Counter(ad.format for ad in seen.began(first, last))
-        assert (began[1], _by_format(began[0])) == (str(formats.total() or "No"), formats), line
+        assert (began[1], _by_format(began[0])) == (str(formats.total()), formats), line
+    if "no new ad" in (said["rest"] or ""):
+        assert not list(seen.began(first, last)), line
     if ads is None or said["outdated"]:
         assert (said["before"], said["remark"], arrow) == (None, None, 0), line
         return ads

@@ -500,7 +500,8 @@ def test_a_domain_is_not_called_quiet_until_its_ads_are_read(site, ada, rival):
 
     assert unread.subject == "Your week: 2 companies"
     assert f"Not all ads are read, so news may be missing: {SHOES}." in unread.notes
-    assert next_notice(site).notes == ()
+    [note] = next_notice(site).notes
+    assert note.startswith("This covers what Google had listed by ")
 
 
 def test_a_message_does_not_quote_an_unticked_offer(rival):

@@ -95,11 +95,12 @@ def test_a_page_and_a_report_say_that_ads_can_be_hidden(ada):
 def test_every_rival_has_the_same_facts_in_the_list_and_the_report(site, ada):
     check = day(archive_day(ago(60)))
     stop = day_in_words(archive_day(ago(18)), archive_today())
+    today = day_in_words(archive_today(), archive_today())
     link = link_of(ada)
 
     assert texts(site.visitor(), link, ".timelines p") == texts(ada, "/lists/5", ".timelines p")
     assert texts(ada, "/lists/5", ".timelines p") == [
-        *("3 running ads (about 3 before)", "No new ad began in the period."),
+        *("3 running ads (about 3 before)", f"Google had listed no new ad by {today}."),
         *("53 running ads, up from about 28", "25 video ads began in the period."),
         f"9 running ads on {check}, when we last looked",
         f"0 running ads, down from about 28; none since {stop}",

@@ -211,7 +211,9 @@ def test_new_ads_that_seem_too_many_or_too_few_for_an_average_are_explained(site
 
     risen, burst, rotating = texts(ada, report_of(90, 64), ".fact")
 
-    assert risen == "No new ad began in the period. The period opened with 21 ads."
+    assert risen.endswith(
+        "Google had listed no new ad for the period. The period opened with 21 ads."
+    )
     assert burst.startswith("20 text ads began in the period.")
     assert "as many ended" not in burst, "which would seem to deny its arrow"
     assert rotating == "12 text ads began in the period. About as many ended."

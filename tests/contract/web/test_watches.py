@@ -156,7 +156,7 @@ def test_the_list_can_be_downloaded(site: Site) -> None:
     head, first, second = file.text.removeprefix("\ufeff").splitlines()
     assert head.startswith("domain,what_is_new,new,gone_quiet,active,checked_at")
     assert first.startswith(f"{DOMAIN},Bluebird Outdoor was first seen using “=1+1”,2,")
-    assert second == "never.example,,,,,,,,,,false,,false,,,"
+    assert second == "never.example,,,,,,,,,,false,,false,,,,"
 
 
 @pytest.mark.parametrize(

@@ -48,7 +48,9 @@ def pass_a_quiet_week(site):
 def test_a_quiet_inbox_has_the_rows_of_the_list_and_the_way_to_its_report(site, ada):
     pass_a_quiet_week(site)
 
-    assert texts(ada, "/", ".lead") == ["All caught up: there is nothing to read."]
+    assert texts(ada, "/", ".lead") == ["There is nothing to read so far."]
+    [warning] = texts(ada, "/", "#missing-news")
+    assert STALE in warning
     assert texts(ada, "/", ".timelines h3 span") == [LAUNCHER, CLIENT, STOPPED, STALE]
     assert sorted(texts(ada, "/", ".tally")) == sorted(texts(ada, "/lists/5", ".tally"))
     assert len(select(ada, "/", "a[href='/lists/5/report']")) == 1

@@ -102,7 +102,7 @@ def read_notification(person, message):
     named = [
         part
         for line in lines
-        if not re.match("Not checked|Not all ads|Could not|.*: http", line)
+        if not re.match("Not checked|Not all ads|Could not|News about|.*: http", line)
         for part in re.split(r"(?<=\d); (?!other accounts)|(?<=\.) (?=\[|A new|Somebody)", line)
     ]
     link = message["links"][-1]

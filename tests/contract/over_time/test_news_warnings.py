@@ -1,17 +1,18 @@
-"""Wherever people look for news, they are told whose news is withheld, and why."""
+"""Wherever people look for news, they are told whose news may be missing, and why."""
 
 from dataclasses import replace
 
 import pytest
 from msgspec.structs import replace as replace_ad
 
-from ppcfetch.catalogue.withheld_news import MAX_WITHHELD_NAMES, describe_withheld_news
 from ppcfetch.days import archive_day
 from ppcfetch.notifications.frequency import Frequency
+from ppcfetch.watches.known_days import MAX_WARNING_NAMES, read_news_limits
 from tests.contract.over_time.billed_rig import DAY
 from tests.contract.over_time.steady_shop import MORNING, SHOP, SteadyShop, shop_ad
 from tests.contract.over_time.test_gap_words import FIRST
 from tests.contract.over_time.test_partial_readers import (
+    CLIENT,
     MOSTLY_OLD,
     MOSTLY_RUNNING,
     NO_CURSOR,
@@ -22,6 +23,7 @@ from tests.contract.over_time.test_partial_readers import (
     whole,
 )
 from tests.support.links import store_as_earlier
+from tests.support.wordings import judge_now
 
 pytestmark = pytest.mark.proof
 
@@ -36,12 +38,16 @@ def plain(text):
     return text.replace("\u2068", "").replace("\u2069", "")
 
 
-def places(readers):
+def places(readers, *, is_checked_again=False):
     """Return the text of each place that gives the shop's news."""
     site = readers.site
     site.postgres.run("DELETE FROM subscriptions")
     site.subscribe(frequency=Frequency.WEEKLY, even_if_nothing=True)
-    site.worker.passes(8 * DAY)
+    readers.checker.passes(8 * DAY)
+    site.look_up(CLIENT)
+    if is_checked_again:
+        readers.checker.check()
+    judge_now(site.worker.engine)
     today = archive_day(site.now)
     texts = {
         "weekly": " ".join(text for _name, text in site.notifications()),
@@ -61,20 +67,20 @@ def places(readers):
         (
             held_up_after_a_complete_check,
             MOSTLY_RUNNING,
-            NO_NEWS + HELD_UP,
+            f"News about {{}} since {MORNING:%-d %B} may be missing, {HELD_UP}",
         ),
     ],
     ids=["among running ads", "among old ads", "held up"],
 )
 def test_every_place_names_the_domain_and_the_reason(start, produce, shop, sentence):
-    texts = places(Readers(start, produce, shop))
+    texts = places(Readers(start, produce, shop), is_checked_again=shop is MOSTLY_OLD)
 
     expected = {place: sentence.format("Oak" if place == "report" else SHOP) for place in texts}
     assert [place for place, text in texts.items() if expected[place] not in text] == []
 
 
 def test_a_whole_domain_gets_no_such_sentence(start):
-    texts = places(Readers(start, whole, MOSTLY_OLD))
+    texts = places(Readers(start, whole, MOSTLY_OLD), is_checked_again=True)
 
     assert [place for place, text in texts.items() if "may be missing, because" in text] == []
 
@@ -124,21 +130,25 @@ def test_a_gap_matters_only_to_the_periods_that_it_can_affect(start):
 
     def is_mentioned(first_day, last_day):
         read = readers.site.site.services.catalogue.read
-        return bool(read(describe_withheld_news, [SHOP], first_day, last_day))
+        return bool(read(read_news_limits, [SHOP], first_day, last_day).warnings)
 
     assert not is_mentioned(TODAY - 30 * DAY, TODAY - DAY)
     assert is_mentioned(TODAY - 30 * DAY, TODAY)
 
+    readers.checker.passes(150 * DAY)
+    readers.checker.check()
     readers.site.postgres.run(
-        "UPDATE domains SET stays_short = true, gap_before = gap_after, gap_after = NULL"
+        "UPDATE domains SET stays_short = true, gap_before = :then", then=MORNING
     )
     assert is_mentioned(TODAY + 179 * DAY, TODAY + 200 * DAY)
     assert not is_mentioned(TODAY + 180 * DAY, TODAY + 200 * DAY)
 
 
 def test_the_domains_that_a_sentence_does_not_name_are_counted(start):
-    domains = [f"{letter}.example" for letter in "abcdefg"][: MAX_WITHHELD_NAMES + 1]
+    domains = [f"{letter}.example" for letter in "abcdefg"][: MAX_WARNING_NAMES + 1]
 
-    [sentence] = start().site.services.catalogue.read(describe_withheld_news, domains, TODAY, TODAY)
+    read = start().site.services.catalogue.read
+
+    [sentence] = read(read_news_limits, domains, TODAY, TODAY).warnings
 
     assert "d.example, e.example and 1 more may be missing" in plain(sentence)
