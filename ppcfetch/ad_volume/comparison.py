@@ -20,7 +20,7 @@ from datetime import date, timedelta
 from statistics import fmean, median_high
 
 from ppcfetch.ad_volume.activity import Activity, is_big_difference, rounded
-from ppcfetch.ad_volume.minimums import awaits_late_ads, is_average_minimum
+from ppcfetch.ad_volume.minimums import awaits_late_ads, is_average_minimum, is_count_minimum
 from ppcfetch.ad_volume.thresholds import BIG_SHARE, CONFIRM_DAYS, LAG_DAYS, MIN_CHANGE_ADS, WEEK
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE_PERIOD
@@ -59,6 +59,8 @@ class Comparison:
     """Whether `ads` is a low last count, which ads that the archive lists late often raise."""
     is_before_lower_bound: bool = False
     """Whether the baseline lacks many rarely shown ads."""
+    is_with_start: bool = False
+    """Whether the baseline is the count on the day before the period, and not an average."""
 
     @property
     def difference(self) -> int:
@@ -107,7 +109,33 @@ def compare(activity: Activity, first: date, last: date, *, is_over: bool = Fals
 
     If a period `is_over` but has too few known days for an average, its last count is used.
     """
-    result = _measure(activity, first, last, is_over=is_over)
+    return _with_arrow(activity, _measure(activity, first, last, is_over=is_over))
+
+
+def is_short_period(first: date, last: date) -> bool:
+    """Return whether a period has under 30 days, and is not the whole of February."""
+    return last - first + _DAY < ACTIVE_PERIOD and not is_whole_month(first, last)
+
+
+def compare_with_start(activity: Activity, first: date, last: date) -> Comparison:
+    """Compare the last count of a period with the count on the day before it."""
+    start = first - _DAY
+    result = _measure(activity, first, last, is_over=False)
+    is_comparable = not result.is_outdated and activity.completeness.covers(start, result.day)
+    result = replace(
+        result,
+        earlier=(start, start),
+        before=activity.running_on(start) if is_comparable else None,
+        is_before_lower_bound=is_count_minimum(activity, start),
+        is_with_start=True,
+    )
+    if result.is_before_lower_bound and result.difference > 0:
+        return result  # The ads that the first count lacks may have faked the rise.
+    return _with_arrow(activity, result)
+
+
+def _with_arrow(activity: Activity, result: Comparison) -> Comparison:
+    """Decide whether a big difference between the two numbers is shown as a rise or a fall."""
     ads, before, day, direction = result.ads, result.before, result.day, result.difference
     if ads is None or before is None or not direction:
         return result

@@ -80,7 +80,7 @@ def describe_before(comparison: Comparison) -> str:
         if not rounded(before):
             return ""
         figure = _("at least {}").format(figure)
-    elif rounded(before) and not comparison.is_average:
+    elif rounded(before) and not (comparison.is_average or comparison.is_with_start):
         figure = _("about {}").format(figure)
     if comparison.is_average:
         days_label = _("previous {} days").format((end - start).days + 1)
@@ -90,7 +90,12 @@ def describe_before(comparison: Comparison) -> str:
     if not (before or comparison.ads):
         return ""
     templates = {0: _("{} before"), 1: _("up from {}"), -1: _("down from {}")}
-    return templates[comparison.direction].format(figure if before else _("none"))
+    if not before:
+        figure = _("none")
+    if comparison.is_with_start:
+        templates[0] = "{}"
+        figure = _("{} on {}").format(figure, format_day(start))
+    return templates[comparison.direction].format(figure)
 
 
 def describe_count(comparison: Comparison) -> str:
@@ -127,7 +132,19 @@ def remark_on(activity: Activity, comparison: Comparison, today: date) -> _Remar
     if comparison.is_fall_by_removal or is_big_removal:
         return _remark_with_total(_("{} left the archive {}"), removals, today)
     is_provisional = comparison.is_provisional and not comparison.is_lower_bound
-    return _explain_peak(activity, comparison, today)._replace(is_provisional=is_provisional)
+    remark = _explain_peak(activity, comparison, today)
+    if not remark.words and comparison.is_with_start and comparison.before:
+        remark = _Remark(explain_high_count(activity, comparison.earlier[0], today))
+    return remark._replace(is_provisional=is_provisional)
+
+
+def explain_high_count(activity: Activity, day: date, today: date) -> str:
+    """Return "22 replaced on 3 May" if replaced ads make a day's count unusually high, else ""."""
+    if not activity.completeness.covers(day, day):
+        return ""
+    if not _is_peak(activity, day, activity.average(day - MONTH * _DAY, day)):
+        return ""
+    return _describe_replaced(activity, day, today)
 
 
 def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> _Remark:
@@ -162,23 +179,40 @@ def _explain_peak(activity: Activity, comparison: Comparison, today: date) -> _R
     """Attribute a final count far above the recent average to replaced or newly started ads."""
     day, running = comparison.day, activity.running_on(comparison.day) or 0
     average = comparison.ads if comparison.is_average else activity.average(day - MONTH * _DAY, day)
-    if average is None or running < average or not is_big_difference(rounded(average), running):
+    if not _is_peak(activity, day, average):
         return _Remark()
-    began = _trim_outlying_days(activity.began_between(day - (WEEK - 1) * _DAY, day))
-    ended = _trim_outlying_days(activity.just_ended(day))
+    if replaced := _describe_replaced(activity, day, today):
+        return _Remark(replaced)
+    began = _began_in_week_until(activity, day)
     new_count = sum(began.values())
-    replaced = min(new_count, sum(ended.values()))
-    # Old ads and their replacements overlap in the count for a few days.
-    if 2 * replaced > new_count and is_big_difference(running, running - replaced):
-        return _Remark(
-            _("{} replaced {}").format(number(replaced), _format_date_range(ended, today))
-        )
     # The rise is hidden by an average, or if a count far above the baseline lacks its "up from".
     is_unlabelled_rise = comparison.difference > 0 and comparison.direction == 0
     is_rise_hidden = comparison.is_average or is_unlabelled_rise
     if is_rise_hidden and is_big_difference(running, max(running - new_count, 0)):
         return _remark_with_total(_("{} began {}"), began, today)._replace(began=new_count)
     return _Remark()
+
+
+def _is_peak(activity: Activity, day: date, average: float | None) -> bool:
+    running = activity.running_on(day) or 0
+    if average is None or running < average:
+        return False
+    return is_big_difference(rounded(average), running)
+
+
+def _describe_replaced(activity: Activity, day: date, today: date) -> str:
+    """Say how many ads were replaced, if they and their replacements overlap in a day's count."""
+    running = activity.running_on(day) or 0
+    ended = _trim_outlying_days(activity.just_ended(day))
+    new_count = sum(_began_in_week_until(activity, day).values())
+    replaced = min(new_count, sum(ended.values()))
+    if 2 * replaced > new_count and is_big_difference(running, running - replaced):
+        return _("{} replaced {}").format(number(replaced), _format_date_range(ended, today))
+    return ""
+
+
+def _began_in_week_until(activity: Activity, day: date) -> Mapping[date, int]:
+    return _trim_outlying_days(activity.began_between(day - (WEEK - 1) * _DAY, day))
 
 
 def _trim_outlying_days(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:

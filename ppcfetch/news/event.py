@@ -145,7 +145,7 @@ class Event:
     message_quote: str = ""
     """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
     is_only_listed: bool = False
-    """Whether the volume change must not lead: a stop confirmed in June is no top story in May."""
+    """Whether the change must not lead: a stop confirmed in June is no top story in May."""
     later_ads: int = 0
     """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
     payer: str = ""
@@ -156,6 +156,8 @@ class Event:
     """Whether the row is shown for a period that has ended, so that no sentence may say "now"."""
     replaces_stop: bool = False
     """Whether this cutback also corrects a stop that was reported wrongly."""
+    found_on: date | None = None
+    """The day on which it became news, if it happened before the period for which it is shown."""
 
     @property
     def is_correction(self) -> bool:

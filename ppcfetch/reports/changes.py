@@ -33,6 +33,7 @@ from ppcfetch.news.grouping.ranking import (
     rank,
 )
 from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
+from ppcfetch.news.queries.selection import PeriodRule
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news.sentences.clause import Clause, dependencies_of
 from ppcfetch.news.sentences.copy_changes import (
@@ -91,12 +92,14 @@ class RivalChange:
     event_ids: Sequence[int] = ()
     """The stored events that the row reports."""
     is_only_listed: bool = False
-    """Whether the row is a volume change that opens another period's report instead."""
+    """Whether the row belongs to another period too, and must not open this one's report."""
     phrases: Mapping[str, str] = field(default_factory=dict, hash=False)
     """The new phrases that the row reports, keyed by their event, as in `event:12`."""
     is_takedown: bool = False
     is_ended_offer: bool = False
     """Whether the row reports that an offer or a temporary price has ended."""
+    found_on: date | None = None
+    """The day on which the change was found, if it happened before the report's period."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -130,6 +133,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     unticked: Collection[str] = (),
     with_payers: bool = True,
     is_over: bool = False,
+    rule: PeriodRule = PeriodRule.HAPPENED_OR_FOUND,
     filter_events: Callable[[Sequence[Event]], Sequence[Event]] = list,
 ) -> Sequence[RivalChanges]:
     """Return the changes of each rival that has any, the rival with the biggest news first.
@@ -148,6 +152,7 @@ def read_changes(  # noqa: PLR0913 - options with defaults
         period.first,
         period.last,
         kinds={kind for kind in Kind if NEWS[kind].is_reported},
+        rule=rule,
         with_volume_changes=with_volume_changes,
         with_payers=with_payers,
         of_any_impact=not with_feeds,
@@ -446,6 +451,7 @@ def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
             if part.phrases and not part.away_since
         },
         event_ids=sorted({member.id for part in (event, *event.opened) for member in part.members}),
+        found_on=event.found_on,
         is_takedown=event.kind is Kind.TAKEN_DOWN,
         is_ended_offer=event.copy_change is not None and event.copy_change.kind in _OFFER_ENDINGS,
     )

@@ -22,7 +22,7 @@ from ppcfetch.formatting import _
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS
 from ppcfetch.news.queries.history import is_unfinished
-from ppcfetch.news.queries.selection import read_ads_by_key
+from ppcfetch.news.queries.selection import PeriodRule, read_ads_by_key
 from ppcfetch.news.queries.volume_details import without_third_parties
 from ppcfetch.reports.active_ads import count_active_ads
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
@@ -155,6 +155,8 @@ def read_competitor_report(
         with_feeds=options.is_concise,
         with_payers=options.listed_by is None,
         is_over=is_over,
+        # A link without a stored page must gain no row that its author has not seen.
+        rule=PeriodRule.HAPPENED if options.listed_by else PeriodRule.HAPPENED_OR_FOUND,
         filter_events=partial(redact_events, hidden),
     )
     all_changes = [options.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]

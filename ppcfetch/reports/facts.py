@@ -13,12 +13,13 @@ from math import ceil
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.ad_volume.activity import Activity, rounded
+from ppcfetch.ad_volume.activity import Activity
 from ppcfetch.ad_volume.busiest import read_busiest
 from ppcfetch.ad_volume.comparison import (
     Comparison,
-    baseline_period,
     compare,
+    compare_with_start,
+    is_short_period,
 )
 from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.ad_volume.store import read_activity, read_each_activity
@@ -64,10 +65,14 @@ class Facts:
     """The newest or longest-running ads for a report, if only their format and dates are known."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
     """Why the counts are minimums, if checks have missed ads."""
+    is_compared_with_start: bool = False
+    """Whether to compare its last count with the count before the period, as for a list's week."""
 
     @cached_property
     def numbers(self) -> Comparison:
         """The ad counts of this period and the previous one. Bars and sorting use the former."""
+        if self.is_compared_with_start:
+            return compare_with_start(self.activity, self.period.first, self.period.last)
         return compare(self.activity, self.period.first, self.period.last, is_over=self.is_over)
 
     @property
@@ -123,6 +128,8 @@ def read_facts_page(
     page = min(max(1, page), pages)
     domains = ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
     facts = read_facts(connection, domains, period, viewer, is_over=is_over)
+    if is_short_period(period.first, period.last):
+        facts = {domain: replace(own, is_compared_with_start=True) for domain, own in facts.items()}
     facts = with_newest_ads(connection, facts, domains, viewer, clients=roles.clients)
     return _FactsPage(domains, facts, page, pages, max(ad_counts.values(), default=0))
 
@@ -149,29 +156,12 @@ def _read_ad_counts(
         return dict(
             connection.execute(_SELECT_RUNNING_ADS, {"domains": list(map(str, domains))}).all()
         )
+    # The page shows no average for a short period, but its last count.
+    is_average = not is_short_period(period.first, period.last)
     return {
-        domain: compare(activity, period.first, period.last, is_over=True).ads or 0
+        domain: compare(activity, period.first, period.last, is_over=is_average).ads or 0
         for domain, activity in read_each_activity(connection, domains)
     }
-
-
-def read_averages(
-    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, *, is_over: bool
-) -> Mapping[str, Sequence[int | None]]:
-    """Return each counted domain's rounded average of a period, and of the period before.
-
-    An average that lacks many rarely shown ads is None, because no column could mark it.
-    """
-    earlier = baseline_period(period.first, period.last, is_over=is_over)
-    averages = {}
-    for domain, activity in read_each_activity(connection, domains):
-        average = before = None
-        if not activity.is_undercounted(period.first, period.last):
-            average = activity.average(period.first, period.last)
-        if activity.completeness.covers(*earlier) and not activity.is_undercounted(*earlier):
-            before = activity.average(*earlier)
-        averages[domain] = [None if ads is None else rounded(ads) for ads in (average, before)]
-    return averages
 
 
 def read_facts(

@@ -16,10 +16,11 @@ from ppcfetch.lists.choice import RowChoice, filter_and_sort
 from ppcfetch.lists.roles import read_roles
 from ppcfetch.lists.rows import ListedDomain, read_countries, read_list_rows
 from ppcfetch.news.queries.takedowns import read_takedowns
-from ppcfetch.reports.facts import read_averages
 from ppcfetch.reports.offer_coverage import read_offer_coverage
 from ppcfetch.reports.overview import compared_domains
 from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.period_counts import PeriodCounts, read_period_counts
+from ppcfetch.reports.period_texts import read_found_changes, read_main_offer_texts
 
 RECORD_COLUMNS = (
     *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
@@ -28,7 +29,8 @@ RECORD_COLUMNS = (
     *("taken_down_on", "running_ads", "average_running_ads", "average_running_ads_before"),
     *EXTENT_FIELDS,
     *("are_offers_compared", "ads_in_period", "words_known", "known_until"),
-    *("from", "to"),
+    *("from", "to", "running_ads_at_start", "is_start_minimum"),
+    *("running_ads_at_end", "is_end_minimum", "running_ads_remark", "main_offers", "changes"),
 )
 """The keys of a record, in the order of the file's columns."""
 
@@ -43,26 +45,33 @@ def read_list_records(
 ) -> Iterator[tuple[ListedDomain, dict[str, Any]]]:
     """Return each chosen row of a list, on any page, with its record. Unknown values are None.
 
-    The averages and the figures about offers need a `period`. `is_over` says whether that has ended
-    in the reader's time zone.
+    The averages, the first and last count, the changes and all about offers need a `period`.
+    `is_over` says whether that has ended in the reader's time zone.
     """
     list_id = choice.list_id
     rows = filter_and_sort(connection, read_list_rows(connection, list_id, viewer).rows, choice)
     domains = [row.domain for row in rows]
     countries = read_countries(connection, rows)
     takedowns = {event.domain.name: event.day for event in read_takedowns(connection, domains)}
-    averages: Mapping[str, Sequence[int | None]] = {}
+    counts: Mapping[str, PeriodCounts] = {}
     coverages = {}
+    main_offers: Mapping[str, str] = {}
+    changes: Mapping[str, Sequence[str]] = {}
     if period:
-        averages = read_averages(connection, domains, period, is_over=is_over)
-        compared = compared_domains(read_roles(connection, list_id))
-        coverages = dict(read_offer_coverage(connection, compared, period))
+        counts = read_period_counts(connection, domains, period, is_over=is_over)
+        roles = read_roles(connection, list_id)
+        coverages = dict(read_offer_coverage(connection, compared_domains(roles), period))
+        main_offers = read_main_offer_texts(connection, roles, period, viewer)
+        changes = read_found_changes(connection, roles, period, viewer, is_over=is_over)
+    unknown_counts = PeriodCounts()._asdict()
 
     def build_record(row: ListedDomain) -> dict[str, Any]:
         name, extent = row.domain.name, row.extent
-        average, average_before = averages.get(name, (None, None))
         ads_in_period, words_known, are_offers_compared = coverages.get(name, (None, None, None))
         has_figures = row.checked_at is not None
+        found = changes.get(name)
+        if period and not found and (extent.known_until or date.min) < period.first:
+            found = None  # No day of the period is known, so we cannot say that nothing changed.
         return {
             "domain": name,
             "state": row.standing,
@@ -84,8 +93,7 @@ def read_list_records(
             "role": row.role,
             "taken_down_on": takedowns.get(name),
             "running_ads": extent.running_ads,
-            "average_running_ads": average,
-            "average_running_ads_before": average_before,
+            **(counts[name]._asdict() if name in counts else unknown_counts),
             **extent.fields,
             "are_offers_compared": are_offers_compared,
             "ads_in_period": ads_in_period if has_figures else None,
@@ -93,6 +101,8 @@ def read_list_records(
             "known_until": extent.known_until,
             "from": period.first if period else None,
             "to": period.last if period else None,
+            "main_offers": main_offers.get(name),
+            "changes": found,
         }
 
     return ((row, build_record(row)) for row in rows)

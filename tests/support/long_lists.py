@@ -43,3 +43,19 @@ def store_long_list(site, list_id, size, user):
     site.run("ANALYZE ad_days, advertisers, domain_advertisers, domains")
     with site.engine.begin() as connection:
         store_summaries(connection, [f"shop{list_id}x{n + 1}.example" for n in range(size)])
+
+
+def grow_list_unseen(site, list_id, size, user):
+    """Add domains with waiting checks to a list of 60, and keep the statistics from before."""
+    for table in ("list_domains", "domains", "fetches"):
+        site.run(f"ALTER TABLE {table} SET (autovacuum_enabled = false)")
+    store_long_list(site, list_id, 60, user)
+    site.run("UPDATE fetches SET state = 'done'")
+    site.run("ANALYZE")
+    added = "concat('new', n, '.example') FROM generate_series(61, CAST(:size AS int)) AS n"
+    for rows in (
+        "domains (domain) SELECT",
+        "list_domains (list_id, domain) SELECT :list,",
+        "fetches (id, state, reason, domain) SELECT n, 'active', 'import',",
+    ):
+        site.run(f"INSERT INTO {rows} {added}", list=list_id, size=size)

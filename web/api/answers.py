@@ -75,6 +75,10 @@ class Answer(BaseModel):
 
     model_config = ConfigDict(frozen=True, serialize_by_alias=True)
 
+    def to_json(self) -> bytes:
+        """Return the body of the response."""
+        return self.model_dump_json().encode()
+
 
 class WithExtent(Answer):
     """The fields that say whether the stored ads of a domain or advertiser are all or a part."""

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from datetime import date
 from http import HTTPStatus
 
+import msgspec
 from flask import url_for
 from pydantic import Field
 
@@ -24,6 +25,8 @@ from web.http.requests import user_actions
 from web.http.visitor import require_user, require_write_key, services
 from web.inbox.selection import parse_whole_number
 from web.lists.periods import parse_list_period
+
+_ENCODER = msgspec.json.Encoder(decimal_format="number")
 
 
 class KeptDomains(Answer):
@@ -55,6 +58,10 @@ class ListRows(KeptDomains):
         default=None,
         description="after a change: which domains are not being checked, or were not changed",
     )
+
+    def to_json(self) -> bytes:
+        """Encode the rows as the plain records they are: 10,000 models would double the time."""
+        return _ENCODER.encode(dict(self))
 
 
 class RowPeriod(ListPeriod):
@@ -153,7 +160,7 @@ def read_list_with_rows(
     """Return a list as the user sees it, to answer a request that reads or changes it."""
     user_id = require_user().id
     domain_list = services().lists.get(list_id, user_id)
-    return ListRows(
+    return ListRows.model_construct(
         **_summarise_list(domain_list, user_id).model_dump(),
         warning=warning or None,
         rows=read_api_rows(list_id, period),

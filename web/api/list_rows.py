@@ -1,6 +1,7 @@
 """The API's model of one domain in a list, which has the columns of the list's file."""
 
 from datetime import date, datetime
+from typing import Any
 
 from pydantic import Field
 
@@ -78,10 +79,31 @@ class ListRow(WithExtent):
     last_day: date | None = Field(
         default=None, alias="to", description="the last Pacific day of the period"
     )
+    running_ads_at_start: int | None = Field(
+        default=None, description="the chart's number on the day before `from`; null: not known"
+    )
+    is_start_minimum: bool | None = Field(default=None, description="the chart says “at least”")
+    running_ads_at_end: int | None = Field(
+        default=None, description="the chart's number on `to`, or on `known_until` if earlier"
+    )
+    is_end_minimum: bool | None = Field(default=None, description="the chart says “at least”")
+    running_ads_remark: str | None = Field(
+        default=None,
+        description="why one of those two numbers is very high, such as “22 replaced on 3 May”",
+    )
+    main_offers: str | None = Field(
+        default=None,
+        description=f"the main offers at the period's end; null if not known, {_NEEDS_OFFERS}",
+    )
+    changes: list[str] | None = Field(
+        default=None,
+        description="a sentence for each update that was found in the period, whenever it"
+        f" happened; {_NEEDS_OFFERS}",
+    )
 
 
-def read_api_rows(list_id: int, period: ReportPeriod | None) -> list[ListRow]:
-    """Return the records of all domains of a list, with the API's other names for the payer."""
+def read_api_rows(list_id: int, period: ReportPeriod | None) -> list[Any]:
+    """Return a dictionary with exactly the keys of `ListRow` for each domain of a list."""
     by_name = RowChoice(list_id, sort=Sort.DOMAIN)
     has_ended = period is not None and is_over(period)
     read, viewer = services().catalogue.read, require_user().id
@@ -93,5 +115,5 @@ def read_api_rows(list_id: int, period: ReportPeriod | None) -> list[ListRow]:
             account=row.verdict,
             verdict=record["whose_account"],
         )
-        api_rows.append(ListRow.model_validate(record))
+        api_rows.append(record)
     return api_rows

@@ -116,7 +116,7 @@ class Operation:
                 return Response(status=HTTPStatus.NO_CONTENT, mimetype="application/json")
             if not isinstance(result, ApiResponse):
                 result = ApiResponse(result)
-            body = result.body.model_dump_json()
+            body = result.body.to_json()
             return Response(body, result.status, result.headers, mimetype="application/json")
 
         return respond

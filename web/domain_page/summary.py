@@ -8,6 +8,8 @@ from datetime import date, timedelta
 
 from markupsafe import Markup
 
+from ppcfetch.ad_volume.activity import Activity
+from ppcfetch.ad_volume.comparison_sentences import explain_high_count
 from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.archive.only_country import country_phrase
 from ppcfetch.catalogue.extent import RunningCount
@@ -76,6 +78,8 @@ def _describe_running(
     is_current = not (past_day or is_stale or _is_before_yesterday(count.day, page))
     use_past_tense = not is_current or advertiser_count is None
     clause = _describe_count(count, advertiser_count, domain, use_past_tense=use_past_tense)
+    if page.activity and page.activity.checked_on == count.day:
+        clause += _explain_count(page, page.activity, count.day)
     if use_past_tense:
         clause = _("on {}, {}").format(day(count.day), clause)
     if not advertiser_count:
@@ -138,7 +142,14 @@ def _describe_past_day(page: DomainPage, domain: str, past_day: date) -> str:
     template = _("on {}, about {} ran to {}")
     if page.activity and is_count_minimum(page.activity, past_day):
         template = _("on {}, at least {} ran to {}")
-    return template.format(day(past_day), _count_google_ads(ads), domain)
+    remark = _explain_count(page, page.activity, past_day) if page.activity else ""
+    return template.format(day(past_day), _count_google_ads(ads), domain) + remark
+
+
+def _explain_count(page: DomainPage, activity: Activity, counted_on: date) -> str:
+    """Return a suffix such as " (22 replaced on 3 May)" if old and new ads overlap in a count."""
+    remark = explain_high_count(activity, counted_on, archive_day(page.now))
+    return f" ({remark})" if remark else ""
 
 
 def _count_google_ads(ads: int) -> str:

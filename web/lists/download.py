@@ -2,7 +2,7 @@
 
 import csv
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import UTC
 from io import StringIO
 from typing import Any
@@ -37,8 +37,7 @@ def domains_file(list_id: int, user_id: int, name: str, file_format: FileFormat)
     rows = read(read_list_records, choice, user_id, period, is_over=is_over(period))
     records = (_flatten(record) for _row, record in rows)
     if file_format == FileFormat.CSV:
-        cells = ((format_cell(record[key]) for key in RECORD_COLUMNS) for record in records)
-        return csv_file(RECORD_COLUMNS, cells, name)
+        return csv_file(RECORD_COLUMNS, map(_format_csv_row, records), name)
     lines = (json.dumps(record, ensure_ascii=False, default=str) for record in records)
     return _attachment("".join(f"{line}\n" for line in lines).encode(), name, FileFormat.JSONL)
 
@@ -69,4 +68,15 @@ def _flatten(record: Mapping[str, Any]) -> Mapping[str, object]:
         cells["checked_at"] = f"{checked_at.astimezone(UTC):%Y-%m-%dT%H:%M:%SZ}"
     for column, separator in _SEPARATORS.items():
         cells[column] = separator.join(record[column]) or None
-    return cells
+    if record["changes"] is not None:
+        cells["changes"] = " | ".join(record["changes"])
+    return {column: cells[column] for column in RECORD_COLUMNS}
+
+
+def _format_csv_row(record: Mapping[str, object]) -> Iterator[str | None]:
+    for column, value in record.items():
+        # CSV has no null, and in these columns an empty cell would say that there are none.
+        if value is None and column in {"main_offers", "changes"}:
+            yield "unknown"
+        else:
+            yield format_cell(value)

@@ -162,7 +162,7 @@ def show_facts(
     caveat_ending = f"; {caveat}" if str(caveat) else ""
     formats = describe_formats(activity, comparison)
     basis = ""
-    if baseline and not comparison.is_average:
+    if baseline and not (comparison.is_average or comparison.is_with_start):
         template = _("Each count is compared with the daily average from {} to {}.")
         basis = template.format(*map(format_day, comparison.earlier))
     return ShownFacts(
@@ -355,7 +355,7 @@ def _gap_spans(activity: Activity, axis: TimeAxis) -> Iterator[tuple[date, date]
 
 def _average_lines(comparison: Comparison) -> Iterator[AverageLine]:
     """Yield a line for each printed average, across the days that it is taken from."""
-    if comparison.before:
+    if comparison.before and not comparison.is_with_start:
         yield AverageLine(*comparison.earlier, comparison.before)
     if comparison.is_average and comparison.ads:
         yield AverageLine(comparison.first, comparison.day, comparison.ads)

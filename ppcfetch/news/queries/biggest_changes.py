@@ -31,17 +31,19 @@ from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.copy_rows import biggest_first
 from ppcfetch.news.grouping.volume_rows import NestingWindow, nesting_window
 from ppcfetch.news.queries.owner_advertisers import read_change_advertisers
-from ppcfetch.news.queries.selection import read_events_by_id
+from ppcfetch.news.queries.selection import PeriodRule, found_between, read_events_by_id
 from ppcfetch.news.queries.volume_details import read_stop_days
 from ppcfetch.news_kinds import NEWS, CopyChangeKind, Weight
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 
 # An ending is stored under the day it became known, but belongs to `away_since`, its last showing.
 _IN_PERIOD_SQL = f"""
-domain = name AND move IS NOT NULL
-AND day BETWEEN first_day AND CAST(:last AS date) + {ACTIVE_PERIOD.days}
-    AND coalesce(away_since, day) BETWEEN first_day AND :last
-    AND NOT is_superseded AND NOT is_withdrawn
+domain = name AND move IS NOT NULL AND NOT is_superseded AND NOT is_withdrawn AND (
+    (
+        :if_happened AND day BETWEEN first_day AND CAST(:last AS date) + {ACTIVE_PERIOD.days}
+        AND coalesce(away_since, day) BETWEEN first_day AND :last
+    ) OR (:if_found AND is_news AND known_at >= :found_from AND known_at < :found_until)
+)
 """
 
 # One row per domain and advertiser with copy changes in the period, with the days of those changes.
@@ -185,6 +187,7 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     with_explained: bool = False,
     beside: Sequence[Event] = (),
     of_any_impact: bool = False,
+    rule: PeriodRule = PeriodRule.HAPPENED,
 ) -> _BiggestChanges:
     """Return the owners' biggest copy changes from `first_days` to `last_day`, confirmed first.
 
@@ -192,9 +195,19 @@ def read_biggest_changes(  # noqa: PLR0913 - options with defaults
     - `with_explained`: include offers that ended only because all ads stopped.
     - `beside`: events already loaded. What is listed beneath them does not count for `of_each`.
     - `of_any_impact`: include copy changes of little impact too, except small price changes.
+    - `rule`: which changes belong to the days. To be found, they count from the earliest first day.
     """
     names = list(map(str, first_days))
-    values = {"domains": names, "first_days": list(first_days.values()), "last": last_day}
+    found_from, found_until = found_between(min(first_days.values(), default=last_day), last_day)
+    values = {
+        "domains": names,
+        "first_days": list(first_days.values()),
+        "last": last_day,
+        "if_happened": rule is not PeriodRule.FOUND,
+        "if_found": rule is not PeriodRule.HAPPENED,
+        "found_from": found_from,
+        "found_until": found_until,
+    }
     advertisers = connection.execute(_SELECT_ADVERTISERS, values).all() if first_days else ()
     if not advertisers:
         return _BiggestChanges([*beside])

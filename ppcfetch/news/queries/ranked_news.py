@@ -7,11 +7,14 @@ a row, so callers paginate afterwards, and then load details only for the rows t
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
+from functools import partial
 from itertools import chain, islice
 
 from sqlalchemy import Connection
 
+from ppcfetch.ad_volume.volume_changes import effective_date
+from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.news.event import Event
@@ -21,6 +24,7 @@ from ppcfetch.news.queries.follow_ups import with_follow_ups
 from ppcfetch.news.queries.selection import (
     REPORTED_KINDS,
     EventFilter,
+    PeriodRule,
     read_events,
     read_volume_changes,
     with_details,
@@ -51,6 +55,7 @@ class BiggestEvents:
     last_day: date
     kinds: Collection[Kind] = REPORTED_KINDS
     """The kinds that are wanted besides copy changes and volume changes."""
+    rule: PeriodRule = PeriodRule.HAPPENED_OR_FOUND
 
     # Only report links without a stored page override these defaults.
     with_volume_changes: bool = True
@@ -151,14 +156,10 @@ def _select_biggest(
 ) -> _Selected:
     """Select copy changes last, because those listed beneath a volume change need no rows."""
     row_limits, first, last = wanted.max_copy_rows, wanted.first_day, wanted.last_day
-    span = EventFilter(first_day=first, last_day=last, with_copy_change=False)
-    kinds = set(wanted.kinds) - VOLUME_CHANGE_KINDS
-    stored = read_events(
-        connection, row_limits, span, viewer, kinds=kinds, summed=True, routine=False
-    )
-    if wanted.with_volume_changes:
-        changes = read_volume_changes(connection, row_limits, first, last, viewer=viewer)
-        stored += changes if wanted.with_payers else without_third_parties(changes)
+    stored = _read_all_but_copy_changes(connection, wanted, viewer)
+    # A report brings along the takedowns from before its period, which may have been found in it.
+    extra_keys = {(event.kind, event.id) for event in extra_events}
+    stored = [event for event in stored if (event.kind, event.id) not in extra_keys]
     events = [*stored, *extra_events]
     unloaded, changed = Counter[tuple[str, str]](), frozenset[str]()
     # Domains with the same limit are loaded together. Each call returns the events passed as
@@ -173,6 +174,7 @@ def _select_biggest(
             with_explained=not wanted.with_volume_changes,
             beside=events,
             of_any_impact=wanted.of_any_impact,
+            rule=wanted.rule,
         )
         events = biggest.events
         unloaded += biggest.further
@@ -182,4 +184,41 @@ def _select_biggest(
         events = [
             replace(event, is_explained=False) if event.is_explained else event for event in events
         ]
+    if wanted.rule is not PeriodRule.HAPPENED:
+        events = [_mark_if_found_late(event, first, last) for event in events]
     return _Selected(stored, events, unloaded, changed)
+
+
+def _read_all_but_copy_changes(
+    connection: Connection, wanted: BiggestEvents, viewer: int
+) -> list[Event]:
+    """Return the period's volume changes, and its other events of the wanted kinds."""
+    domains, first, last = wanted.max_copy_rows, wanted.first_day, wanted.last_day
+    kinds = set(wanted.kinds) - VOLUME_CHANGE_KINDS
+    read = partial(read_events, connection, domains, viewer=viewer, summed=True, routine=False)
+    found = EventFilter(found_in=(first, last), with_copy_change=False)
+    if wanted.rule is PeriodRule.FOUND:
+        return read(found, kinds=kinds | VOLUME_CHANGE_KINDS)
+
+    events = read(EventFilter(first_day=first, last_day=last, with_copy_change=False), kinds=kinds)
+    if wanted.rule is PeriodRule.HAPPENED_OR_FOUND:
+        events += read(replace(found, last_day=first - timedelta(days=1)), kinds=kinds)
+    if wanted.with_volume_changes:  # These include the ones that were confirmed in the period.
+        changes = read_volume_changes(connection, domains, first, last, viewer=viewer)
+        events += changes if wanted.with_payers else without_third_parties(changes)
+    return events
+
+
+def _mark_if_found_late(event: Event, first: date, last: date) -> Event:
+    """Set `found_on` if an event happened before a period, and became news in it."""
+    happened_on = effective_date(event.kind, event.day)
+    if event.copy_change and event.away_since:
+        happened_on = event.away_since
+    if happened_on >= first or event.position is None:
+        return event
+    found_on = archive_day(event.known_at)
+    if not first <= found_on <= last:
+        return event
+    # As an opening sentence, it would pass for the period's own. A volume change names its day.
+    is_only_listed = event.is_only_listed or event.volume_change is None
+    return replace(event, found_on=found_on, is_only_listed=is_only_listed)

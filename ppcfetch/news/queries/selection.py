@@ -10,7 +10,8 @@ Events carry the viewer's *verdict* on their advertiser: own account, partner or
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
+from enum import Enum, auto
 from itertools import islice
 from string.templatelib import Template
 from typing import Any
@@ -25,7 +26,7 @@ from ppcfetch.ad_volume.volume_changes import VolumeChange, effective_date, esta
 from ppcfetch.catalogue.ads import CONTENT_COLUMNS, JOIN_CONTENT_SQL, STORED_AD_COLUMNS, stored_ads
 from ppcfetch.catalogue.titles import read_advertiser_names, read_brand_names
 from ppcfetch.catalogue.views import StoredAd
-from ppcfetch.days import start_of_sql
+from ppcfetch.days import start_of, start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS, MAX_EXPANDED, VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.sql import join_sql, run_sql
@@ -67,8 +68,8 @@ FROM events
 class EventFilter:
     """A filter for events. An event must satisfy every limit that is set.
 
-    Limits on the position or `known_after` select only news. Limits on days alone also select
-    backfilled events, which supersede the stored events about whole headlines.
+    Limits on the position, `known_after` or `found_in` select only news. Limits on days alone also
+    select backfilled events, which supersede the stored events about whole headlines.
     """
 
     after: int | None = None
@@ -76,6 +77,8 @@ class EventFilter:
     until: int | None = None
     """The last position to include."""
     known_after: datetime | None = None
+    found_in: tuple[date, date] | None = None
+    """The first and last day on which an event may have become news."""
     first_day: date | None = None
     last_day: date | None = None
     counted_from: date | None = None
@@ -84,6 +87,21 @@ class EventFilter:
     """Like `first_day`, but also selects the older ads of somebody else that were found since."""
     with_copy_change: bool | None = None
     """False excludes copy changes, for callers that load them through `biggest_changes`."""
+
+
+class PeriodRule(Enum):
+    """Which events belong to a period. An offer may begin in one week and be found in the next."""
+
+    HAPPENED = auto()
+    HAPPENED_OR_FOUND = auto()
+    """Also the earlier events that became news in it, which no earlier report could have had."""
+    FOUND = auto()
+    """Only the events that became news in it, so that consecutive periods have each event once."""
+
+
+def found_between(first: date, last: date) -> tuple[datetime, datetime]:
+    """Return the first moment of some days, and the first moment after them."""
+    return start_of(first), start_of(last + timedelta(days=1))
 
 
 def read_events(
@@ -370,6 +388,9 @@ def _limits_sql(of_domains: Template, span: EventFilter, viewer: int | None) -> 
         conditions.append(t"position <= {span.until}")
     if span.known_after is not None:
         conditions.append(t"is_news AND known_at > {span.known_after}")
+    if span.found_in is not None:
+        found_from, found_until = found_between(*span.found_in)
+        conditions.append(t"is_news AND known_at >= {found_from} AND known_at < {found_until}")
     if span.first_day is not None:
         conditions.append(t"day >= {span.first_day}")
     if span.last_day is not None:
@@ -387,7 +408,7 @@ def _limits_sql(of_domains: Template, span: EventFilter, viewer: int | None) -> 
     if span.with_copy_change is not None:
         conditions.append(t"(move IS NOT NULL) = {span.with_copy_change}")
     limits = join_sql(t" AND ", conditions or [t"true"])
-    is_for_news = span.after is not None or span.known_after is not None
+    is_for_news = span.after is not None or span.known_after is not None or span.found_in
     if is_for_news:
         # Ads that were found too late to be new (`only_warns`) are news only if somebody else's.
         limits += t" AND (NOT only_warns OR (domain, advertiser_id) IN ({somebody_else}))"

@@ -90,6 +90,21 @@ def check_fact_line(line, arrow, seen, period, *, today, is_over=False):
     return ads
 
 
+def check_line_since_start(line, arrow, seen, period, *, today):
+    """Check a list's line for a short period, such as "21 running ads (45 on 10 Jan 2027)"."""
+    start, day = period[0] - DAY, min(period[1], seen.checked_on)
+    said, ads, before = _FACT_LINE.fullmatch(line), seen.count(day), seen.count(start)
+    assert said, line
+    assert (said["count"] or "–").replace("No", "0") == written(ads), line
+    if ads is None or said["outdated"] or before is None or not (ads or before):
+        assert (said["before"], arrow) == (None, 0), line
+        return ads
+    words, _, when = said["before"].partition(" on ")
+    assert words == ("", "up from ", "down from ")[arrow] + str(before or "none"), line
+    assert (read_day(when, today), arrow in {0, direction(before, ads)}) == (start, True), line
+    return ads
+
+
 def _average_of(ad_format, seen, first, last):
     days = (first + number * DAY for number in range((last - first).days + 1))
     return whole(mean(sum(ad.format == ad_format for ad in seen.running(day)) for day in days))

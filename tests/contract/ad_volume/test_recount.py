@@ -20,7 +20,13 @@ from lxml import html
 from ppcfetch.notifications.frequency import Frequency
 from ppcfetch.notifications.subscriptions import SubscriptionOptions
 from tests.contract.ad_volume.recount import DAY, Recount, period_before, whole, written
-from tests.contract.ad_volume.statements import acts_in, check_act, check_fact_line, read_day
+from tests.contract.ad_volume.statements import (
+    acts_in,
+    check_act,
+    check_fact_line,
+    check_line_since_start,
+    read_day,
+)
 from tests.contract.ad_volume.stories import invent
 from tests.contract.over_time.year.installation import Receiver
 from tests.support.replay.output import mail_text
@@ -136,7 +142,9 @@ class Reader:
         self._read_averages_in_file(query, *period)
         for reader, path in (("list", ""), ("report", "/report")):
             page = self.open(f"{self.player.list_path}{path}{query}")
-            self._read_timelines(page, *period)
+            is_month = period[0].day == (period[1] + DAY).day == 1
+            is_short = reader == "list" and period[1] - period[0] < 29 * DAY and not is_month
+            self._read_timelines(page, *period, is_since_start=is_short)
             self.read_acts(reader, " ".join(page.xpath(_WORDS)))
             for row in page.xpath(f"//{of_class('sorted')}//tbody/tr[th]"):
                 if seen := self._seen_of(texts(row, "th")[0]):
@@ -192,19 +200,18 @@ class Reader:
     def _seen_of(self, name):
         return self.seen.get(re.match(r"\w+", name)[0].lower() + ".example")
 
-    def _read_timelines(self, page, first, last, rows=None):
+    def _read_timelines(self, page, first, last, rows=None, *, is_since_start=False):
         items = page.xpath(f"//{of_class('timelines')}/li")
         lines = [(seen, one) for one in items if (seen := self._seen_of(texts(one, ".//h3")[0]))]
         is_client_shown = IDLE_CLIENT in texts(page, f"//{of_class('timelines')}//h3")
         assert len(lines) == (rows - is_client_shown if rows else len(self.seen))
         numbers = []
         for seen, item in lines:
-            line, is_over = ". ".join(texts(item, "div/p")), last < self.today
-            numbers.append(
-                check_fact_line(
-                    line, arrow_in(item), seen, (first, last), today=self.today, is_over=is_over
-                )
-            )
+            shown = ". ".join(texts(item, "div/p")), arrow_in(item), seen, (first, last)
+            if is_since_start:
+                numbers.append(check_line_since_start(*shown, today=self.today))
+            else:
+                numbers.append(check_fact_line(*shown, today=self.today, is_over=last < self.today))
             assert self._last_column(item) == len(seen.running(min(last, seen.checked_on)))
         known = [ads for ads in numbers if ads is not None]
         bars = [

@@ -162,7 +162,7 @@ def test_the_eleventh_domain_is_on_the_next_page_and_old_periods_have_no_figures
 
 def test_a_past_period_orders_and_scales_by_its_averages(ada):
     last = archive_day(ago(30))
-    address = f"/lists/5?from={last - timedelta(20)}&to={last}"
+    address = f"/lists/5?from={last - timedelta(29)}&to={last}"
 
     assert texts(ada, address, ".tally b") == ["3", "28", "28", "9"]
     assert [one["width"] for one in select(ada, address, ".share rect")][1:3] == ["100%"] * 2

@@ -2,13 +2,14 @@
 
 import json
 import re
-from datetime import timedelta
+from datetime import date, timedelta
 from itertools import count
 from random import Random
 
 import pytest
 from bs4 import BeautifulSoup
 
+from ppcfetch.ad_volume.comparison import is_short_period
 from ppcfetch.catalogue.export import format_cell
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
@@ -21,6 +22,7 @@ from tests.support.routes import store_list
 from tests.support.site import ADA
 from tests.support.tiers import sample
 from tests.support.wordings import judge_now
+from web.api.following import ListRows
 
 pytestmark = pytest.mark.proof
 
@@ -36,6 +38,7 @@ _GAPS = {
         UPDATE domains SET gap_after = checked_at WHERE domain = :domain""",
 }
 _COUNT_PATTERN = re.compile(r"(at least )?(\d+|No(?: known)?) running ads?( on average)?")
+_START_PATTERN = re.compile(r"(?:from |\()(at least )?(\d+|none) on ")
 _BEFORE_PATTERN = re.compile(r"(?:from|days:|[a-z]:|\() ?(at least )?(?:about )?(\d+|none)\b")
 
 
@@ -87,7 +90,10 @@ class Reader:
         return self.browser.get(f"/api/v1{path}", headers={"Authorization": f"Bearer {self._key}"})
 
     def rows(self, query=""):
-        return {row["domain"]: row for row in self.api(f"/lists/5{query}").json["rows"]}
+        response = self.api(f"/lists/5{query}")
+        as_documented = ListRows.model_validate_json(response.data, strict=True)
+        assert response.json == as_documented.model_dump(mode="json")
+        return {row["domain"]: row for row in response.json["rows"]}
 
 
 def words(element):
@@ -99,7 +105,9 @@ def as_cell(column, value):
     if column == "checked_at" and value:
         return f"{value[:19]}Z"
     if isinstance(value, list):
-        return (" " if column == "countries" else "; ").join(value)
+        return {"countries": " ", "changes": " | "}.get(column, "; ").join(value)
+    if value is None and column in {"main_offers", "changes"}:
+        return "unknown"
     return format_cell(value) or ""
 
 
@@ -109,7 +117,7 @@ def check_file(reader, query, rows):
     assert len(in_file) == len(rows)
     for cells, line in zip(in_file, map(json.loads, lines), strict=True):
         assert cells == {name: as_cell(name, rows[cells["domain"]][name]) for name in cells}
-        assert cells == {name: format_cell(value) or "" for name, value in line.items()}
+        assert cells == {name: as_cell(name, value) for name, value in line.items()}
 
 
 def check_table(page, rows):
@@ -129,12 +137,20 @@ def check_panels(page, rows):
     assert len(panels) == len(STORIES) - 1
     for panel in panels:
         row, line = rows[panel["data-rests-on"]], words(panel.select_one(".tally"))
+        is_short = is_short_period(*(date.fromisoformat(row[end]) for end in ("from", "to")))
         said = _COUNT_PATTERN.match(line)
         if said is None:
             assert (line[:8], row["average_running_ads"]) == ("No count", None)
             continue
         ads = int(said[2]) if said[2].isdigit() else 0
         is_minimum = bool(said[1]) or said[2] == "No known"
+        if is_short:
+            assert (ads, is_minimum) == (row["running_ads_at_end"], row["is_end_minimum"]), line
+            if start := _START_PATTERN.search(line):
+                at_start = int(start[2].replace("none", "0")), bool(start[1])
+                assert at_start == (row["running_ads_at_start"], row["is_start_minimum"]), line
+            assert start or row["is_partial"] or not (ads or row["running_ads_at_start"]), line
+            continue
         if not said[3]:
             assert (ads, is_minimum) == (row["running_ads"], row["is_running_ads_minimum"]), line
         elif is_minimum and not row["is_partial"]:
@@ -157,8 +173,23 @@ def check_main_offers(reader, query, page):
     assert len(offers) > len(main) == len(on_page) > 0
     assert on_page == {f"/ads/{o['advertiser_id']}/{o['creative_id']}{o['headline']}" for o in main}
     in_file = rows_in(reader.browser.get(f"/lists/5/offers.csv{query}"))
+    for domain, row in reader.rows(query).items():
+        phrases = {offer["phrase"] for offer in main if offer["domain"] == domain}
+        text = re.sub(r" \((last seen on|as of) .*?\)", "", row["main_offers"] or "")
+        assert set(filter(None, text.split("; "))) == phrases, domain
     marks = [row["is_main"] for row in in_file if row["domain"]]
     assert marks == [format_cell(offer["is_main"]) for offer in offers]
+
+
+def check_start_and_end(reader, rows):
+    for story in STORIES[:-1]:
+        row = rows[f"{story}.example"]
+        start = date.fromisoformat(row["from"]) - timedelta(1)
+        end = min(row["to"], row["known_until"] or row["to"])
+        chart = reader.api(f"/domains/{story}.example/running-ads").json["days"]
+        by_day = {day["day"]: (day["running_ads"], day["is_minimum"]) for day in chart}
+        assert by_day[str(start)] == (row["running_ads_at_start"], bool(row["is_start_minimum"]))
+        assert by_day[end] == (row["running_ads_at_end"], bool(row["is_end_minimum"]))
 
 
 def check_chart(reader, domain):
@@ -194,6 +225,7 @@ def test_the_page_the_files_and_the_api_agree(site, seed):
         check_file(reader, query, rows)
         check_table(page, rows)
         check_panels(page, rows)
+        check_start_and_end(reader, rows)
         check_main_offers(reader, query, page)
     for story in STORIES[:-2]:
         latest, row = check_chart(reader, f"{story}.example")[-1], rows[f"{story}.example"]
@@ -236,7 +268,10 @@ def test_only_the_figures_of_a_period_need_one(reader):
         "words_known": None,
         "from": None,
         "to": None,
+        **dict.fromkeys(("running_ads_at_start", "is_start_minimum", "main_offers", "changes")),
+        **dict.fromkeys(("running_ads_at_end", "is_end_minimum")),
     }
+    assert list(reader.rows().values()) == without.json["rows"]
     first = str(archive_today() - timedelta(29))
     assert (with_period.json["first_day"], without.json["first_day"]) == (first, None)
 
@@ -249,7 +284,10 @@ def test_a_domain_whose_offers_are_left_out_has_its_averages_but_no_word_on_offe
 
     last_compared, left_out = rows["empty.example"], rows["fall.example"]
     assert (last_compared["are_offers_compared"], left_out["are_offers_compared"]) == (True, None)
-    assert left_out["average_running_ads"] > 0
+    assert min(left_out["average_running_ads"], left_out["running_ads_at_start"]) > 0
+    assert (last_compared["main_offers"], last_compared["changes"]) == ("", [])
+    assert (left_out["main_offers"], left_out["changes"]) == (None, None)
+    check_file(reader, f"?to={archive_today()}", rows)
 
 
 def test_a_day_without_a_count_is_null_and_a_day_without_ads_is_0(site, reader):

@@ -273,7 +273,7 @@ def test_tables_have_no_count_where_a_removal_has_left_it_unknown(ada, rival):
     rival.checked(-35)
     rival.checked(-25, 0, without=gone)
     mostly_known, mostly_unknown = (
-        f"/lists/5?from={rival.day(first)}&to={rival.day(-28)}" for first in (-35, -34)
+        f"/lists/5/report?from={rival.day(first)}&to={rival.day(-28)}" for first in (-35, -34)
     )
 
     assert "22" in texts(ada, mostly_known, ".tally b")
