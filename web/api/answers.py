@@ -61,10 +61,23 @@ _ArchiveTotalMin = Annotated[
 ]
 
 
+KnownUntil = Annotated[
+    date | None,
+    Field(
+        description="the last Pacific day on which a trusted check read all running ads; the lack"
+        " of news says nothing about later days; null: no check has"
+    ),
+]
+
+
 class Answer(BaseModel):
     """The base class of response bodies and their nested objects."""
 
-    model_config = ConfigDict(frozen=True)
+    model_config = ConfigDict(frozen=True, serialize_by_alias=True)
+
+    def to_json(self) -> bytes:
+        """Return the body of the response."""
+        return self.model_dump_json().encode()
 
 
 class WithExtent(Answer):
@@ -159,6 +172,7 @@ class Domain(WithExtent):
         default=None, description="day of a takedown that lasts; only ads shown later are active"
     )
     only_country: _OnlyCountry = None
+    known_until: KnownUntil = None
 
 
 class Ad(Answer):

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from datetime import date
 from http import HTTPStatus
 
+import msgspec
 from flask import url_for
 from pydantic import Field
 
@@ -18,12 +19,14 @@ from ppcfetch.reports.period import ReportPeriod
 from web.api.answers import Answer
 from web.api.list_rows import ListRow, read_api_rows
 from web.api.operations import ApiResponse
-from web.api.questions import Day, Question
+from web.api.questions import ListPeriod, Question
 from web.http.problems import InvalidApiRequest, WrongValue
 from web.http.requests import user_actions
 from web.http.visitor import require_user, require_write_key, services
 from web.inbox.selection import parse_whole_number
 from web.lists.periods import parse_list_period
+
+_ENCODER = msgspec.json.Encoder(decimal_format="number")
 
 
 class KeptDomains(Answer):
@@ -56,16 +59,13 @@ class ListRows(KeptDomains):
         description="after a change: which domains are not being checked, or were not changed",
     )
 
+    def to_json(self) -> bytes:
+        """Encode the rows as the plain records they are: 10,000 models would double the time."""
+        return _ENCODER.encode(dict(self))
 
-class RowPeriod(Question):
-    """The period of the rows' averages and figures about offers. Without one, those are null."""
 
-    first_day: Day = Field(
-        default=None, alias="from", description="a Pacific day; with only `to`, 29 days before it"
-    )
-    last_day: Day = Field(
-        default=None, alias="to", description="a Pacific day; with only `from`, it is today"
-    )
+class RowPeriod(ListPeriod):
+    """The period of the rows' figures, offers and changes. Without one, those are null."""
 
 
 class NewList(Question):
@@ -96,10 +96,11 @@ def list_lists() -> Lists:
 def get_list(list_id: str, params: RowPeriod) -> ListRows:
     """Return a list with the figures of each of its domains, and who pays for its ads.
 
-    Give `from` or `to` to get the average running ads too, and how much is known about the offers.
+    Give `from`, `to` or `period` to get each domain's running ads, main offers and changes in that
+    period too. Without a period, those fields are null.
     """
-    days = params.first_day, params.last_day
-    period = parse_list_period(*days) if any(days) else None
+    choice = params.first_day, params.last_day, params.period
+    period = parse_list_period(*choice) if any(choice) else None
     return read_list_with_rows(parse_list_id(list_id), period=period)
 
 
@@ -159,7 +160,7 @@ def read_list_with_rows(
     """Return a list as the user sees it, to answer a request that reads or changes it."""
     user_id = require_user().id
     domain_list = services().lists.get(list_id, user_id)
-    return ListRows(
+    return ListRows.model_construct(
         **_summarise_list(domain_list, user_id).model_dump(),
         warning=warning or None,
         rows=read_api_rows(list_id, period),

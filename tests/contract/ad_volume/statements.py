@@ -72,9 +72,11 @@ def check_fact_line(line, arrow, seen, period, *, today, is_over=False):
     assert bool(said["average"]) == (average is not None), line
     is_current = (today if average is None else last) - day <= DAY
     assert read_day(said["day"], today) == day if said["day"] else is_current, line
-    if began := re.search(r"(No|\d+) [^.]*began in the (whole )?period[^.]*", said["rest"] or ""):
+    if began := re.search(r"(\d+) [^.]*began in the (whole )?period[^.]*", said["rest"] or ""):
         formats = Counter(ad.format for ad in seen.began(first, last))
-        assert (began[1], _by_format(began[0])) == (str(formats.total() or "No"), formats), line
+        assert (began[1], _by_format(began[0])) == (str(formats.total()), formats), line
+    if "no new ad" in (said["rest"] or ""):
+        assert not list(seen.began(first, last)), line
     if ads is None or said["outdated"]:
         assert (said["before"], said["remark"], arrow) == (None, None, 0), line
         return ads
@@ -85,6 +87,21 @@ def check_fact_line(line, arrow, seen, period, *, today, is_over=False):
         assert int(before) == _average_of(name, seen, *earlier), line
         starts = (day, first) if said["average"] else (day,)
         assert int(after) in {_average_of(name, seen, start, day) for start in starts}, line
+    return ads
+
+
+def check_line_since_start(line, arrow, seen, period, *, today):
+    """Check a list's line for a short period, such as "21 running ads (45 on 10 Jan 2027)"."""
+    start, day = period[0] - DAY, min(period[1], seen.checked_on)
+    said, ads, before = _FACT_LINE.fullmatch(line), seen.count(day), seen.count(start)
+    assert said, line
+    assert (said["count"] or "–").replace("No", "0") == written(ads), line
+    if ads is None or said["outdated"] or before is None or not (ads or before):
+        assert (said["before"], arrow) == (None, 0), line
+        return ads
+    words, _, when = said["before"].partition(" on ")
+    assert words == ("", "up from ", "down from ")[arrow] + str(before or "none"), line
+    assert (read_day(when, today), arrow in {0, direction(before, ads)}) == (start, True), line
     return ads
 
 
