@@ -41,10 +41,10 @@ MAX_CELL_CHARS = 500
 MIN_REGULAR_FRACTION = 0.8
 """The fraction of rows that must have equal width for text without a known header to be a table."""
 
-_NOT_IN_HEADER = frozenset(
-    {"the", "these", "our", "my", "are", "is", "please"}
-    | {"mail", "email", "logo", "image", "profile", "linkedin", "facebook", "twitter"}
+_OTHER_URL_WORDS = frozenset(
+    {"mail", "email", "logo", "image", "profile", "linkedin", "facebook", "twitter"}
 )
+_NOT_IN_HEADER = _OTHER_URL_WORDS | {"the", "these", "our", "my", "are", "is", "please"}
 """Words that rule out a domain header: they suggest a sentence, or other URLs ("Logo URL")."""
 _PERSON_HEADERS = frozenset({"owner", "contact", "kontakt", "manager", "user", "username", "login"})
 """Such columns hold names like k.bauer, and some surnames are also top-level domains."""
@@ -306,7 +306,7 @@ def _choose_domain_columns(
     """Return the indexes of the domain columns, and whether a header identified them.
 
     Use the single column with the best header, or else all columns that are mostly domains.
-    Within each of these two rules, visible columns come before `hidden` ones.
+    A `hidden` column is used only if no visible column can take its place.
     """
     keys = [header_key(name) for name in names]
     if _AD_EXPORT_HEADERS.issubset(keys):
@@ -323,6 +323,14 @@ def _choose_domain_columns(
         col: rank for col, name in enumerate(names) if (rank := _header_rank(name)) is not None
     }
     mostly_domains = {col for col in site_cols if len(columns[col]) > filled_count[col] / 2}
+    person_cols = {col for col, key in enumerate(keys) if _PERSON_HEADERS.intersection(key.split())}
+    # A hidden "Old site" must not beat the visible "Client" and "Competitor 1" by its header.
+    hidden_count = max((len(columns[col]) for col in site_cols.intersection(hidden)), default=0)
+    for col in mostly_domains.difference(hidden, person_cols):
+        is_of_other_urls = _OTHER_URL_WORDS.intersection(cell_at(keys, col).split())
+        alone_count = sum(cell.is_alone for cell in columns[col])
+        if not is_of_other_urls and alone_count and alone_count >= hidden_count / 2:
+            site_cols = site_cols.difference(hidden)
     if named_cols := site_cols & ranks.keys():
         # A good header loses if its column has under half as many domains as another candidate.
         top_count = max(len(columns[col]) for col in named_cols)
@@ -334,7 +342,6 @@ def _choose_domain_columns(
     exact_cols = [col for col in ranks if keys[col] in DOMAIN_HEADERS]
     if exact_cols and not mostly_domains:
         return {min(exact_cols, key=ranks.__getitem__)}, True
-    person_cols = {col for col, key in enumerate(keys) if _PERSON_HEADERS.intersection(key.split())}
     candidates = (mostly_domains - person_cols) or mostly_domains or site_cols
     return candidates.difference(hidden) or candidates, False
 

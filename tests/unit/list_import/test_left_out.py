@@ -139,6 +139,29 @@ def test_without_a_header_only_the_visible_columns_are_read():
     assert read(xlsx_hiding_column_b(MOVED[1:])) == ({CLIENT: None}, "")
 
 
+@pytest.mark.parametrize("hidden_header", ["Old site", "Website", "Domain"])
+def test_visible_clients_and_rivals_beat_a_hidden_column_with_a_better_header(hidden_header):
+    rows = [
+        ["Client", hidden_header, "Competitor 1", "Competitor 2"],
+        [CLIENT, "old-heron.example", RIVAL, "tern.example"],
+    ]
+
+    roles, notes = read(xlsx_hiding_column_b(rows))
+
+    assert (roles, notes) == read(xlsx(Sheet=[[row[0], *row[2:]] for row in rows]))
+    assert list(roles) == [CLIENT, RIVAL, "tern.example"]
+
+
+@pytest.mark.parametrize(
+    ("header", "cell"),
+    [("E-mail", "ann@mail.example"), ("Logo", "https://cdn.example"), ("Owner", "k.bauer.de")],
+)
+def test_other_addresses_do_not_beat_a_hidden_column_of_websites(header, cell):
+    rows = [["Company", "Website", header], ["Heron", CLIENT, cell]]
+
+    assert list(read(xlsx_hiding_column_b(rows))[0]) == [CLIENT]
+
+
 def test_a_hidden_column_is_read_with_a_note_if_no_other_has_the_websites():
     rows = [["Company", "Website", "Remark"], ["Heron", CLIENT, f"ask {RIVAL}"]]
 
