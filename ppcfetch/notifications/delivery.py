@@ -113,7 +113,7 @@ class NotificationSender:
             raise MessageNotSent(_("This site cannot send e-mail: PPCFETCH_MAIL_URL is not set."))
         mail = Mail(
             subscription.address,
-            notice.subject,
+            notice.marked(notice.subject),
             write_text(notice, urls),
             write_html(notice, urls),
             message_id=f"<{message_id}@{self.mail.sender.domain}>",

@@ -161,6 +161,14 @@ class Notice:
     """The domains with the most running ads. Only the weekly e-mail has any."""
     more_running: str = ""
     """The footnote to `running`: how many domains are omitted, and why a count may rise."""
+    is_test: bool = False
+    """Whether the user asked for a test notification, which repeats the last week's real news."""
+
+    def marked(self, text: str) -> str:
+        """Return the subject or opening sentence, preceded by "[Test]" in a test notification."""
+        if self.is_test:
+            return _("[Test] {}").format(text)
+        return text
 
     @classmethod
     def from_json(cls, stored: Mapping[str, Any]) -> Self:

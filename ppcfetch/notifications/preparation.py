@@ -123,6 +123,7 @@ def _with_closing(draft: Draft, notice: Notice) -> Notice:
         notice,
         notes=(*notice.notes, *map(alert_full.format, draft.brands.full_alerts)),
         reason=footer,
+        is_test=draft.period.is_test,
         path=f"/watch?{draft.query_string}",
         position=draft.period.last_position,
         watch_position=draft.watch_notes.position,

@@ -66,7 +66,7 @@ def write_html(notice: Notice, urls: NoticeUrls) -> str:
     """Return the HTML body of the e-mail."""
     return render(
         "notice.html",
-        subject=notice.subject,
+        subject=notice.marked(notice.subject),
         notice=notice,
         sections=[
             section
@@ -101,6 +101,7 @@ def write_json(
     data: dict[str, object] = {
         "text": "\n".join(text),
         "links": [{"text": label, "url": url} for label, url in links],
+        "is_test": notice.is_test,
         "domains": notice.data,
     }
     if notice.findings:
@@ -115,7 +116,9 @@ def write_json(
 
 def _lead_sentence(notice: Notice) -> str:
     sentence = f"{notice.lead} {notice.name}." if notice.name else notice.lead
-    return f"[{notice.list_name}] {sentence}" if notice.list_name else sentence
+    if notice.list_name:
+        sentence = f"[{notice.list_name}] {sentence}"
+    return notice.marked(sentence)
 
 
 def _wrap(text: str, width: int = WIDTH) -> str:

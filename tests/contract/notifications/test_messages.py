@@ -324,6 +324,33 @@ def test_a_test_message_changes_nothing_and_says_at_once_what_is_wrong(
     assert reader.subscription.notified_until - before.notified_until < DAY / 100
 
 
+@pytest.mark.quick
+def test_a_test_message_says_so_first_in_an_e_mail_a_chat_and_a_payload(reader, box):
+    received = []
+
+    def receive(connection):
+        received.append(json.loads(connection.request().partition(b"\r\n\r\n")[2]))
+        connection.send(b"HTTP/1.1 204 No Content\r\n\r\n")
+
+    reader.checked(SHOP, 9, new_ad(1, "Company 1"))
+    reader.checked(SHOP, 2, new_ad(1, "Company 1"), new_ad(2, "Company 2", 3))
+    with serving(receive) as server:
+        for webhook in (None, f"{server.address}#slack", server.address):
+            reader.subscriptions.test(1, reader.subscribed(webhook=webhook).id)
+        reader.comes_due()  # Waits for the tests.
+        reader.works(networks=[ip_network("127.0.0.0/8")])
+        reader.comes_due()
+        reader.works(networks=[ip_network("127.0.0.0/8")])
+
+    test_mail, real_mail = box.mails
+    assert test_mail["Subject"].startswith("[Test] ")
+    assert body(test_mail).startswith("[Test] ")
+    assert "[Test]" in test_mail.get_body(("html",)).get_content().partition("<body")[2]
+    assert "Test" not in real_mail["Subject"] + body(real_mail)
+    assert ["Test" in message["text"][:7] for message in received] == [True, True, False, False]
+    assert [message.get("is_test") for message in received] == [None, True, None, False]
+
+
 def test_a_name_that_is_hidden_during_an_outage_is_not_sent_after_it(reader, box):
     person = new_ad(1, "Pat Doe")
     reader.subscribed(days_ago=8)

@@ -110,4 +110,9 @@ def test_mail_shows_their_words_as_text():
 def test_a_workflow_gets_the_data_as_well_while_it_fits():
     small, large = (write_json(notice("a" * 300, n), PLACES, "a.logic.azure.com") for n in (1, 50))
 
-    assert set(json.loads(small)) - set(json.loads(large)) == {"text", "links", "domains"}
+    assert set(json.loads(small)) - set(json.loads(large)) == {
+        "text",
+        "links",
+        "is_test",
+        "domains",
+    }
