@@ -1,8 +1,8 @@
 """Find the URL to send a visitor back to after signing in or submitting a form."""
 
-from urllib.parse import quote, urlsplit
+from urllib.parse import quote, unquote, urlsplit
 
-from flask import request
+from flask import current_app, request
 from werkzeug.exceptions import RequestEntityTooLarge
 
 from web.http.forms import SAFE_METHODS
@@ -65,9 +65,16 @@ def _local_referrer() -> str | None:
         referrer = urlsplit(request.referrer or "")
     except ValueError:
         return None
-    if referrer.netloc != request.host:
+    if referrer.netloc != request.host or _takes_only_forms(referrer.path):
         return None
     return _short_safe_url(referrer._replace(scheme="", netloc="", fragment="").geturl())
+
+
+def _takes_only_forms(path: str) -> bool:
+    """Return whether a path refuses GET. A rejected form is shown again under such a path."""
+    routes = current_app.url_map.bind(request.host)
+    methods = routes.allowed_methods(unquote(path).removeprefix(request.root_path))
+    return bool(methods) and "GET" not in methods
 
 
 def _short_safe_url(url: str) -> str | None:

@@ -270,6 +270,28 @@ def test_each_user_is_told_of_the_restore_after_signing_in_until_dismissing_it(s
     assert "CSV links were revoked" in notice_for(site, BOB)
 
 
+@pytest.mark.parametrize(
+    ("shown_at", "returns_to"), [("/account/password", "/"), ("/lists?page=2", "/lists?page=2")]
+)
+def test_dismissing_the_notice_leads_to_a_page_even_after_a_rejected_form(
+    site, commands, shown_at, returns_to
+):
+    mark_restored(site.engine)
+    commands.run("db", "dismiss-restore")
+    ada = site.signed_in(ADA)
+    rejected = send(ada, "/account/password", "/account", current="wrong", password=NEW_PASSWORD)
+    assert 'id="restored"' in rejected.text
+
+    dismissed = ada.post(
+        "/account/restore-notice/dismiss",
+        data={"csrf_token": token_in(rejected.text)},
+        headers={"Referer": f"http://localhost{shown_at}"},
+    )
+
+    assert dismissed.location == returns_to
+    assert ada.get(returns_to).status_code == 200
+
+
 def test_the_query_of_the_manual_lists_users_own_password_changes_and_deletions(site):
     manual = (ROOT / "docs/backup.md").read_text("utf-8")
     query = re.search(r"SELECT at, who.*?;", manual, re.DOTALL)[0]
