@@ -7,6 +7,7 @@ from sqlalchemy import Connection, Engine, text
 
 from ppcfetch.accounts.passwords import NO_PASSWORD
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.facts import delete_fact, write_fact
 from ppcfetch.infrastructure.database.restored import RestoreNotice
 
 _ADD_NOTICES = text("""
@@ -31,6 +32,9 @@ class UserRestoreNotice:
     restored_to: datetime | None
     """When the backup was made; None if that is unknown."""
     has_revoked_secrets: bool
+    """Whether secrets were revoked after this restore, or an earlier one with an unread notice."""
+    has_kept_secrets: bool = False
+    """Whether the latest restore has left the secrets that it brought back working."""
 
 
 def tell_users(connection: Connection, notice: RestoreNotice, *, has_revoked_secrets: bool) -> None:
@@ -41,6 +45,10 @@ def tell_users(connection: Connection, notice: RestoreNotice, *, has_revoked_sec
         "has_revoked_secrets": has_revoked_secrets,
     }
     connection.execute(_ADD_NOTICES, parameters)
+    if has_revoked_secrets:
+        delete_fact(connection, "restore kept secrets")
+    else:
+        write_fact(connection, "restore kept secrets", "true")
 
 
 def dismiss_user_notice(engine: Engine, user_id: int) -> None:

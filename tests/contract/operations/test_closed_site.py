@@ -267,7 +267,13 @@ def test_each_user_is_told_of_the_restore_after_signing_in_until_dismissing_it(s
     assert "it works again" in notice_for(site, ADA)
     # Bob has not read the first notice, and must still learn what it said.
     assert "before then may be lost" in notice_for(site, BOB)
-    assert "CSV links were revoked" in notice_for(site, BOB)
+    assert "An earlier restore ended the API keys" in notice_for(site, BOB)
+    assert "revoke it once more" in notice_for(site, BOB)
+    assert "All API keys" not in notice_for(site, BOB)
+
+    mark_restored(site.engine)
+    commands.run("db", "dismiss-restore", "--revoke")
+    assert "All API keys" in notice_for(site, BOB)
 
 
 @pytest.mark.parametrize(
