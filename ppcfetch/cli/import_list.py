@@ -22,6 +22,7 @@ from ppcfetch.checks.billing.total_cost import read_cost, read_queued_cost
 from ppcfetch.checks.lifecycle.check import CheckReason
 from ppcfetch.checks.lifecycle.import_domains import ImportResult, import_domains
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkRequest
+from ppcfetch.cli.suspension import warn_if_suspended
 from ppcfetch.cli.terminal import json_option, prefix_errors, print_json, progress_bar
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
@@ -84,6 +85,7 @@ def import_list(  # noqa: PLR0913 - one for each option
         raise click.UsageError("--role needs --list and --user")
     settings = load_settings()
     with open_domain_file(file, column) as entries, open_commands(settings) as services:
+        warn_if_suspended(services)
         # Let the parser look up which domains are already in the database.
         entries.stored = services.imports.stored
         # Entries are parsed in batches, unless a size check or a cost estimate needs them all.

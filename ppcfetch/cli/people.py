@@ -32,6 +32,7 @@ from ppcfetch.cli.terminal import audit_entry, json_option, print_json, print_ro
 from ppcfetch.errors import NotFound, UnacceptedLosses
 from ppcfetch.formatting import duration
 from ppcfetch.infrastructure.audit import AuditAction
+from ppcfetch.infrastructure.database.restored import CLOSED_PROBLEM, is_closed_after_restore
 from ppcfetch.lists.losses import describe_suspended
 from ppcfetch.operations.hidden_names import hide_name
 from ppcfetch.settings import Settings, load_settings
@@ -345,6 +346,8 @@ def _create_link(
 ) -> str:
     """Create a single-use URL at which the user can set a password."""
     token = PasswordLinks(services.writing).create(owner.id, life=lifetime)
+    if services.catalogue.read(is_closed_after_restore):
+        click.echo(f"{CLOSED_PROBLEM} The link works after: ppcfetch db dismiss-restore", err=True)
     return f"{settings.links_to}/password/{token}"
 
 

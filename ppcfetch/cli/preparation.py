@@ -61,7 +61,7 @@ def _prepare(settings: Settings) -> None:
             _request_examples(services, DEMO_RIVALS)
         if settings.database_url is None:
             _set_up_demo(settings.data_dir, services, with_examples=is_demo)
-    click.echo(json.dumps({"warning": origin.warning}))
+    click.echo(json.dumps({"warning": origin.warning, "is_closed": bool(origin.closed_since)}))
 
 
 def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool) -> None:

@@ -6,6 +6,7 @@ Google's ad archive.
 """
 
 import json
+import shlex
 import signal
 import sys
 import time
@@ -58,10 +59,11 @@ def up(
     on_signals((signal.SIGTERM, signal.SIGINT, *hangup_signals), supervisor.stopping.set)
     stack = LocalStack(settings, supervisor, print_line=_print_line, ocr_lock=install_ocr)
     password = warning = None
+    is_closed = False
 
     def prepare() -> None:
-        nonlocal password, warning
-        password, warning = _prepare_database(settings, stack)
+        nonlocal password, warning, is_closed
+        password, warning, is_closed = _prepare_database(settings, stack)
 
     try:
         addresses = stack.start(before_workers=prepare)
@@ -70,7 +72,10 @@ def up(
         if not supervisor.stopping.is_set():
             if _makes_backups(settings, is_demo=is_demo):
                 stack.start_backups()
-            _print_welcome(settings, password, is_demo=is_demo, started_at=started_at)
+            if is_closed:
+                _print_closed(settings)
+            else:
+                _print_welcome(settings, password, is_demo=is_demo, started_at=started_at)
             if warning:
                 click.secho(f"{click.wrap_text(warning)}\n", bold=True)
         # This blocks until a signal asks us to stop.
@@ -106,8 +111,8 @@ def _make_monitor(stack: LocalStack, database_url: str, settings: Settings) -> C
     return poll
 
 
-def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None, str | None]:
-    """Prepare the database in a subprocess, and return `(password, warning)`.
+def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None, str | None, bool]:
+    """Prepare the database in a subprocess, and return `(password, warning, is_closed)`.
 
     The password is None unless the demo account was just created. The warning says why workers will
     run no checks and send nothing, for example that the source of ads does not match the database.
@@ -119,7 +124,23 @@ def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None
     password = login_file.read_text(encoding="utf-8").split()[1] if is_new else None
     # The subprocess reports its result as one line of JSON among its other output.
     results = [json.loads(line) for line in output if line.startswith('{"warning"')]
-    return password, results[0]["warning"] if results else None
+    if not results:
+        return password, None, False
+    return password, results[0]["warning"], results[0]["is_closed"]
+
+
+def _print_closed(settings: Settings) -> None:
+    """Say how to open a site that is closed after a restore. Its links would only answer 503."""
+    command = "ppcfetch"
+    if Path(sys.argv[0]).name == command:  # Under `make run`, the command is not on the PATH.
+        command = shlex.quote(sys.argv[0])
+    click.secho("\nppcfetch has started, but the site is closed after a restore.", bold=True)
+    click.echo("Nobody gets in and no job runs until you open it, in another terminal:\n")
+    click.echo(f"  Checklist  {command} doctor")
+    click.echo(f"  Open       {command} db dismiss-restore")
+    click.echo(f"  Then go to http://{settings.host}:{settings.port}")
+    click.echo(f"  Logs       {settings.data_dir / 'logs'}")
+    click.echo("  Stop       Ctrl-C\n")
 
 
 def _print_welcome(

@@ -11,6 +11,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 
+import httpx
 import psutil
 import psycopg
 import pytest
@@ -245,3 +246,25 @@ def test_a_start_waits_for_a_lock_says_so_and_starts_workers_afterwards(folder, 
             stack.wait_until_ready()
             assert holder.execute("SELECT count(*) FROM fetches").fetchone() == (len(DEMO_RIVALS),)
             assert stack.child("worker --pool")
+
+
+@pytest.mark.proof
+def test_a_restored_site_starts_closed_and_says_how_to_open_it(folder: Path) -> None:
+    def run(*arguments):
+        kept = {name: value for name, value in os.environ.items() if "PPCFETCH_" not in name}
+        command = [sys.executable, "-m", "ppcfetch", *arguments]
+        subprocess.run(command, cwd=folder, env=kept, check=True, capture_output=True)
+
+    run("restore", str(Path(__file__).parents[1] / "contract/releases/0.18.0.backup"))
+    port = free_port()
+    with up(folder, port) as started:
+        wait_until(lambda: "Ctrl-C" in started.text(), describe="the start", timeout=PATIENCE)
+        assert "is running" not in started.text()
+        assert "Look up" not in started.text()
+        assert "Open       ppcfetch db dismiss-restore" in started.text()
+
+        run("db", "dismiss-restore", "--keep")
+        wait_until(
+            lambda: httpx.get(f"http://127.0.0.1:{port}/login").status_code == 200,
+            describe="the site opens without a restart",
+        )

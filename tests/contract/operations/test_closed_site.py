@@ -214,6 +214,18 @@ def test_no_job_runs_and_only_one_alarm_says_so(commands):
     assert rig.run("SELECT job_id FROM recoveries") == []
 
 
+@pytest.mark.parametrize(
+    "command", ["resume bulk", "import -", "dead retry --all", "user add eve@mail.example --link"]
+)
+def test_a_command_whose_effect_must_wait_names_the_command_that_opens_the_site(commands, command):
+    mark_restored(commands.database.engine)
+
+    result = commands.run(*command.split(), content=b"shop.example\n")
+
+    assert COMMAND in result.stderr
+    assert "is running" not in result.stdout
+
+
 def test_prometheus_and_doctor_take_the_waiting_jobs_for_no_standstill(site, commands):
     restore(site)
     route = ROUTES["health.metrics"]
