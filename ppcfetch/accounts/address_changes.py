@@ -18,6 +18,7 @@ from ppcfetch.accounts.users import AddressTaken, EmailAddress, User
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.queue.postgres.restart import restart_jobs
 
 _CONFIRM_SUBJECT = _("Confirm your new address for ppcfetch")
 _CONFIRM_TEXT = _("""\
@@ -172,4 +173,9 @@ def _apply_change(
         connection.execute(_SET_EMAIL, parameters)
     except exc.IntegrityError:  # somebody registered it at this very moment
         raise taken_error from None
+    # A notification that is being retried must not wait out the old address's delay.
+    subjects = t"""
+        SELECT 'message ' || id FROM subscriptions WHERE user_id = {user_id} AND channel = 'mail'
+    """
+    restart_jobs(connection, "message", subjects)
     record_audit(connection, action, user_target(user_id))

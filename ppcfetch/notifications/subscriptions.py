@@ -22,7 +22,7 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.notifications.chat import Service, service_of
-from ppcfetch.notifications.due import queue_notification
+from ppcfetch.notifications.due import MESSAGE, queue_notification
 from ppcfetch.notifications.due_facts import read_due_facts
 from ppcfetch.notifications.frequency import Frequency, is_time_zone, next_time
 from ppcfetch.notifications.scope import COVERED_DOMAINS, covers_brand
@@ -30,6 +30,7 @@ from ppcfetch.notifications.webhook import Network, Webhook, is_webhook, needs_s
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.ports import Publisher
 from ppcfetch.queue.postgres.admission import admit_committed
+from ppcfetch.queue.postgres.restart import restart_jobs
 
 MAX_SUBSCRIPTIONS = 20
 """The limit per user."""
@@ -260,6 +261,10 @@ class Subscriptions:
             same_ids = _read_duplicate_ids(connection, user, choice, webhook or old_address)
             if same_ids and subscription_id not in same_ids:
                 raise _already_subscribed()
+            if webhook and webhook != old_address:
+                # A notification that is being retried must not wait out the old address's delay.
+                subject = f"message {subscription_id}"
+                restart_jobs(connection, MESSAGE, t"SELECT CAST({subject} AS text)")
             # A paused subscription (`next_at` is NULL) stays paused. `chosen_at` records a change
             # of list.
             query = t"""

@@ -162,6 +162,54 @@ def test_a_new_address_gets_the_news_that_a_deleted_webhook_has_missed(reader: R
     assert (reader.subscription.secret, reader.subscription.problem) == (old.secret, None)
 
 
+def waiting_messages(reader):
+    return reader.postgres.run(
+        "SELECT due_at <= clock_timestamp() AS is_due, attempts, checkpoint ->> 'id' AS message_id"
+        " FROM jobs WHERE kind = 'message' AND state = 'queued'"
+    )
+
+
+@pytest.mark.quick
+def test_a_new_address_is_tried_at_once_and_without_the_old_error(reader):
+    received, loopback = [], [ip_network("127.0.0.0/8")]
+
+    def receive(connection):
+        received.append(connection.request())
+        status = b"503 Down" if received[-1].startswith(b"POST /old") else b"204 No Content"
+        connection.send(b"HTTP/1.1 " + status + b"\r\nRetry-After: 3000\r\n\r\n")
+
+    reader.checked(SHOP, 9, new_ad(1, "Company 1"))
+    reader.checked(SHOP, 0, new_ad(1, "Company 1"), new_ad(2, "Summit Resale"))
+    with serving(receive) as server:
+        old = reader.subscribed(webhook=f"{server.address}/old")
+        reader.comes_due()
+        assert "503" in reader.works(networks=loopback)[0]
+        [retry] = waiting_messages(reader)
+        reader.subscriptions.change(1, old.id, old.choice, old.address)
+        assert (waiting_messages(reader), retry.is_due) == ([retry], False)
+
+        reader.subscriptions.change(1, old.id, old.choice, f"{server.address}/new")
+
+        assert waiting_messages(reader) == [(True, 0, retry.message_id)]
+        assert reader.subscription.problem is None
+        assert reader.works(networks=loopback) == []
+    assert received[-1].startswith(b"POST /new")
+    assert b"Summit Resale" in received[-1]
+
+
+def test_a_new_e_mail_address_is_tried_at_once_and_without_the_old_error(reader, box, commands):
+    reader.subscribed(days_ago=8)
+    reader.checked(SHOP, 0, new_ad(1, "Company 1"))
+    box.refusal = "452 the mailbox is full"
+    reader.comes_due()
+    assert "452" in reader.works()[0]
+
+    commands.run("user", "address", reader.subscription.address, "new@mail.example")
+
+    assert [(job.is_due, job.attempts) for job in waiting_messages(reader)] == [(True, 0)]
+    assert reader.subscription.problem is None
+
+
 def test_a_retry_gives_one_client_s_channel_no_news_that_was_written_for_another_list(reader):
     received = []
 
