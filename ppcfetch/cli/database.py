@@ -300,7 +300,7 @@ def _restore_file(file: Path, *, as_drill: bool) -> tuple[Backup, RestoreNotice 
 def _go_live(reason: str | None, *, restored: bool, as_json: bool) -> None:
     """Make this database the real one: after a failover, a return to older data, or a drill.
 
-    Future news gets higher positions than any that API clients have seen, so they miss nothing.
+    Future news, lists and so on get higher numbers than any that programs have seen.
     Future backups do not replace earlier ones. After a failover, that is all.
 
     Add --restored if you have returned to older data without `ppcfetch restore`, such as a snapshot
@@ -325,7 +325,7 @@ def _go_live(reason: str | None, *, restored: bool, as_json: bool) -> None:
         _print_notice(notice, warning)
     else:
         click.echo(
-            "Later news gets positions above all earlier ones, and later backups replace no earlier"
+            "New positions and IDs are above all earlier ones, and later backups replace no earlier"
             " one. Nothing was closed or revoked; after a return to older data, add --restored."
         )
 

@@ -31,6 +31,8 @@ JOB_ID_TYPE = click.IntRange(1, 2**63 - 1)
 POOL = click.Choice([pool.value for pool in Pool])
 
 MAX_CELL_LENGTH = 2_000
+_ID_KEYS = frozenset({"id", "job", "fetch"})
+"""People copy these numbers into commands, so tables show them without thousands separators."""
 
 json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON for scripts.")
 reason_option = click.option("--reason", help="Your reason, for the audit log.")
@@ -147,8 +149,13 @@ def _build_table(rows: Sequence[Mapping[str, object]], title: str) -> Table:
         is_number = isinstance(value, int | float) and not isinstance(value, bool)
         table.add_column(label(name), justify="right" if is_number else "left", overflow="fold")
     for row in rows:
-        # `Text` stops Rich from interpreting markup in untrusted values.
-        table.add_row(*(Text(_format_cell(value)) for value in row.values()))
+        cells = []
+        for name, value in row.items():
+            if name in _ID_KEYS and value is not None:
+                cells.append(printable(value))
+            else:
+                cells.append(_format_cell(value))
+        table.add_row(*map(Text, cells))  # `Text` stops Rich from interpreting untrusted markup.
     return table
 
 

@@ -5,8 +5,8 @@ dismisses the notice. Meanwhile the site is *closed*: nobody gets in, no job run
 `drill` marks a rehearsal: a copy that must send no mail or requests, as `ppcfetch.wiring.drill`
 describes. A drill is not closed until it goes live.
 
-A position is the serial number of a news event. API clients remember the last position that they
-saw, so a restored database must never reuse one.
+A restored database never reuses a number. Programs, links and bookmarks remember the IDs of lists,
+checks and so on, and API clients remember the last *position*, the serial number of a news event.
 """
 
 from collections.abc import Callable
@@ -19,6 +19,7 @@ from sqlalchemy import Connection
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.database.engine import Engine, translate_db_errors
 from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact
+from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES
 from ppcfetch.infrastructure.database.sql import run_sql
 
 type AuditWriter = Callable[[Connection, str], None]
@@ -135,7 +136,7 @@ def record_restore(
 def go_live(
     connection: Connection, record: AuditWriter, *, is_restored: bool = False
 ) -> RestoreNotice | None:
-    """Give the database a new epoch and later positions. Return the notice if this closes the site.
+    """Give the database a new epoch and later numbers. Return the notice if this closes the site.
 
     The site is closed if the database was a drill, which ends, or if `is_restored` says that it
     holds older data. Otherwise, as after a failover, nothing is closed or revoked.
@@ -178,15 +179,20 @@ def _start_new_history(connection: Connection) -> None:
     # not replace earlier ones, which may be the only copies of the lost data.
     run_sql(connection, t"UPDATE facts SET value = gen_random_uuid() WHERE name = 'epoch'")
 
-    # Positions issued after the backup, or after an earlier restore of it, are unknown. So jump to
-    # the Unix time multiplied by 100,000: no site issues that many positions a second. Until the
-    # year 2286 the result has 15 digits, which a double holds exactly.
-    query = t"""
-        SELECT setval('positions', greatest(
-            next_position(), CAST(extract(epoch FROM clock_timestamp()) * 100000 AS bigint)
-        ))
+    # The numbers that were issued after the backup, or after an earlier restore of it, are unknown.
+    # So jump to the Unix time multiplied by 100,000: no site issues that many numbers a second.
+    # Until the year 2286 the result has 15 digits, which a double holds exactly.
+    unused_number = t"CAST(extract(epoch FROM clock_timestamp()) * 100000 AS bigint)"
+    run_sql(connection, t"SELECT setval('positions', greatest(next_position(), {unused_number}))")
+
+    our_tables = list(TABLE_PRIVILEGES)  # Another program's tables may be in the same schema.
+    advance_ids = t"""
+        SELECT setval(sequence, greatest(nextval(sequence), {unused_number}))
+        FROM unnest(CAST({our_tables} AS text[])) AS our_table
+        JOIN pg_attribute ON attrelid = to_regclass(our_table) AND attidentity <> ''
+        CROSS JOIN pg_get_serial_sequence(our_table, attname) AS sequence
     """
-    run_sql(connection, query)
+    run_sql(connection, advance_ids)
 
 
 def is_drill(engine: Engine) -> bool:

@@ -147,6 +147,44 @@ def test_going_live_passes_the_positions_of_a_later_restore(commands, engine, as
     assert given_out < commands.database.run("SELECT next_position()")[0][0] < 10**15
 
 
+def next_numbers(database):
+    """Take the next number of each sequence."""
+    return dict(
+        database.run("SELECT sequencename, nextval(CAST(sequencename AS text)) FROM pg_sequences")
+    )
+
+
+@pytest.mark.quick
+def test_no_number_from_after_the_backup_or_an_earlier_restore_is_given_away(commands, databases):
+    backup = backup_of(commands.database_url)
+    given_out = next_numbers(commands.database)
+
+    for _restore in range(2):
+        url = databases.empty()
+        replace(commands, database_url=url).run("restore", "-", content=backup)
+        with closing(RealRig(url)) as copy:
+            numbers = next_numbers(copy)
+        databases.drop(url)
+
+        assert [name for name in given_out if numbers[name] <= given_out[name]] == []
+        assert max(numbers.values()) < 2**53
+        given_out = numbers
+
+
+def test_going_live_advances_our_numbers_but_not_those_of_another_program(commands):
+    commands.database.run("CREATE TABLE invoices (id integer GENERATED ALWAYS AS IDENTITY)")
+    try:
+        commands.run("db", "go-live")
+        numbers = next_numbers(commands.database)
+    finally:
+        commands.database.run("DROP TABLE invoices")
+
+    assert numbers.pop("invoices_id_seq") == 1
+    assert min(numbers.values()) > 10**14
+    job = commands.database.queued()
+    assert f" {job} " in commands.run("jobs").stdout
+
+
 def test_the_backup_of_a_drill_is_restored_for_real(commands, empty_database_url):
     mark_restored(commands.database.engine, as_drill=True)
     copy = replace(commands, database_url=empty_database_url)

@@ -49,7 +49,7 @@ def test_a_backup_of_an_older_release_restores_into_this_one(
         ).fetchone()
     assert names == [(STRANGE,)]
     assert jobs == [(1, "shop.example", 3)]
-    assert added == (2,)
+    assert added > (10**14,)
 
 
 OF_OTHERS = """
