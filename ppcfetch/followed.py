@@ -190,6 +190,16 @@ def list_entry_sql(list_id: int | Template, domain: Template) -> Template:
     """
 
 
+def wanted_domains_sql(user_id: int) -> Template:
+    """Return a query of the domains that a user wants kept up to date. A domain may be repeated."""
+    return t"SELECT domain FROM ({WANTED_DOMAINS_SQL}) wanted_by WHERE user_id = {user_id}"
+
+
+def list_domains_sql(list_id: int) -> Template:
+    """Return a query of a list's domains, without any permission check."""
+    return t"SELECT domain FROM list_domains WHERE list_id = {list_id}"
+
+
 def is_wanted_sql(domain: Template) -> Template:
     """Return the condition that at least one user wants a domain kept up to date."""
     return (

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from functools import partial
 from pathlib import Path
+from string.templatelib import Template
 
 import click
 
@@ -26,6 +27,7 @@ from ppcfetch.cli.suspension import warn_if_suspended
 from ppcfetch.cli.terminal import json_option, prefix_errors, print_json, progress_bar
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, PpcFetchError, Unavailable
+from ppcfetch.followed import list_domains_sql
 from ppcfetch.formatting import plural
 from ppcfetch.list_import import DomainList, ListEntry, UnknownColumn
 from ppcfetch.list_import.list_text import NotText
@@ -103,6 +105,7 @@ def import_list(  # noqa: PLR0913 - one for each option
             requester=target.requester,
             depth=settings.depth,
             rivals=_rivals_among(all_entries if has_list else ()),
+            wanted=target.wanted,
         )
         run_import = partial(
             import_domains,
@@ -132,14 +135,14 @@ def _check_cost(
     """Print what a paid provider of ad data will charge, before anything is stored or queued.
 
     It never prompts, because standard input may be the file.
-    Raises: PpcFetchError without `yes`, if the checks are expected to use up the provider's plan.
+    Raises: PpcFetchError without `yes`, if the checks can use up the provider's plan.
     """
     domains = {entry.domain for entry in entries if entry.domain}
     cost = services.catalogue.read(read_cost, domains, settings.stale_after, settings.depth)
     if not cost.searches:
         return
     click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
-    shortfall = None if yes else _describe_shortfall(services, settings, cost.unattended_estimate)
+    shortfall = None if yes else _describe_shortfall(services, settings, cost.cautious_estimate)
     if shortfall and dry_run:
         click.echo(f"The import will need --yes, because {shortfall}.", err=True)
     elif shortfall:
@@ -152,7 +155,7 @@ def _check_cost(
 def _describe_shortfall(services: CommandServices, settings: Settings, needed: int) -> str | None:
     """Say why the provider's plan may not have the `needed` searches, or return None if it has."""
     quota = services.catalogue.read(read_quota)
-    queued = services.catalogue.read(read_queued_cost, settings.depth).unattended_estimate
+    queued = services.catalogue.read(read_queued_cost, settings.depth).cautious_estimate
     if quota is None or quota.ends_at is None:
         left, plan = _SMALLEST_PLAN, "no worker has read yet how many are left in the plan"
     else:
@@ -161,7 +164,7 @@ def _describe_shortfall(services: CommandServices, settings: Settings, needed: i
         return None
     searches = plural(needed, "{} search", "{} searches")
     besides = f", besides {queued:,} for checks that are already queued" if queued else ""
-    return f"the checks are expected to take {searches}{besides}, and {plan}"
+    return f"the checks may take {searches}{besides}, and {plan}"
 
 
 def _run_with_progress(
@@ -194,6 +197,8 @@ class _ImportTarget:
     """The key, such as `lists:7`, by which the queue serves jobs round-robin."""
     save_batch: Callable[[Sequence[DomainName]], object] = lambda _domains: None
     """Saves a batch of domains in the user's list, if there is one."""
+    wanted: Template | None = None
+    """A query of the domains in that list."""
 
 
 def _prepare_target(
@@ -231,7 +236,7 @@ def _prepare_target(
         if role:
             services.lists.set_role(list_id, owner_id, batch, Role(role))
 
-    return _ImportTarget(list_requester(owner_id), save_batch)
+    return _ImportTarget(list_requester(owner_id), save_batch, list_domains_sql(list_id))
 
 
 def _rivals_among(entries: Sequence[ListEntry]) -> frozenset[DomainName]:

@@ -11,8 +11,11 @@ from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_au
 from ppcfetch.infrastructure.database.sql import run_sql
 
 
-def require_editor(connection: Connection, list_id: int, user_id: int) -> Row[Any]:
-    """Lock a list that the user may edit, and return its row. Raises: NotFound, NotAllowedNow."""
+def require_visible(connection: Connection, list_id: int, user_id: int) -> Row[Any]:
+    """Lock a list that the user may see, and return its row. Raises: NotFound.
+
+    Every change takes this lock first, so that simultaneous changes run one after the other.
+    """
     query = t"""
         SELECT user_id, name, shared, refresh_every, for_team,
             id IN (SELECT id FROM ({editable_lists_sql(user_id)}) edited) AS can_edit
@@ -21,6 +24,12 @@ def require_editor(connection: Connection, list_id: int, user_id: int) -> Row[An
     row = run_sql(connection, query).one_or_none()
     if row is None:
         raise NotFound(f"there is no list {list_id}")
+    return row
+
+
+def require_editor(connection: Connection, list_id: int, user_id: int) -> Row[Any]:
+    """Lock a list that the user may edit, and return its row. Raises: NotFound, NotAllowedNow."""
+    row = require_visible(connection, list_id, user_id)
     if not row.can_edit:
         raise NotAllowedNow(_("Only the person who made this list can change it."))
     return row

@@ -3,25 +3,27 @@
 A list has one owner. If it is `shared`, every signed-in user can see it; if it is `for_team`,
 colleagues and operators can edit it. Each domain in it is a client (whom the user works for) or a
 rival. The domains of a watched list are checked for new ads regularly, and appear in the inbox.
+Its editors can choose the interval of those checks. A list that has an interval counts as watched
+by its editors, even without a row in `list_watches`, and unwatching it ends the interval.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from string.templatelib import Template
-from typing import Any
+from typing import Any, TypedDict, Unpack
 
 from sqlalchemy import Connection, Engine, Row, exc
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.followed import editable_lists_sql, visible_lists_sql
+from ppcfetch.followed import editable_lists_sql, list_domains_sql, visible_lists_sql
 from ppcfetch.formatting import _, number
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
-from ppcfetch.lists.cancelling import cancel_list, cancel_orphans
-from ppcfetch.lists.editing import log_edit, require_editor, require_owner
+from ppcfetch.lists.cancelling import cancel_list, cancel_unwanted
+from ppcfetch.lists.editing import log_edit, require_editor, require_owner, require_visible
 from ppcfetch.lists.losses import refusing_losses
 from ppcfetch.lists.rivalries import set_shows_mentions
 from ppcfetch.lists.roles import Role, set_watch_role
@@ -78,6 +80,14 @@ class ListEdit:
     def needs_editor(self) -> bool:
         """Whether it changes the list itself. Everybody who sees a list may watch it."""
         return self.name is not None or bool(self.clients or self.rivals or self.removed)
+
+
+class ListSettings(TypedDict, total=False):
+    """New settings for a list. Those that are left out stay as they are."""
+
+    name: str
+    shared: bool
+    refresh_every: timedelta | None
 
 
 class Lists:
@@ -178,42 +188,50 @@ class Lists:
         list_id: int,
         user_id: int,
         *,
-        name: str,
-        shared: bool,
-        refresh_every: timedelta | None,
         accepts_losses: bool = True,
+        **settings: Unpack[ListSettings],
     ) -> None:
-        """Rename a list, share it or not, and set how often it is checked.
+        """Rename a list, share it or not, and set how often it is checked, which watches it.
 
         Only its owner can change whether it is shared.
         """
         with translate_db_errors(), self._writing.begin() as connection:
             before = require_editor(connection, list_id, user_id)
+            shared = settings.get("shared", before.shared)
             if shared != before.shared:
                 require_owner(connection, list_id, user_id)
-            settings = {"name": name, "shared": shared, "refresh_every": refresh_every}
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
                 _update_list(connection, list_id, user_id, before, changes=settings)
+                if settings.get("refresh_every", before.refresh_every) != before.refresh_every:
+                    _watch(connection, list_id, user_id)
                 if not shared:
                     _delete_non_editor_reports(connection, list_id)
+            # Those who can no longer see the list no longer watch it.
+            released = _read_domains(connection, list_id) if before.shared and not shared else ()
+        cancel_unwanted(self._writing, released)
 
     def edit(self, list_id: int, user_id: int, edit: ListEdit, *, accepts_losses: bool) -> None:
         """Make all of the changes or none. UnacceptedLosses names the losses of all of them."""
-        owner_id = self.get(list_id, user_id).user_id
+        released = [domain.name for domain in edit.removed]
         with translate_db_errors(), self._writing.begin() as connection:
-            before = require_editor(connection, list_id, user_id) if edit.needs_editor else None
+            if edit.needs_editor:
+                before = require_editor(connection, list_id, user_id)
+            else:
+                before = require_visible(connection, list_id, user_id)
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
-                if before and edit.name is not None:
+                if edit.name is not None:
                     _update_list(connection, list_id, user_id, before, changes={"name": edit.name})
                 # Removing comes first, because it makes room in a full list.
                 if edit.removed:
                     _remove_domains(connection, list_id, user_id, edit.removed)
                 if edit.clients or edit.rivals:
                     _extend_list(connection, list_id, user_id, edit.clients, rivals=edit.rivals)
-                if edit.is_watched is not None:
-                    _set_watched(connection, list_id, user_id, is_watched=edit.is_watched)
-        if edit.removed:
-            cancel_orphans(self._writing, owner_id, [domain.name for domain in edit.removed])
+                if edit.is_watched:
+                    _watch(connection, list_id, user_id)
+                elif edit.is_watched is not None:
+                    _unwatch(connection, list_id, user_id)
+                    released += _read_domains(connection, list_id)
+        cancel_unwanted(self._writing, released)
 
     def set_for_team(
         self, list_id: int, user_id: int, *, for_team: bool, accepts_losses: bool = True
@@ -235,6 +253,8 @@ class Lists:
                 if not for_team:
                     revoke_team_access(connection, list_id)
             log_edit(connection, list_id, user_id, "opened it to the team")
+            released = () if for_team else _read_domains(connection, list_id)
+        cancel_unwanted(self._writing, released)
 
     def require_editor(self, list_id: int, user_id: int) -> None:
         """Raise unless the user may edit the list."""
@@ -266,7 +286,7 @@ class Lists:
                 keeping_team_verdicts(connection, list_id),
             ):
                 run_sql(connection, t"DELETE FROM lists WHERE id = {list_id}")
-        cancel_orphans(self._writing, user_id, names)
+        cancel_unwanted(self._writing, names)
 
     def add(
         self,
@@ -344,10 +364,10 @@ class Lists:
     ) -> int:
         """Remove domains from a list; return how many were there."""
         with translate_db_errors(), self._writing.begin() as connection:
-            owner_id = require_editor(connection, list_id, user_id).user_id
+            require_editor(connection, list_id, user_id)
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
                 removed = _remove_domains(connection, list_id, user_id, domains)
-        cancel_orphans(self._writing, owner_id, [domain.name for domain in domains])
+        cancel_unwanted(self._writing, [domain.name for domain in domains])
         return removed
 
     def watch(self, list_id: int, user_id: int) -> None:
@@ -355,13 +375,13 @@ class Lists:
         self.edit(list_id, user_id, ListEdit(is_watched=True), accepts_losses=True)
 
     def unwatch(self, list_id: int, user_id: int, *, accepts_losses: bool = True) -> None:
-        """Stop watching a list."""
-        with (
-            translate_db_errors(),
-            self._writing.begin() as connection,
-            refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
-        ):
-            _set_watched(connection, list_id, user_id, is_watched=False)
+        """Stop watching a list, even one that the user may no longer see."""
+        with translate_db_errors(), self._writing.begin() as connection:
+            run_sql(connection, t"SELECT FROM lists WHERE id = {list_id} FOR UPDATE")
+            with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
+                _unwatch(connection, list_id, user_id)
+            released = _read_domains(connection, list_id)
+        cancel_unwanted(self._writing, released)
 
     def cancel(self, list_id: int, user_id: int) -> int:
         """Cancel the checks that any editor requested for a list; return how many.
@@ -412,6 +432,8 @@ def _lists_sql(user_id: int) -> Template:
             EXISTS (
                 SELECT FROM list_watches
                 WHERE list_id = lists.id AND user_id IN ({user_id}, {_watcher_sql(user_id)})
+            ) OR (
+                lists.refresh_every IS NOT NULL AND lists.id IN ({_editable_ids_sql(user_id)})
             ) AS watched
         FROM ({visible_lists_sql(user_id)}) lists
         CROSS JOIN LATERAL (
@@ -452,8 +474,7 @@ def _count_own_lists(connection: Connection, user_id: int) -> int:
 
 
 def _read_domains(connection: Connection, list_id: int) -> Sequence[str]:
-    query = t"SELECT domain FROM list_domains WHERE list_id = {list_id}"
-    return run_sql(connection, query).scalars().all()
+    return run_sql(connection, list_domains_sql(list_id)).scalars().all()
 
 
 def _delete_non_editor_reports(connection: Connection, list_id: int) -> None:
@@ -510,11 +531,12 @@ def _update_list(
     user_id: int,
     before: Row[Any],
     *,
-    changes: Mapping[str, Any],
+    changes: ListSettings,
 ) -> None:
     """Change a list's name, sharing or check interval. `before` is the row of `require_editor`."""
     old_values = {key: getattr(before, key) for key in ("name", "shared", "refresh_every")}
-    new_values = {**old_values, **changes, "name": _clean_name(changes["name"])}
+    new_values: dict[str, Any] = {**old_values, **changes}
+    new_values["name"] = _clean_name(new_values["name"])
     refresh_every = new_values["refresh_every"]
     update = t"""
         UPDATE lists SET name = {new_values["name"]}, shared = {new_values["shared"]},
@@ -536,31 +558,37 @@ def _update_list(
             log_edit(connection, list_id, user_id, f"set {key} to {value}")
 
 
-def _set_watched(connection: Connection, list_id: int, user_id: int, *, is_watched: bool) -> None:
-    if is_watched:
-        statement = t"""
-            INSERT INTO list_watches (user_id, list_id)
-            SELECT {_watcher_sql(user_id)}, id
-            FROM ({visible_lists_sql(user_id)}) lists WHERE id = {list_id}
-            ON CONFLICT DO NOTHING
-        """
-    else:
-        statement = t"""
-            DELETE FROM list_watches
-            WHERE list_id = {list_id} AND user_id IN (
-                {user_id}, (SELECT {_watcher_sql(user_id)} FROM lists WHERE id = {list_id})
-            )
-        """
-    has_changed = run_sql(connection, statement).rowcount
-    if has_changed and is_member(connection, user_id):
-        change = "watched it" if is_watched else "stopped watching it"
-        log_edit(connection, list_id, user_id, change)
+def _watch(connection: Connection, list_id: int, user_id: int) -> None:
+    insert = t"""
+        INSERT INTO list_watches (user_id, list_id)
+        SELECT {_watcher_sql(user_id)}, id FROM lists WHERE id = {list_id}
+        ON CONFLICT DO NOTHING
+    """
+    if run_sql(connection, insert).rowcount and is_member(connection, user_id):
+        log_edit(connection, list_id, user_id, "watched it")
+
+
+def _unwatch(connection: Connection, list_id: int, user_id: int) -> None:
+    """End a user's watch of a list and, if the user is an editor, the list's interval."""
+    delete = t"""
+        DELETE FROM list_watches
+        WHERE list_id = {list_id} AND user_id IN (
+            {user_id}, (SELECT {_watcher_sql(user_id)} FROM lists WHERE id = {list_id})
+        )
+    """
+    end_interval = t"""
+        UPDATE lists SET refresh_every = NULL, scheduled_at = now()
+        WHERE id = {list_id} AND refresh_every IS NOT NULL AND id IN ({_editable_ids_sql(user_id)})
+    """
+    changed_rows = run_sql(connection, delete).rowcount + run_sql(connection, end_interval).rowcount
+    if changed_rows and is_member(connection, user_id):
+        log_edit(connection, list_id, user_id, "stopped watching it")
 
 
 def _remove_domains(
     connection: Connection, list_id: int, user_id: int, domains: Sequence[DomainName]
 ) -> int:
-    """Remove domains, and return how many were there. Call `cancel_orphans` after the commit."""
+    """Remove domains, and return how many were there. Call `cancel_unwanted` after the commit."""
     names = [domain.name for domain in domains]
     _detach_alerts(connection, list_id, None, names)
     _untick_in_reports(connection, list_id, names)

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from datetime import timedelta
+from string.templatelib import Template
 
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
@@ -26,6 +27,7 @@ from ppcfetch.checks.lifecycle.request import (
     request_check,
 )
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.followed import list_domains_sql, wanted_domains_sql
 from ppcfetch.formatting import _
 from ppcfetch.lists.cancelling import list_requester
 from ppcfetch.lists.lists import ListEdit, Lists
@@ -82,7 +84,7 @@ class UserActions:
         """Watch a few domains and check the outdated ones; return the refusal, if any."""
         for domain in domains:
             self.watches.add(user_id, domain, role)
-        return self.check_in_bulk(domains, user_id)
+        return self.check_in_bulk(domains, user_id, wanted_domains_sql(user_id))
 
     def create_list(
         self,
@@ -120,13 +122,17 @@ class UserActions:
         selected = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
         self._request_for_list(list_id, user_id, selected, timedelta(0) if failed else None)
 
-    def check_in_bulk(self, domains: Iterable[DomainName], user_id: int) -> str:
-        """Queue background checks of the outdated domains; return the refusal, if any."""
+    def check_in_bulk(
+        self, domains: Iterable[DomainName], user_id: int, wanted: Template | None = None
+    ) -> str:
+        """Queue background checks of the outdated domains; return the refusal, if any.
+
+        `BulkRequest` explains `wanted`.
+        """
         try:
             targets = list(domains)
-            self._request(
-                targets, self._with_agreement(targets, self.bulk_request(user_id), user_id)
-            )
+            request = self._with_agreement(targets, self.bulk_request(user_id), user_id)
+            self._request(targets, replace(request, wanted=wanted))
         except BudgetUsed as error:
             return str(error)
         return ""
@@ -163,7 +169,9 @@ class UserActions:
         request = self._with_agreement(targets, self.bulk_request(owner_id, max_age), user_id)
         rivals = frozenset(self.catalogue.read(read_roles, list_id).rivals)
         try:
-            self._request(targets, replace(request, rivals=rivals))
+            self._request(
+                targets, replace(request, rivals=rivals, wanted=list_domains_sql(list_id))
+            )
         except BudgetUsed:
             if owner_id == user_id:
                 raise

@@ -13,6 +13,7 @@ import structlog
 from ppcfetch.checks.billing.user_limits import BudgetUsed
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
+from ppcfetch.followed import wanted_domains_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.after_commit import publish_committed
 from ppcfetch.queue.pause import Pauses
@@ -72,6 +73,7 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
             postpones_full=postpones_full,
             ceilings={due.domain: due.plan.ceiling for due in batch if due.plan.ceiling},
             newest_page_only=frozenset(due.domain for due in batch if due.plan.is_newest_page),
+            wanted=wanted_domains_sql(user_id),
         )
         batch_count, batch_jobs = _request_batch(imports, batch, user_id, request)
         requested += batch_count

@@ -7,6 +7,7 @@ from werkzeug.wrappers import Response
 
 from ppcfetch.errors import UnacceptedLosses
 from ppcfetch.formatting import _, plural
+from ppcfetch.lists.lists import ListSettings
 from web.http.confirmation import accepts_losses, ask_to_accept
 from web.http.requests import user_actions
 from web.http.visitor import require_user, services
@@ -59,22 +60,17 @@ def watch(list_id: int) -> Response:
 def change(list_id: int) -> Response:
     """Update a list's name, sharing or check interval. Fields missing from the form stay."""
     user, form = require_user(), request.form
-    current = services().lists.get(list_id, user.id)
-    interval = CHECK_INTERVALS.get(form["refresh"]) if "refresh" in form else current.refresh_every
+    settings = ListSettings()
+    if "name" in form:
+        settings["name"] = form["name"]
+    if "shared" in form:
+        settings["shared"] = form["shared"] == "yes"
+    if "refresh" in form:
+        settings["refresh_every"] = CHECK_INTERVALS.get(form["refresh"])
     try:
-        services().lists.change(
-            list_id,
-            user.id,
-            name=form.get("name", current.name),
-            shared=form["shared"] == "yes" if "shared" in form else current.shared,
-            refresh_every=interval,
-            accepts_losses=accepts_losses(),
-        )
+        services().lists.change(list_id, user.id, accepts_losses=accepts_losses(), **settings)
     except UnacceptedLosses as error:
-        if "shared" in form:
-            question, button = _("Stop sharing this list?"), _("Stop sharing")
-        else:
-            question, button = _("Stop checking this list for the whole team?"), _("Stop checking")
+        question, button = _("Stop sharing this list?"), _("Stop sharing")
         back = url_for("lists.edit", list_id=list_id)
         return ask_to_accept(error, question=question, button=button, back=back)
     is_shared = form.get("shared") == "yes"

@@ -13,8 +13,6 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.sql import run_sql
 
-_UNKNOWN_DOMAIN_SEARCHES = 2
-
 
 @dataclass(frozen=True, slots=True)
 class Cost:
@@ -30,10 +28,10 @@ class Cost:
     """The ceiling if the API or a command requests the checks."""
     ordinary: int = 0
     """The part of the estimate that needs no agreement."""
-    unattended_estimate: int = 0
+    cautious_estimate: int = 0
     """The estimate if a command requests the checks, each of which stops at its ceiling.
 
-    A domain of unknown size counts as two searches here, which is what "no ads" takes to confirm.
+    A domain of unknown size counts at its ceiling here.
     """
 
     def describe(self, *, is_unattended: bool = False) -> str:
@@ -58,19 +56,19 @@ def read_cost(
         names = _outdated_domains(connection, names, window)
     sizes = read_sizes(connection, names).values()
     prices = [price_check(size, depth or CheckDepth()) for size in sizes]
+    cautious_estimate = 0
+    for price, size in zip(prices, sizes, strict=True):
+        if size.is_unknown:
+            cautious_estimate += price.unattended_ceiling
+        else:
+            cautious_estimate += min(price.estimate, price.unattended_ceiling)
     return Cost(
         searches=sum(price.estimate for price in prices),
         unknown=sum(size.is_unknown for size in sizes),
         ceiling=sum(price.ceiling for price in prices),
         unattended=sum(price.unattended_ceiling for price in prices),
         ordinary=sum(min(price.estimate, price.default_ceiling) for price in prices),
-        unattended_estimate=sum(
-            min(
-                _UNKNOWN_DOMAIN_SEARCHES if size.is_unknown else price.estimate,
-                price.unattended_ceiling,
-            )
-            for size, price in zip(sizes, prices, strict=True)
-        ),
+        cautious_estimate=cautious_estimate,
     )
 
 

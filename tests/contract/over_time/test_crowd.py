@@ -42,6 +42,8 @@ class Crowd:
     def __init__(self, shop, seed):
         self.shop, self.random = shop, Random(seed)
         self.watchers, self.lists, self.scheduled_checks = set(), {}, set()
+        self.intervals = {}
+        """The interval of each person's list; empty for none."""
         self.requests = set()
         """Who wants the running check, and in which way: (person, "list"), for example."""
         self.payers = set()
@@ -101,7 +103,8 @@ class Crowd:
             if person in self.lists:
                 person.post(f"{self.lists[person]}/check")
             else:
-                self.lists[person] = create_list(person, self.random.choice(["", "", "weekly"]))
+                self.intervals[person] = self.random.choice(["", "", "weekly"])
+                self.lists[person] = create_list(person, self.intervals[person])
 
         self._request({person}, "list", send)
 
@@ -137,6 +140,8 @@ class Crowd:
     def _withdraw_unless_following(self, person):
         if person not in self.watchers and person not in self.lists:
             self._withdraw(person, "list", "schedule")
+        elif person not in self.watchers and not self.intervals[person]:
+            self._withdraw(person, "schedule")
 
     def _withdraw(self, person, *ways):
         self.requests -= {(person, way) for way in ways}

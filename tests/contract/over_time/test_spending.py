@@ -13,6 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable, ConfigurationError
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.over_time.billed_rig import DAY, HOUR, RENEWAL
+from tests.contract.over_time.shops import Account
 from tests.contract.over_time.year.installation import Person
 from tests.support.archives.sources import behave_as_provider, set_plan
 from tests.support.waiting import wait_until
@@ -312,18 +313,23 @@ def test_an_import_that_would_use_up_the_plan_needs_yes(start, product):
     def count(table):
         return len(site.postgres.run(f"SELECT FROM {table}"))
 
-    refused = import_shops(range(126), "--list", "Shops", "--user", site.ada.email)
-    assert "expected to take 252 searches, and the plan has 250 left" in str(refused.exception)
-    assert "will need --yes" in import_shops(range(126), "--dry-run").stderr
+    refused = import_shops(range(13), "--list", "Shops", "--user", site.ada.email)
+    assert "may take 260 searches, and the plan has 250 left" in str(refused.exception)
+    assert "will need --yes" in import_shops(range(13), "--dry-run").stderr
     assert (count("fetches"), count("lists")) == (0, 0)
 
-    assert import_shops(range(125)).exit_code == 0
-    assert import_shops(range(125)).exit_code == 0, "a repeated import costs nothing"
-    assert "besides 250 for checks that are already queued" in str(import_shops([125]).exception)
-    assert (import_shops([125], "--yes").exit_code, count("fetches")) == (0, 126)
+    assert import_shops(range(12)).exit_code == 0
+    assert import_shops(range(12)).exit_code == 0, "a repeated import costs nothing"
+    assert "besides 240 for checks that are already queued" in str(import_shops([12]).exception)
+    assert (import_shops([12], "--yes").exit_code, count("fetches")) == (0, 13)
+
+    site.shops.update({f"shop{number}.example": [Account(7, 7)] for number in range(13)})
+    site.passes(2 * DAY, step=DAY)
+    assert import_shops(range(13)).exit_code == 0, "a known domain counts at its estimate"
+    assert count("fetches") == 26
 
     site.postgres.run("UPDATE quota SET ends_at = NULL")
-    assert "no worker has read yet" in str(import_shops([126]).exception)
+    assert "no worker has read yet" in str(import_shops(range(20, 26)).exception)
 
 
 def test_a_full_check_that_does_not_fit_is_postponed_and_other_watches_go_on(start):

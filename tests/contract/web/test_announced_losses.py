@@ -75,11 +75,10 @@ def test_unwatching_a_teams_list_says_that_it_ends_for_all(site, bob):
     assert losses_of(site, bob, "/lists/5/watch", watch="no") == [TEAM]
 
 
-def test_so_does_ending_its_schedule(site, bob):
+def test_unwatching_ends_its_schedule_for_all_too(site, bob):
     send(bob, "/lists/5/change", "/account", refresh="weekly")
 
-    assert send(bob, "/lists/5/watch", "/account", watch="no").status_code == 303
-    assert losses_of(site, bob, "/lists/5/change", refresh="") == [TEAM]
+    assert losses_of(site, bob, "/lists/5/watch", watch="no") == [TEAM]
 
 
 def test_ones_own_watch_ends_at_once(site, ada):

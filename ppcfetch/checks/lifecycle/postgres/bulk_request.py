@@ -7,6 +7,7 @@ already active are shared, and each other domain gets a new check with a job.
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import timedelta
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Engine, Row
@@ -40,6 +41,9 @@ from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import enqueue_jobs
 
+_BULK_LOCK_SQL = t"hashtextextended('ppcfetch.bulk', 0)"
+"""The key of the advisory lock that requests share, from reading `wanted` until they commit."""
+
 
 @dataclass(frozen=True, slots=True)
 class BulkRequest:
@@ -71,6 +75,11 @@ class BulkRequest:
     """The domains whose checks stop after their first page."""
     rivals: frozenset[DomainName] = frozenset()
     """The domains marked as rivals in a list. They are queued after the list's client domains."""
+    wanted: Template | None = field(default=None, compare=False)
+    """A query of the domains that the requester wants, such as those of a list; None for all.
+
+    Other domains are skipped like fresh ones, because the list may have changed or been deleted
+    since the caller read it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,6 +91,16 @@ class BulkResult:
     jobs: tuple[tuple[int, Pool], ...] = ()
     asking: int = 0
     """How many of the `active` checks have just stopped at their ceiling. Only `look` sets this."""
+
+
+def wait_for_bulk_requests(engine: Engine) -> None:
+    """Wait until the bulk requests in progress have committed.
+
+    Call this between committing a change to a list or watch, and cancelling the checks that it has
+    made unwanted. Each request then either sees the change, or has its checks found and cancelled.
+    """
+    with translate_db_errors(), engine.begin() as connection:
+        run_sql(connection, t"SELECT pg_advisory_xact_lock({_BULK_LOCK_SQL})")
 
 
 class BulkChecks:
@@ -98,13 +117,14 @@ class BulkChecks:
         Raises: BudgetUsed, after committing the checks that fit the user's allowance.
         """
         with translate_db_errors(), self._engine.begin() as connection:
-            fresh_count, active_ids, unchecked = _classify(connection, domains, options)
+            wanted = _keep_wanted(connection, domains, options)
+            fresh_count, active_ids, unchecked = _classify(connection, wanted, options)
             if active_ids:
                 # Join the active checks as a requester, so that they go on if others withdraw.
                 requester = background_requester(options.requester)
                 # A check can be cancelled until it is locked, so classify again after locking.
                 lock_requests(connection, _not_yet_joined(connection, active_ids, requester))
-                fresh_count, active_ids, unchecked = _classify(connection, domains, options)
+                fresh_count, active_ids, unchecked = _classify(connection, wanted, options)
                 _join_checks(connection, active_ids, options)
             # Create as many checks as the user's daily allowance covers, at one page each.
             if unchecked:
@@ -120,7 +140,8 @@ class BulkChecks:
             raise BudgetUsed(sentence.format(number(options.pages_per_day)))
         jobs = admit_committed(self._engine, self._admission_window)
         created_by_others = len(unchecked) - created_count
-        return BulkResult(fresh_count, len(active_ids) + created_by_others, jobs)
+        skipped_count = fresh_count + len(domains) - len(wanted)
+        return BulkResult(skipped_count, len(active_ids) + created_by_others, jobs)
 
     def look(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
         """Count the fresh and active domains as `ask` would, without changing anything."""
@@ -142,7 +163,8 @@ class BulkChecks:
         ceiling = options.ceilings[check.domain]
         extension = Extension(searches=ceiling, pages=ceiling)
         with translate_db_errors(), self._engine.begin() as connection:
-            resumed = continue_for_watcher(
+            is_wanted = bool(_keep_wanted(connection, [check.domain], options))
+            resumed = is_wanted and continue_for_watcher(
                 connection,
                 check,
                 extension,
@@ -164,6 +186,21 @@ class BulkChecks:
         query = t"SELECT domain FROM domains WHERE domain = ANY(CAST({names} AS text[]))"
         with translate_db_errors(), self._engine.connect() as connection:
             return set(map(DomainName, run_sql(connection, query).scalars()))
+
+
+def _keep_wanted(
+    connection: Connection, domains: Sequence[DomainName], options: BulkRequest
+) -> Sequence[DomainName]:
+    """Return the domains that the requester still wants. Call this before taking any other lock."""
+    if options.wanted is None:
+        return domains
+    run_sql(connection, t"SELECT pg_advisory_xact_lock_shared({_BULK_LOCK_SQL})")
+    names = [domain.name for domain in domains]
+    query = t"""
+        SELECT domain FROM ({options.wanted}) wanted WHERE domain = ANY(CAST({names} AS text[]))
+    """
+    wanted_names = set(run_sql(connection, query).scalars())
+    return [domain for domain in domains if domain.name in wanted_names]
 
 
 def _classify(

@@ -53,6 +53,8 @@ class Lists(Stage):
         form = {"shared": "yes" if shared else "no", "refresh": "daily" if daily else ""}
         may = kept.owner == who or (who in kept.team and shared == kept.shared)
         if self._post(who, f"/lists/{list_id}/change", may=may, **form):
+            if daily != kept.daily and kept.owner not in kept.watchers:
+                self._toggle(kept.watchers, kept.owner)
             kept.shared, kept.daily = shared, daily
 
     @with_lists
@@ -76,6 +78,8 @@ class Lists(Stage):
         for one in ({watcher} if watch else {watcher, who}) if is_done else ():
             if watch != (one in kept.watchers):
                 self._toggle(kept.watchers, one)
+        if is_done and not watch and watcher == kept.owner:
+            kept.daily = False
 
     @with_lists
     @rule(who=users, pick=picks)

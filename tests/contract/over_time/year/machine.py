@@ -62,6 +62,9 @@ class Year(Checks, Days, Lists, Brands, Operators, Readers, Team, Corrections):
         self.alert_is_saved(GUARDIAN, ("Birch", "Maple"))
         self.list_is_made(PLANNER, DOMAINS[:2])
         self.list_is_changed(PLANNER, -1, shared=False, daily=True)
+        # An earlier release stored an interval without a watch.
+        self.product.run("DELETE FROM list_watches WHERE user_id = :id", id=self.people[PLANNER].id)
+        self._toggle(self._pick(-1)[1].watchers, PLANNER)
         for who in (GUARDIAN, PLANNER):
             self.somebody_subscribes(who, -1, "daily", even_if_nothing=False)
         self.days_pass(1, ("finishes",))
