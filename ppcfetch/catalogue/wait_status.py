@@ -12,6 +12,7 @@ from sqlalchemy import Connection, Row, text
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.catalogue.views import WaitStatus
+from ppcfetch.checks.billing.price import is_cancelled_midway
 from ppcfetch.checks.lifecycle.check import Check, CheckReason, CheckState
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.checks.lifecycle.postgres.promotion import awaits_visit
@@ -37,9 +38,11 @@ def read_wait_status(
     connection: Connection, check: Check, now: datetime, lease: timedelta
 ) -> WaitStatus:
     """Return what a check waits for: a user's agreement, the rate limit, a retry or a worker."""
-    if check.needs_consent:  # It has stopped at its spending limit.
+    if check.needs_consent or is_cancelled_midway(check, now):  # Its page estimates the rest.
         pace = read_pace(connection, pool=Pool.INTERACTIVE)
-        return WaitStatus(for_agreement=True, last_page_at=check.finished_at, pace=pace)
+        return WaitStatus(
+            for_agreement=check.needs_consent, last_page_at=check.finished_at, pace=pace
+        )
     if check.state is not CheckState.ACTIVE:
         return WaitStatus()
 

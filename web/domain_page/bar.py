@@ -74,6 +74,8 @@ class FreshnessBar:
     check_id: int | None = None
     completes: bool = False
     """Whether the button requests the check that would complete a partial domain."""
+    continues: bool = False
+    """Whether the button continues a stopped check."""
     max_searches: int | None = None
     """The maximum cost, in billed requests, that the user accepts by pressing the button."""
     has_end_button: bool = False

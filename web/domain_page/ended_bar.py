@@ -33,14 +33,8 @@ from web.rendering.formatting import time_tag
 JUST_NOW = timedelta(minutes=1)
 
 
-def agreement_bar(
-    page: DomainPage, check: Check, user: User | None, remaining_cost: RemainingCost | None
-) -> FreshnessBar:
-    """Return the bar of a check that stopped at its spending limit, with the cost of finishing.
-
-    `remaining_cost` counts billed requests ("searches"). If requests are free, it is None, and the
-    bar estimates pages and time instead.
-    """
+def agreement_bar(page: DomainPage, check: Check) -> FreshnessBar:
+    """Return the bar of a check that stopped at its spending limit."""
     # A short check of a partly downloaded domain adds to the ads already stored.
     adds_to_stored_ads = check.is_short and not page.complete
     ad_count = page.ads if adds_to_stored_ads else check.found
@@ -48,18 +42,33 @@ def agreement_bar(
     stop_notice = _("The check has stopped.")
     if check.finished_at and page.now - check.finished_at >= JUST_NOW:
         stop_notice = _("The check stopped {}.").format(ago(check.finished_at, page.now))
+    if page.waiting.pace.quota and not check.found:
+        headline = _("The check has used its searches without a result.")
+    return FreshnessBar(BarState.ASKING, headline, join_details(stop_notice))
+
+
+def with_remaining_cost(
+    bar: FreshnessBar,
+    page: DomainPage,
+    check: Check,
+    *,
+    user: User | None,
+    remaining_cost: RemainingCost | None,
+) -> FreshnessBar:
+    """Add to the bar of a stopped check what finishing the check costs.
+
+    `remaining_cost` counts billed requests ("searches"). If requests are free, it is None, and the
+    bar estimates pages and time instead.
+    """
     if not remaining_cost:
-        detail = join_details(stop_notice, _describe_remaining_pages(page, check))
-        return FreshnessBar(BarState.ASKING, headline, detail)
+        return bar.with_details(_describe_remaining_pages(page, check))
 
     price = remaining_cost.price
-    parts = [stop_notice, describe_remaining_price(check, price)]
+    parts = [describe_remaining_price(check, price)]
     if user:
         parts.append(describe_plan_balance(page.waiting.pace.quota, price.estimate))
         parts.append(describe_allowance(remaining_cost.allowance, price.estimate))
-    if not check.found:
-        headline = _("The check has used its searches without a result.")
-    return FreshnessBar(BarState.ASKING, headline, join_details(*parts), max_searches=price.ceiling)
+    return replace(bar.with_details(*parts), max_searches=price.ceiling)
 
 
 def _describe_remaining_pages(page: DomainPage, check: Check) -> str:

@@ -25,7 +25,7 @@ from ppcfetch.catalogue.payers import disambiguated_names
 from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.checks.billing.agreement import RemainingCost, read_remaining_cost
-from ppcfetch.checks.billing.price import read_price
+from ppcfetch.checks.billing.price import is_cancelled_midway, read_price
 from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.postgres.promotion import promotion_refusal
 from ppcfetch.days import archive_day
@@ -128,7 +128,9 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     """
     user, latest = current_user(), page.latest
     active = latest if latest and latest.state is CheckState.ACTIVE else None
-    unfinished = latest if latest and (active or latest.needs_consent) else None
+    unfinished = active
+    if latest and (latest.needs_consent or is_cancelled_midway(latest, page.now)):
+        unfinished = latest
     requested = bool(user and active and services().requesters.include(active.id, user.id))
     remaining_cost = _read_remaining_cost(unfinished, user)
     refusal = _read_promotion_refusal(unfinished, user) if unfinished and user else None

@@ -24,7 +24,8 @@ RETRY_STOPPED_AFTER = timedelta(days=30)
 
 # One row per domain, with the fields of `DomainSize`. OFFSET 0 forces one index lookup per domain.
 _SELECT_SIZES = text("""
-SELECT asked.domain, clock_timestamp() AS now, complete.*, partly_read.*, stopped.*
+SELECT asked.domain, clock_timestamp() AS now, complete.*, partly_read.*, stopped.*,
+    (SELECT ads FROM domains WHERE domain = asked.domain AND checked_at IS NULL) AS unfinished_ads
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (
     SELECT checked_at, walked_at AS fully_checked_at, mark AS high_water_mark, ads AS expected_ads,
@@ -79,6 +80,8 @@ class DomainSize:
     """When the first listing ended on a full page, until a check shows whether more ads follow."""
     insufficient_pages: int = 0
     """The most pages after which a check has recently stopped, with no complete check since."""
+    unfinished_ads: int = 0
+    """The stored ads of a domain without a complete check, however its checks have ended."""
     partly_read_ads: int = 0
     """The stored ads of a *partly read* domain, whose checks have all stopped before their end."""
     partly_read_running_ads: int | None = None

@@ -49,7 +49,7 @@ def new_check_pages(size: DomainSize, kind: CheckKind) -> int:
     """Estimate the length of a check that has not started, for its price."""
     if kind is CheckKind.SHORT:
         return size.short_check_pages
-    return 1 if size.is_unknown else full_check_pages(max(size.expected_ads, size.partly_read_ads))
+    return 1 if size.is_unknown else full_check_pages(max(size.expected_ads, size.unfinished_ads))
 
 
 def revise_length(size: DomainSize, check: Check) -> Length:
@@ -68,8 +68,7 @@ def revise_length(size: DomainSize, check: Check) -> Length:
 def _fits_usual_length(check: Check, usual_pages: int) -> bool:
     # `usual_pages` is computed from the stored ads, and so grows with those that this check stores.
     # A check that its spending limit has stopped would thus always seem to be on its last page.
-    has_stopped = check.needs_consent
-    if has_stopped and check.pages:
+    if check.has_stopped and check.pages:
         return usual_pages - check.pages >= _MIN_PAGES_LEFT
     return check.pages <= usual_pages
 

@@ -6,14 +6,20 @@ searches, so its check stops after 20 unless a user agrees to a ceiling of 80.
 """
 
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 from math import ceil
 
 from sqlalchemy import Connection
 
 from ppcfetch.checks.billing.domain_size import DomainSize, read_sizes
 from ppcfetch.checks.billing.page_count import full_check_pages, new_check_pages, revise_length
-from ppcfetch.checks.lifecycle.check import REREAD_TOP_AFTER, Check, CheckDepth, CheckKind
+from ppcfetch.checks.lifecycle.check import (
+    REREAD_TOP_AFTER,
+    Check,
+    CheckDepth,
+    CheckKind,
+    CheckState,
+)
 from ppcfetch.formatting import _, number, plural
 
 _MIN_MARGIN = 2
@@ -21,6 +27,8 @@ _MIN_MARGIN = 2
 RETRY_SEARCHES = 4
 """What a continued check wastes if its link to the next page has expired: two tries, each followed
 by a test that the archive still answers. This also covers one bad response and a full last page."""
+_MAX_CANCELLED_AGE = timedelta(days=1)
+"""After this time, the ads that a cancelled check has read are outdated."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,8 +81,8 @@ def price_check(size: DomainSize, depth: CheckDepth) -> CheckPrice:
 
 
 def price_remainder(size: DomainSize, check: Check) -> CheckPrice:
-    """Return the price of finishing a check that is running, or has stopped at its ceiling."""
-    has_stopped = check.needs_consent
+    """Return the price of finishing a check that is running, or has stopped."""
+    has_stopped = check.has_stopped
     if has_stopped and size.is_partly_read:  # Continuing it must read the older ads too.
         check = replace(check, kind=CheckKind.FULL, until=None)
     length = revise_length(size, check)
@@ -108,6 +116,18 @@ def with_margin(estimate: int) -> int:
 def may_have_to_restart(check: Check, now: datetime) -> bool:
     """Return whether a check stopped so long ago that its link to the next page may not work."""
     return check.finished_at is not None and now - check.finished_at > REREAD_TOP_AFTER
+
+
+def is_cancelled_midway(check: Check, now: datetime) -> bool:
+    """Return whether a check was cancelled, and continuing it is better than starting again.
+
+    If its link to the next page may have expired, it must have more pages than trying can waste.
+    """
+    if check.state is not CheckState.CANCELLED or check.finished_at is None:
+        return False
+    if may_have_to_restart(check, now):
+        return check.pages > RETRY_SEARCHES and now - check.finished_at < _MAX_CANCELLED_AGE
+    return check.found > 0
 
 
 def describe_price(estimate: int, ceiling: int, *, is_minimum: bool = False) -> str:

@@ -174,6 +174,11 @@ class Check:
         """The time that the result describes; None until the check has ended."""
         return self.as_of or self.finished_at
 
+    @property
+    def has_stopped(self) -> bool:
+        """Whether the check stopped at its ceiling or was cancelled, and so can have a cursor."""
+        return self.needs_consent or self.state is CheckState.CANCELLED
+
     def is_requested_by(self, user_id: int | None) -> bool:
         """Return whether the user requested the check, rather than their schedule."""
         is_charged = user_id is not None and self.asked_by == user_id

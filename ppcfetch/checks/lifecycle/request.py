@@ -50,7 +50,7 @@ class CheckRequest:
     """Whether to check the domain even if it is fresh."""
     limits: CheckLimits = field(default_factory=CheckLimits)
     agrees_to_cost: bool | None = None
-    """Whether to continue a check stopped at its spending limit; None: only if that is free."""
+    """Whether to continue a stopped check. None continues one at its ceiling, if that is free."""
     accepts: int | None = None
     """The maximum cost, in billed searches, that the user was shown."""
     is_unattended: bool = True

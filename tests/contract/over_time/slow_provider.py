@@ -14,7 +14,7 @@ from uuid import uuid4
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Lease
-from ppcfetch.queue.outcome import Done, Spill, outcome_for_error
+from ppcfetch.queue.outcome import Done, Leave, Spill, outcome_for_error
 from ppcfetch.queue.ports import LeaseRequest
 from tests.contract.archive.paced_rig import DUE_IN, PacedWorker
 from tests.contract.database_rig import ANNA
@@ -129,7 +129,7 @@ class Workers:
         run.lease = lease
         try:
             outcome = self._read_pages(worker, run)
-            if not isinstance(outcome, Done):
+            if not isinstance(outcome, Done | Leave):
                 worker.jobs.settle([(run.lease, outcome)])
         except _Killed:
             self.site.postgres.run(_REQUEUE, job=lease.job.id)

@@ -124,8 +124,7 @@ def test_unwatching_or_removing_says_first_that_paid_pages_are_at_stake(start):
 
     for path in (f"/domains/{SHOP}/unwatch", f"/lists/{list_id}/remove"):
         assert "have to be paid for again" in site.ada.post(path, domains=SHOP).text
-    for page in (f"/domains/{SHOP}", f"/lists/{list_id}"):
-        assert "the next one pays for its pages again" in site.ada.get(page).text
+    assert "the next one pays for its pages again" in site.ada.get(f"/lists/{list_id}").text
 
     assert active_checks(site) == waiting
     assert site.ada.post(f"/domains/{SHOP}/unwatch", accept_losses="yes").status_code == 303

@@ -147,7 +147,9 @@ def test_a_page_says_how_old_and_how_complete_it_is(
 def test_a_check_that_did_not_end_well_hides_nothing_that_is_known(
     state: CheckState, found: int, earlier: int, sentence: str
 ) -> None:
-    latest = a_fetch(state, id=42, found=found, error="the answer was cut")
+    latest = a_fetch(
+        state, id=42, found=found, error="the answer was cut", finished_at=NOW - 2 * HOUR
+    )
     before = [done(12 * DAY)] if earlier else []
 
     shown = bar(latest, *before, ads=earlier or found, total=TOTAL if found or earlier else None)
@@ -174,13 +176,22 @@ def test_a_stale_domain_can_be_checked(
     assert shown.submits is (user is ADA and action is BarAction.CHECK)
 
 
-@pytest.mark.parametrize(("tried", "submits"), [(HOUR, False), (2 * DAY, True)])
+@pytest.mark.parametrize(("tried", "submits"), [(2 * HOUR, False), (2 * DAY, True)])
 def test_a_page_does_not_request_again_what_was_tried_recently(
     tried: timedelta, *, submits: bool
 ) -> None:
-    shown = bar(a_fetch(CheckState.CANCELLED), user=ADA, tried=tried)
+    shown = bar(a_fetch(CheckState.CANCELLED, finished_at=NOW - tried), user=ADA, tried=tried)
 
     assert (shown.label, shown.submits) == ("Check again from the top", submits)
+
+
+def test_a_check_that_was_cancelled_lately_can_be_continued() -> None:
+    cancelled = a_fetch(CheckState.CANCELLED, total=TOTAL, finished_at=NOW - MOMENT)
+
+    shown = bar(cancelled, user=ADA, ads=231, total=TOTAL)
+
+    assert (shown.label, shown.continues, shown.submits) == ("Read all", True, False)
+    assert shown.spoken.endswith("The rest takes about 17 pages.")
 
 
 @pytest.mark.parametrize(

@@ -1,8 +1,8 @@
 """Request, read and cancel checks in PostgreSQL.
 
-A request joins the domain's active check, continues a check that stopped at its spending limit,
-creates a new check with its job, or is refused. A visit is a request triggered merely by opening
-the domain's page. To promote a check is to move it from the bulk to the interactive worker pool.
+A request joins the domain's active check, continues a check that has stopped, creates a new check
+with its job, or is refused. A visit is a request triggered merely by opening the domain's page. To
+promote a check is to move it from the bulk to the interactive worker pool.
 """
 
 from datetime import datetime
@@ -12,7 +12,7 @@ from typing import Any
 from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.archive.ad import TotalRange
-from ppcfetch.checks.billing.price import read_price
+from ppcfetch.checks.billing.price import is_cancelled_midway, read_price
 from ppcfetch.checks.billing.steps import (
     bill_continuation,
     bill_joining,
@@ -203,6 +203,13 @@ def _join_check(connection: Connection, request: CheckRequest, active: Row[Any])
     add_requester(connection, check.id, request.asked_by)
 
 
+def continues_cancelled(request: CheckRequest, latest: Check, now: datetime) -> bool:
+    """Return whether a request continues the domain's latest check, which was cancelled."""
+    is_too_short = latest.is_short and request.limits.depth.full
+    has_asked = request.is_explicit and bool(request.agrees_to_cost)
+    return has_asked and not is_too_short and is_cancelled_midway(latest, now)
+
+
 def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[Any] | None:
     """Return the domain's stopped check, after continuing it if the request agrees.
 
@@ -210,13 +217,15 @@ def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[A
     is no stopped check, or it is outdated or cannot be continued.
     """
     query = t"""
-        SELECT {CHECK_COLUMNS} FROM fetches
-        WHERE id = (SELECT id FROM stopped_checks WHERE domain = {request.domain.name})
+        SELECT {CHECK_COLUMNS}, clock_timestamp() AS now FROM fetches
+        WHERE domain = {request.domain.name} ORDER BY id DESC LIMIT 1
     """
     stopped = run_sql(connection, query).one_or_none()
     if stopped is None:
         return None
     check = check_from_row(stopped)
+    if not (check.needs_consent or continues_cancelled(request, check, stopped.now)):
+        return None
     pool = POOLS[request.reason]
     extension = grant_extension(connection, request, check) if pool is Pool.INTERACTIVE else None
     if extension is None:

@@ -1,8 +1,10 @@
-"""Continue a check that stopped at its ceiling, or spending limit.
+"""Continue a check that stopped at its ceiling (its spending limit), or was cancelled.
 
 A new job resumes from the old job's checkpoint. The check keeps its ID, so the ads found so far
 still count. If the page cursor has expired, the job restarts from the first page. A short check
 (newest ads only) of a domain that has never had a complete check is widened to a full check.
+
+Only a person can continue a cancelled check. Watches, lists and imports start a new one.
 """
 
 from datetime import timedelta
@@ -13,7 +15,13 @@ from sqlalchemy import Connection
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.billing.handover import close_charge
 from ppcfetch.checks.billing.steps import Extension
-from ppcfetch.checks.lifecycle.check import CHECK_JOB, Check, CheckTask, recently_stopped_sql
+from ppcfetch.checks.lifecycle.check import (
+    CHECK_JOB,
+    Check,
+    CheckState,
+    CheckTask,
+    recently_stopped_sql,
+)
 from ppcfetch.checks.lifecycle.postgres.ends import stop_check
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
@@ -36,6 +44,8 @@ def continue_check(
     # Adding a check takes a shared lock on this row, so none is added until the transaction ends.
     run_sql(connection, t"SELECT FROM domains WHERE domain = {check.domain.name} FOR UPDATE")
 
+    # The schedule must not continue a check that was cancelled after the schedule had chosen it.
+    is_cancelled = check.state is CheckState.CANCELLED
     # What the new job inherits. `handover` and `resumed` divide the cost. An empty `wanted_by` is
     # inherited, or the list or schedule that has withdrawn would count as a requester again.
     query = t"""
@@ -47,12 +57,21 @@ def continue_check(
             )) AS inherited_task,
             checkpoint,
             (SELECT checked_at IS NULL FROM domains WHERE domain = stopped.domain) AS is_first
-        FROM stopped_checks stopped JOIN jobs ON jobs.id = stopped.job_id
+        FROM fetches stopped JOIN jobs ON jobs.id = stopped.job_id
         WHERE stopped.id = {check.id}
+            AND (stopped.needs_consent OR ({is_cancelled} AND stopped.state = 'cancelled'))
+            AND NOT EXISTS (
+                SELECT FROM fetches newer WHERE domain = stopped.domain AND newer.id > stopped.id
+            )
     """
     old_job = run_sql(connection, query).one_or_none()
     if old_job is None:
         return False
+
+    inherited_task = old_job.inherited_task
+    if is_cancelled:  # Its requesters have withdrawn or were dismissed, so none may have to pay.
+        run_sql(connection, t"DELETE FROM followers WHERE fetch_id = {check.id}")
+        inherited_task = inherited_task | {"wanted_by": []}
 
     is_widened = old_job.is_first and check.until is not None
     query = t"""
@@ -75,7 +94,7 @@ def continue_check(
     task = CheckTask(check.id, check.domain, max_pages=max_pages)
     job = NewJob(
         kind=CHECK_JOB,
-        task={**task.to_json(), **old_job.inherited_task},
+        task={**task.to_json(), **inherited_task},
         subject=check.domain.name,
         requester=requester,
         pool=pool,
