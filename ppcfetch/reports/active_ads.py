@@ -55,7 +55,7 @@ def count_active_ads(
 
 
 def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: date) -> int:
-    """Count like `RECENT_COUNTS_SQL`: ads last shown after the cutoff, minus ads begun after `day`.
+    """Count like `recent_counts_sql`: ads last shown after the cutoff, minus ads begun after `day`.
 
     Each entry of `days` is (date, ads first shown, ads last shown).
     """
