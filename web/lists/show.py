@@ -27,7 +27,7 @@ from ppcfetch.pool import Pool
 from ppcfetch.reports.overview import ListOverview, is_list_unfinished
 from ppcfetch.verdicts.words import VERDICT_LABELS
 from ppcfetch.watches.finishing import describe_waiting_checks, read_last_forecast
-from ppcfetch.watches.known_days import NewsLimits, read_news_limits_of_list
+from ppcfetch.watches.known_days import NewsLimits, read_news_limits, read_news_limits_of_list
 from web.domain_page.views import FULL_UPDATE_HEADERS
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
@@ -166,7 +166,9 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
         and read(has_disputed_account, domain_list.id, user_id),
         headlines=read(read_headlines, table.rows, user_id),
         taken_down=read(read_taken_down, domain_list.id),
-        news_limits=_read_news_limits(domain_list, overview) if bar.checked else NewsLimits(),
+        news_limits=_read_news_limits(domain_list, table, overview)
+        if bar.checked
+        else NewsLimits(),
         sentence=describe_list_totals(table.totals),
         overview_update=_poll_url(domain_list, part="overview"),
         spreadsheet_urls=read_spreadsheet_urls(domain_list),
@@ -176,13 +178,16 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
     )
 
 
-def _read_news_limits(domain_list: UserDomainList, context: Mapping[str, object]) -> NewsLimits:
-    """Say whose news may be missing in the period of the list's overview, or else today."""
-    overview, today = context["overview"], archive_today()
-    period = (today, today)
+def _read_news_limits(
+    domain_list: UserDomainList, table: ListTable, context: Mapping[str, object]
+) -> NewsLimits:
+    """Say whose news may be missing from the list's overview, or else from the table's page."""
+    overview, read = context["overview"], services().catalogue.read
     if isinstance(overview, ListOverview):
-        period = (overview.period.first, overview.period.last)
-    return services().catalogue.read(read_news_limits_of_list, domain_list.id, *period)
+        period = overview.period
+        return read(read_news_limits_of_list, domain_list.id, period.first, period.last)
+    today = archive_today()
+    return read(read_news_limits, [row.domain.name for row in table.rows], today, today)
 
 
 def _poll_url(domain_list: UserDomainList, part: str = "bar", **state: object) -> str:

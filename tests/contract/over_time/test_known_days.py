@@ -201,6 +201,30 @@ def test_a_report_says_that_a_failing_rival_is_known_only_until_its_last_good_ch
     assert_claims_are_true(rival, rival.today - 10 * DAY)
 
 
+def test_a_secret_address_of_offers_warns_without_naming_a_domain(start):
+    readers = Readers(start, lambda checker: checker.check(), SteadyShop(5, 0))
+    ada = readers.site.ada
+    ada.post(f"{readers.list}/offers/address")
+    [address] = set(re.findall(r"/reports/[\w-]+/offers\.csv", ada.get(readers.list).text))
+    readers.checker.passes(5 * DAY)
+
+    file = ada.get(f"{address}?to={archive_day(readers.site.now)}").text
+
+    assert f"News about 2 domains since {MORNING:%-d %B} {WARNING}" in file
+    assert SHOP not in file
+
+
+def test_a_list_without_rivals_warns_about_the_rows_that_it_shows(start):
+    readers = Readers(start, lambda checker: checker.check(), SteadyShop(5, 0))
+    readers.site.postgres.run("UPDATE list_domains SET is_rival = false")
+    readers.checker.passes(5 * DAY)
+    readers.site.look_up(CLIENT)
+
+    warning = readers.text(readers.list, "//*[@id='missing-news']")
+
+    assert warning.startswith(f"News about {SHOP} since {MORNING:%-d %B} {WARNING}")
+
+
 def test_a_doubted_check_does_not_advance_the_day_even_if_a_gap_follows(start):
     rival = Rival.start(start)
     checker = rival.readers.checker
