@@ -5,6 +5,7 @@ indexed due date.
 """
 
 from collections import defaultdict
+from dataclasses import replace
 from datetime import timedelta
 from math import ceil
 
@@ -51,6 +52,8 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
     watched.record_current_standstill()
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
+    # Only scheduled checks do this. A look-up would have to ask its user to agree to the cost.
+    depth = replace(depth, settles_size=True)
     page_limit = pages_per_day and ceil(pages_per_day * SCHEDULED_FRACTION)
     unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, depth=depth)
     # Only `paced` checks use their user's share. Batch the checks by user and request options.

@@ -111,7 +111,7 @@ class DomainSize:
         is_full_ruled_out = depth == depth.without_full_checks
         if self.missing_ads_since and is_full_ruled_out:
             return CheckKind.SHORT, self.missing_ads_since  # Look for the missing ads again.
-        if self._can_settle_size and not is_full_ruled_out:
+        if depth.settles_size and self._can_settle_size and not is_full_ruled_out:
             return CheckKind.FULL, None
         mark = self.high_water_mark
         kind = choose_check_kind(

@@ -120,6 +120,8 @@ class CheckDepth:
     """A full check is due once the last one is this old."""
     overlap: timedelta = timedelta(days=1)
     """How far a short check reads beyond the high-water mark."""
+    settles_size: bool = False
+    """Whether a first listing that may have been cut is read again in full, a day or more later."""
 
     @property
     def without_full_checks(self) -> CheckDepth:

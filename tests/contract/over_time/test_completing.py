@@ -188,7 +188,7 @@ def test_a_first_listing_that_may_be_cut_claims_nothing_before_its_last_ad(check
 
     assert (checker.check(**NO_CURSOR).state, checker.searches) == ("done", 3)
     checker.retry(**NO_CURSOR)
-    checker.passes(DAY / 2)
+    checker.passes(2 * DAY)
     assert checker.check().kind == "refresh"
 
     [(oldest,)] = checker.site.postgres.run("SELECT min(last_shown) FROM ads")

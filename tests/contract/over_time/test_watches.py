@@ -218,12 +218,12 @@ def test_a_large_domain_comes_back_after_a_takedown_and_keeps_its_agreed_size(st
 
 
 def test_growth_by_more_than_a_third_postpones_no_full_check_that_fits(start):
-    site = watched(start, Account(800, 50), settings={"full_walk_days": 2})
+    site = watched(start, Account(790, 50), settings={"full_walk_days": 2})
     site.shops[SHOP].append(Account(1300, 0))
 
     live(site, 2)
 
-    assert site.postgres.run("SELECT walked_ads FROM domains") == [(2100,)]
+    assert site.postgres.run("SELECT walked_ads FROM domains") == [(2090,)]
     assert site.checks(SHOP) == [("full", "done"), ("refresh", "done"), ("full", "done")]
 
 
