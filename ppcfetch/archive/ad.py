@@ -68,6 +68,11 @@ class TotalRange:
     lower: int
     upper: int
 
+    @property
+    def middle(self) -> int:
+        """The best guess at the number of ads: 250 for 200 to 300."""
+        return (self.lower + self.upper + 1) // 2
+
 
 @dataclass(frozen=True, slots=True)
 class Query:

@@ -194,6 +194,8 @@ def _why_waiting(connection: Connection, job: Row[Any]) -> str:
     pace = read_pace(connection, RequestKind.SEARCHES, pool, is_automatic=pool is Pool.BULK)
     # A job that `needs_permit` queues for the rate limit. `continues_at` is set if all must wait.
     forecast = read_forecast(connection, job.id) if job.needs_permit else None
+    if forecast and forecast.waits_for_plan:
+        return _("The search waits until the provider’s plan has more searches.")
     if forecast and (forecast.ahead or forecast.pause) and not pace.continues_at:
         return _("The archive is asked in about {}.").format(rough_duration(forecast.next))
     if pace.continues_at or pace.outage or not error or job.wait_reason == WaitReason.RATE_LIMIT:

@@ -322,7 +322,10 @@ def _with_forecast(engine: Engine, explanation: Explanation) -> Explanation:
         forecast = read_forecast(connection, explanation.job.id)
         upcoming = read_upcoming(connection)
     why = list(explanation.why)
-    if forecast and forecast.pause:
+    if forecast and forecast.waits_for_plan:
+        wait = "the plan has too few searches left for it, so it waits until there are more"
+        return replace(explanation, why=(wait, *why), upcoming=upcoming)
+    if forecast and forecast.pause and forecast.hourly_limit:
         wait = (
             f"it waits for the provider's limit of {forecast.hourly_limit:,} searches an hour,"
             f" and continues by itself in about {duration(forecast.next)}"

@@ -17,6 +17,7 @@ from ppcfetch.checks.permits.forecast import Forecast
 from ppcfetch.errors import WaitReason
 from ppcfetch.formatting import (
     _,
+    day,
     duration,
     format_moment,
     number,
@@ -31,7 +32,12 @@ from web.domain_page.estimates import (
     describe_queue_wait,
     describe_time_left,
 )
-from web.rendering.costs import count_searches, describe_hourly_limit, describe_shortfall
+from web.rendering.costs import (
+    count_searches,
+    describe_hourly_limit,
+    describe_plan_balance,
+    describe_shortfall,
+)
 
 _LOCAL_WAIT_REASONS = frozenset({*PAYER_LIMITS, WaitReason.DISK_FULL})
 """These reasons would make a job wait even if the archive were reachable."""
@@ -169,6 +175,8 @@ def _describe_interruption(waiting: WaitStatus, cost: RemainingCost) -> str:
 def _starting_bar(page: DomainPage) -> FreshnessBar:
     """Return the bar of a check that has not received its first page, so its size is unknown."""
     forecast = page.waiting.forecast
+    if forecast and forecast.waits_for_plan:
+        return _plan_bar(page.waiting, forecast)
     if forecast is None or forecast.next <= PICKUP_TIME:
         detail = _("The first ads appear in a moment.")
         if page.ads:
@@ -176,8 +184,31 @@ def _starting_bar(page: DomainPage) -> FreshnessBar:
         return FreshnessBar(BarState.STARTING, _("Asking the archive."), join_details(detail))
     start_notice = _("The check starts in about {}.").format(rough_duration(forecast.next))
     pace = page.waiting.pace
-    detail = join_details(start_notice, describe_hourly_limit(forecast), pace.sentence)
+    reason = ""
+    if forecast.needs_room_for:
+        template = _(
+            "It waits until the hour has room for about {}, so that it is not interrupted."
+        )
+        reason = template.format(count_searches(forecast.needs_room_for))
+    detail = join_details(start_notice, reason, describe_hourly_limit(forecast), pace.sentence)
     return FreshnessBar(BarState.QUEUED, _("Waiting for its turn at the archive."), detail)
+
+
+def _plan_bar(waiting: WaitStatus, forecast: Forecast) -> FreshnessBar:
+    """Return the bar of a check that cannot start until the provider's plan has more searches."""
+    quota = waiting.pace.quota
+    if forecast.needs_room_for:
+        template = _("It needs about {}, and starts only when it can finish.")
+        reason = template.format(count_searches(forecast.needs_room_for))
+    else:
+        reason = _("Other checks will use the remaining searches.")
+    if quota and quota.renews_on:
+        renewal = _("It renews on {}.").format(day(quota.renews_on))
+    else:
+        renewal = _("The operator can add more.")
+    detail = join_details(reason, describe_plan_balance(quota), renewal)
+    headline = _("Waiting for more searches in the plan.")
+    return FreshnessBar(BarState.RESTING, headline, detail, is_warning=True)
 
 
 def _describe_forecast(forecast: Forecast) -> str:

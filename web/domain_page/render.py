@@ -28,6 +28,7 @@ from ppcfetch.checks.billing.agreement import RemainingCost, read_remaining_cost
 from ppcfetch.checks.billing.price import is_cancelled_midway, read_price
 from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.postgres.promotion import promotion_refusal
+from ppcfetch.checks.permits.rule import Urgency
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
@@ -66,7 +67,12 @@ from web.domain_page.unread import lacks_preview, reading_form
 from web.domain_page.wordings import MAX_TAB_ITEMS, Cards, Wordings, cards_of, wordings_of
 from web.http import flash
 from web.http.visitor import cookie, current_user, may_browse, services, site
-from web.rendering.costs import allowance_left, cost_of_watch
+from web.rendering.costs import (
+    allowance_left,
+    cost_of_watch,
+    describe_coming_wait,
+    describe_look_up_coming_wait,
+)
 from web.rendering.facts import show_facts
 from web.rendering.template_globals import is_quiet
 
@@ -145,13 +151,20 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     )
     bar = within_limits(_explain_empty_page(bar, page, user), page)
     starts_billed_check = bar.action is BarAction.CHECK and site().source.is_billed
-    if unfinished or not starts_billed_check:
+    if not starts_billed_check or active:
         return bar
-    if bar.completes:
+    if remaining_cost:
+        price = remaining_cost.price
+    elif bar.completes:
         price = services().catalogue.read(read_completing_price, page.domain, site().depth)
     else:
         price = services().catalogue.read(read_price, page.domain.name, site().depth)
-    return with_price(bar, price, allowance_left(price.default_ceiling))
+    if not unfinished:
+        bar = with_price(bar, price, allowance_left(price.default_ceiling))
+    if unfinished or price.needs_agreement:  # A long look-up ends as background work.
+        return bar.with_details(describe_coming_wait(price.estimate, Urgency.BACKGROUND))
+    wait = describe_look_up_coming_wait(price.estimate, is_for_missing_ads=bar.completes)
+    return bar.with_details(wait)
 
 
 def _read_remaining_cost(unfinished: Check | None, user: User | None) -> RemainingCost | None:

@@ -19,8 +19,10 @@ from ppcfetch.checks.billing.allowance import read_allowance
 from ppcfetch.checks.billing.total_cost import read_cost
 from ppcfetch.checks.billing.user_limits import describe_next_check, describe_used_allowance
 from ppcfetch.checks.permits.forecast import Forecast
+from ppcfetch.checks.permits.room import read_room
+from ppcfetch.checks.permits.rule import Urgency
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.formatting import _, number, plural
+from ppcfetch.formatting import _, number, plural, rough_duration
 from ppcfetch.lists.rows import Standing, domains_of_list, read_list_rows
 from ppcfetch.watches.budget.watch_cost import describe_watch_cost
 from web.http.visitor import current_user, services, site
@@ -61,6 +63,29 @@ def describe_hourly_limit(forecast: Forecast | None) -> str:
         return ""
     template = _("This site may use {} an hour, and look-ups come first.")
     return template.format(count_searches(forecast.hourly_limit))
+
+
+def describe_coming_wait(searches: int, urgency: Urgency) -> str:
+    """Warn, beside the button that starts them, that checks of so many searches have to wait."""
+    read = services().catalogue.read
+    quota = read(read_quota) if site().source.is_billed else None
+    if quota is None or quota.ends_at is None:
+        return ""
+    room = read(read_room, quota)
+    if searches > room.plan_left:
+        return _("Checking will have to wait until the plan has more searches.")
+    wait = room.hour.wait_for(searches, urgency)
+    if not wait:
+        return ""
+    template = _("Checking will have to wait about {} or more for the provider’s hourly limit.")
+    return template.format(rough_duration(wait))
+
+
+def describe_look_up_coming_wait(searches: int = 1, *, is_for_missing_ads: bool = False) -> str:
+    """Warn that a look-up will have to wait. Only its first page may use the hour's reserve."""
+    if searches > 1 or is_for_missing_ads:
+        return describe_coming_wait(searches, Urgency.LOOK_UP)
+    return describe_coming_wait(searches, Urgency.FIRST)
 
 
 def allowance_left(ordinary: int) -> int | None:
@@ -112,14 +137,20 @@ class CostEstimate:
     ceiling: int
     """The most searches that the checks may use once the user has agreed."""
     needs_agreement: bool
+    wait: str
+    """A warning that the checks will have to wait, which is also part of `sentence`."""
 
 
 def estimate_check_cost(
-    domains: Collection[DomainName | str], window: timedelta | None = None
+    domains: Collection[DomainName | str],
+    window: timedelta | None = None,
+    *,
+    are_look_ups: bool = False,
 ) -> CostEstimate | None:
     """Estimate the cost of checking the outdated `domains`; None if that is free.
 
-    `window` overrides the age at which a domain counts as outdated.
+    `window` overrides the age at which a domain counts as outdated. The checks run in the
+    background, unless they `are_look_ups`.
     """
     if not site().source.is_billed:
         return None
@@ -139,9 +170,16 @@ def estimate_check_cost(
         )
         parts.append(caveat.format(number(default_ceiling)))
     parts.append(describe_plan_balance(read(read_quota), cost.searches))
+    if are_look_ups:
+        wait = describe_look_up_coming_wait(cost.searches)
+    else:
+        wait = describe_coming_wait(cost.searches, Urgency.BACKGROUND)
+    parts.append(wait)
     parts.append(describe_allowance(allowance_left(cost.ordinary), cost.searches))
     sentence = " ".join(filter(None, parts))
-    return CostEstimate(sentence, cost.ceiling, needs_agreement=cost.searches > default_ceiling)
+    return CostEstimate(
+        sentence, cost.ceiling, needs_agreement=cost.searches > default_ceiling, wait=wait
+    )
 
 
 def estimate_list_cost(list_id: int, *, failed: bool = False) -> CostEstimate | None:

@@ -49,6 +49,7 @@ from web.rendering.charts import staircase, step_labels
 from web.rendering.costs import (
     allowance_refusal,
     cost_of_alert,
+    describe_look_up_coming_wait,
     estimate_check_cost,
     estimate_list_cost,
 )
@@ -115,6 +116,7 @@ def install(app: Flask) -> None:
         next_check_of_page=next_check_of_page,
         no_ads_label=_no_ads_label,
         no_ads_note=lambda: no_ads_note(site().only_country),
+        coming_wait=describe_look_up_coming_wait,
         look_up_wait=_describe_look_up_wait,
         number=number,
         outage=_describe_outage,

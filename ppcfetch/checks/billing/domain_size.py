@@ -24,7 +24,7 @@ RETRY_STOPPED_AFTER = timedelta(days=30)
 
 # One row per domain, with the fields of `DomainSize`. OFFSET 0 forces one index lookup per domain.
 _SELECT_SIZES = text("""
-SELECT asked.domain, clock_timestamp() AS now, complete.*, partly_read.*, stopped.*,
+SELECT asked.domain, clock_timestamp() AS now, complete.*, gap.*, partly_read.*, stopped.*,
     (SELECT ads FROM domains WHERE domain = asked.domain AND checked_at IS NULL) AS unfinished_ads
 FROM unnest(CAST(:domains AS text[])) AS asked (domain)
 LEFT JOIN LATERAL (
@@ -34,6 +34,12 @@ LEFT JOIN LATERAL (
         (SELECT may_be_cut_since FROM domains WHERE domain = asked.domain AND stays_short)
     FROM check_sizes WHERE domain = asked.domain OFFSET 0
 ) complete ON true
+LEFT JOIN LATERAL (
+    -- The ads that a delayed check has missed were running, or they would not have moved.
+    SELECT running_ads + greatest((total_lower + total_upper) / 2 - domains.ads, 0) AS ads_in_gap
+    FROM domains JOIN check_sizes USING (domain)
+    WHERE domain = asked.domain AND gap_after IS NOT NULL AND NOT stays_short OFFSET 0
+) gap ON true
 LEFT JOIN LATERAL (
     SELECT ads AS partly_read_ads,
         CASE WHEN is_early_count_exact THEN early_count END AS partly_read_running_ads,
@@ -74,6 +80,8 @@ class DomainSize:
     most_ads_read: int = 0
     """The most ads that any complete check has read."""
     short_check_pages: int = 1
+    ads_in_gap: int = 0
+    """If the last check has missed running ads, all running ads, going by the archive's total."""
     missing_ads_since: datetime | None = None
     """If the ads shown since this time seem to have vanished, which another check must confirm."""
     may_be_cut_since: datetime | None = None

@@ -3,32 +3,22 @@
 A *full* check reads all of a domain's ads, 100 to a page. Its length follows from the `total` that
 the archive reports, a range such as 700 to 800, or else from the ads that earlier checks counted.
 A *short* check reads only the recently shown ads, and is about as long as the last short check.
+If the last check has missed running ads, the next one reads all running ads again.
 """
 
 from collections.abc import Collection
 from math import ceil
 from typing import NamedTuple
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import PAGE_SIZE, TotalRange
-from ppcfetch.checks.billing.domain_size import DomainSize
+from ppcfetch.checks.billing.domain_size import DomainSize, read_sizes
 from ppcfetch.checks.lifecycle.check import Check, CheckKind
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _TOTAL_TOLERANCE = 1.05  # Ads start and expire while a check runs, so it may find a few more.
 _MIN_PAGES_LEFT = 2
-
-_SELECT_PROGRESS = text("""
-SELECT job_id, fetches.kind = 'full' AS is_full, fetches.pages,
-    jobs.checkpoint ? 'lap' AS is_rereading,  -- only the reread of its first page is left
-    coalesce(fetches.total_lower, domains.total_lower) AS min_ads,
-    coalesce(fetches.total_upper, domains.total_upper) AS max_ads,
-    coalesce((  -- The pages of the last complete check, if it was short.
-        SELECT pages FROM fetches earlier WHERE id = complete_fetch_id AND kind = 'refresh'
-    ), 0) AS last_short_pages
-FROM fetches JOIN domains USING (domain) JOIN jobs ON jobs.id = job_id
-WHERE job_id = ANY(CAST(:ids AS bigint[]))
-""")
 
 
 class Length(NamedTuple):
@@ -48,14 +38,20 @@ def full_check_pages(ads: int) -> int:
 def new_check_pages(size: DomainSize, kind: CheckKind) -> int:
     """Estimate the length of a check that has not started, for its price."""
     if kind is CheckKind.SHORT:
-        return size.short_check_pages
+        return _short_check_pages(size)
     return 1 if size.is_unknown else full_check_pages(max(size.expected_ads, size.unfinished_ads))
+
+
+def _short_check_pages(size: DomainSize) -> int:
+    if size.ads_in_gap:
+        return max(size.short_check_pages, full_check_pages(size.ads_in_gap))
+    return size.short_check_pages
 
 
 def revise_length(size: DomainSize, check: Check) -> Length:
     """Estimate the length of a check from what it has found so far, for the price of its rest."""
-    if check.kind is CheckKind.SHORT and _fits_usual_length(check, size.short_check_pages):
-        return Length(size.short_check_pages, is_known=True)
+    if check.kind is CheckKind.SHORT and _fits_usual_length(check, _short_check_pages(size)):
+        return Length(_short_check_pages(size), is_known=True)
     # A short check that is longer than usual may read every ad, like a full check.
     found_ads = max(size.partly_read_ads, check.found)
     if check.total and found_ads <= check.total.upper * _TOTAL_TOLERANCE:
@@ -74,14 +70,25 @@ def _fits_usual_length(check: Check, usual_pages: int) -> bool:
 
 
 def read_lengths(connection: Connection, job_ids: Collection[int]) -> dict[int, int | None]:
-    """Estimate the length of each job's check, for its waiting time; None where it is unknown."""
+    """Estimate the length of each job's check, for its place in the queue; None if unknown."""
+    query = t"""
+        SELECT job_id, domain, fetches.kind = 'full' AS is_full, fetches.pages,
+            jobs.checkpoint ? 'lap' AS is_rereading,  -- only the reread of its first page is left
+            coalesce(fetches.total_lower, domains.total_lower) AS min_ads,
+            coalesce(fetches.total_upper, domains.total_upper) AS max_ads
+        FROM fetches JOIN domains USING (domain) JOIN jobs ON jobs.id = job_id
+        WHERE job_id = ANY(CAST({list(job_ids)} AS bigint[]))
+    """
+    rows = run_sql(connection, query).all()
+    short_checks = [row.domain for row in rows if not row.is_full]
+    sizes = read_sizes(connection, short_checks) if short_checks else {}
     lengths: dict[int, int | None] = {}
-    for row in connection.execute(_SELECT_PROGRESS, {"ids": list(job_ids)}):
+    for row in rows:
         min_pages = row.pages + 1  # The check has not ended yet.
         if row.is_rereading:
             lengths[row.job_id] = min_pages
-        elif not row.is_full and row.last_short_pages >= min_pages:
-            lengths[row.job_id] = row.last_short_pages
+        elif not row.is_full and _short_check_pages(sizes[row.domain]) >= min_pages:
+            lengths[row.job_id] = _short_check_pages(sizes[row.domain])
         elif row.is_full and None not in (row.min_ads, row.max_ads):
             listed_pages = _listed_pages(TotalRange(row.min_ads, row.max_ads))
             lengths[row.job_id] = _with_reread(max(listed_pages, min_pages))
@@ -98,7 +105,7 @@ def expected_page_range(check: Check) -> tuple[int, int]:
 
 
 def _listed_pages(total: TotalRange) -> int:
-    return ceil((total.lower + total.upper) / 2 / PAGE_SIZE)
+    return ceil(total.middle / PAGE_SIZE)
 
 
 def _with_reread(pages: int) -> int:

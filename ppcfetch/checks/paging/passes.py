@@ -94,7 +94,10 @@ def checkpoint_after(
     )
     after = note_page(before, after, page, times, found=found)
     if after.is_held_up and not is_first_pass and not after.ended:
-        affordable_pages = min(_catch_up_pages_left(total_pages, found), searches_left)
+        ad_count = found
+        if after.whole and page.total:  # Most ads may have moved to the top before they were found.
+            ad_count = max(found, page.total.middle)
+        affordable_pages = min(_catch_up_pages_left(total_pages, ad_count), searches_left)
         is_worthwhile = after.reading.may_lack_running_ads and not after.dirty
         is_in_reach = _estimate_pages_left(after, page) <= affordable_pages
         return replace(after, ended=not (is_worthwhile and is_in_reach))
@@ -132,9 +135,9 @@ def _estimate_pages_left(after: Checkpoint, page: ArchivePage) -> float:
     return max((after.oldest - after.until) / (newest - after.oldest), 1)
 
 
-def _catch_up_pages_left(total_pages: int, found: int) -> int:
+def _catch_up_pages_left(total_pages: int, ad_count: int) -> int:
     """Return how many more pages an interrupted check may read, after `total_pages`."""
-    filled_pages = ceil(found / PAGE_SIZE)
+    filled_pages = ceil(ad_count / PAGE_SIZE)
     extra_pages = min(max(_CATCH_UP_PAGES, filled_pages // 10), ceil(filled_pages / 2))
     return filled_pages + extra_pages - total_pages
 

@@ -1,6 +1,7 @@
 """Share the rate limit for Google's ad archive fairly among jobs.
 
 A permit allows one call to the archive, such as the request for page 3. Jobs wait for permits in a
-queue (`permit_queue`), ordered by `rule`. The `gate` grants the permits, and keeps to a provider's
-`hourly_limit`. `forecast` estimates waiting times. Start at `rule`.
+queue (`permit_queue`), ordered by `rule`. The `gate` grants the permits, and at a provider divides
+the `room` that its `hourly_limit` and plan leave. `forecast` estimates waiting times.
+Start at `rule`.
 """

@@ -2,19 +2,21 @@
 
 Every request to Google's ad archive needs a permit from a token bucket. A forecast counts the
 permits granted until the job is done, if no new jobs arrive, and divides them by the request rate.
-If a paid provider such as SerpApi relays the requests, its hourly limit can add to the wait.
+If a paid provider such as SerpApi relays the requests, its hourly limit and its plan can add to the
+wait.
 """
 
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Any
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import Pace, PaceLimits, read_pace, read_pace_limits
-from ppcfetch.checks.permits.hourly_limit import HourlyUsage
-from ppcfetch.checks.permits.permit_queue import PermitQueue, read_permit_queue, urgency_of_job
-from ppcfetch.checks.permits.queued_work import Work, read_admitted_checks, read_work
+from ppcfetch.checks.permits.permit_queue import PermitQueue, read_permit_queue
+from ppcfetch.checks.permits.queued_work import read_admitted_checks, read_work
+from ppcfetch.checks.permits.room import Need, Room
+from ppcfetch.checks.permits.room_forecast import RoomWaits, forecast_room
+from ppcfetch.checks.permits.rule import Urgency
 from ppcfetch.checks.permits.simulation import PermitCount, Simulation
 from ppcfetch.pool import Pool
 
@@ -41,7 +43,11 @@ class Forecast:
     hourly_limit: int | None = None
     """The provider's hourly limit, if the job will have to wait for it before it ends."""
     pause: timedelta = timedelta(0)
-    """The time until the hourly limit allows any request as urgent as the job's next one."""
+    """The time until the hourly limit allows any job of the same requester a search."""
+    needs_room_for: int = 0
+    """The searches that the job needs, if it waits because only fewer are free."""
+    waits_for_plan: bool = False
+    """Whether the job's next request waits for the plan to renew, so that no time applies."""
 
 
 def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
@@ -70,11 +76,13 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
         knows_size=work[job_id].knows_size,
         requests=until_end.granted,
     )
-    if queue.hour is None:  # Only a provider has an hourly limit.
+    if queue.room is None:  # Only a provider has an hourly limit and a plan.
         return forecast
 
-    forecast = _add_provider_waits(forecast, queue.hour, work[job_id], job, limits=limits)
-    waits_for_worker = job.state == "queued" and not (job.needs_permit or forecast.hourly_limit)
+    waits = forecast_room(job_id, work, queue, room=queue.room, limits=limits)
+    forecast = _add_provider_waits(forecast, waits, queue.room, queue.needs[job_id])
+    waits_for_room = forecast.hourly_limit or forecast.waits_for_plan
+    waits_for_worker = job.state == "queued" and not (job.needs_permit or waits_for_room)
     return None if waits_for_worker else forecast
 
 
@@ -82,7 +90,7 @@ def _is_rate_limited(job_id: int, queue: PermitQueue, limits: PaceLimits) -> boo
     if not any(request.job == job_id for request in queue.requests):
         return False  # The job has ended, or waits for something else, such as tomorrow's budget.
     is_low_rate = limits.total_search_rate <= _HIGH_RATE
-    return is_low_rate or queue.jobs[job_id].needs_permit or queue.hour is not None
+    return is_low_rate or queue.jobs[job_id].needs_permit or queue.room is not None
 
 
 def _time_for(count: PermitCount, queue: PermitQueue, pace: Pace, token_time: float) -> timedelta:
@@ -96,19 +104,28 @@ def _time_for(count: PermitCount, queue: PermitQueue, pace: Pace, token_time: fl
     return max(wait, pace.wait)  # Nothing is sent before a block or other suspension has ended.
 
 
-def _add_provider_waits(
-    forecast: Forecast, usage: HourlyUsage, work: Work, job: Row[Any], *, limits: PaceLimits
-) -> Forecast:
-    """Add a provider's response times and hourly limit, which stops less urgent work earlier."""
-    # A long job loses its priority before its last page. A higher `Urgency` is less urgent.
-    last_page = work.pages_read + work.pages_left - 1
-    last_urgency = max(work.urgency, urgency_of_job(job, limits, last_page))
-    next_wait = usage.wait_for(forecast.ahead + 1, work.urgency)
-    last_wait = usage.wait_for(forecast.requests, last_urgency)
+def _add_provider_waits(forecast: Forecast, waits: RoomWaits, room: Room, need: Need) -> Forecast:
+    """Add a provider's response times, and the waits for its hourly limit and its plan."""
+    searches, next_wait, last_wait = waits.searches, waits.next, waits.end
+    if last_wait is None:  # The end is too distant, so assume that no job passes another.
+        searches = max(forecast.requests, waits.searches)
+        if waits.exceeds_plan:
+            searches = max(searches, room.plan_left + 1)
+        last_wait = room.hour.wait_for(searches, Urgency.BACKGROUND)
+    if next_wait is None:
+        next_wait = room.hour.wait_for(forecast.ahead + 1, need.urgency)
+    waits_for_plan = waits.exceeds_plan and waits.next is None
+    pause = waits.requester
+    if pause is None or waits_for_plan:
+        pause = timedelta(0)
+    is_too_large = room.is_worth_waiting(need) and 0 < room.free_for(need.urgency) < need.searches
     return replace(
         forecast,
         next=max(forecast.next, next_wait, forecast.ahead * _PROVIDER_REQUEST_TIME),
-        end=max(forecast.end, last_wait, forecast.requests * _PROVIDER_REQUEST_TIME),
-        hourly_limit=usage.limit if last_wait else None,
-        pause=usage.wait_for(1, work.urgency),
+        end=max(forecast.end, last_wait, searches * _PROVIDER_REQUEST_TIME),
+        requests=searches,
+        hourly_limit=room.hour.limit if last_wait and not waits_for_plan else None,
+        pause=pause,
+        needs_room_for=need.searches if is_too_large else 0,
+        waits_for_plan=waits_for_plan,
     )

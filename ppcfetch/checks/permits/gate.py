@@ -8,8 +8,8 @@ At a provider, running jobs keep their threads for the short gaps between search
 the queue goes before them. Otherwise more checks would start, and all be slow and cost more.
 
 Jobs keep their positions while the archive blocks us. A priority class whose daily request budget
-is used up is skipped, and so is one that has used its part of a provider's hourly limit. Without
-Redis no job can be woken, so jobs wait in their threads.
+is used up is skipped, and so is a job for which a provider has no `room`. Without Redis no job can
+be woken, so jobs wait in their threads.
 
 `buckets.free()` gives the permits available to each pool, or None without Redis. The interactive
 pool may use them all, while the bulk pool must leave a reserve.
@@ -29,7 +29,6 @@ from ppcfetch.archive.rate_limit.polite import DATABASE_DOWN_DELAY
 from ppcfetch.archive.rate_limit.shared import FreePermits, RedisRateLimiter
 from ppcfetch.checks.permits.permit_queue import (
     PermitQueue,
-    ceiling_of_job,
     has_waiting_jobs,
     read_permit_queue,
     read_running_checks,
@@ -54,6 +53,8 @@ MAX_POLL_DELAY = timedelta(seconds=5)
 """The queue is polled at least this often, since a cooldown can be lifted or a pool can resume."""
 WAKE_BATCH_SIZE = 32
 """The most jobs woken per poll. While this many permits are free, no job has to wait."""
+_MAX_PASSED_JOBS = 200
+"""How far down each requester's queue to look for a check that fits a provider's room."""
 
 _VERIFICATION = PermitRequest(0, OPERATOR, "verification", Urgency.BACKGROUND)
 """The permit request for probes of the archive, which have no job (see `archive.verify`)."""
@@ -119,15 +120,16 @@ class Gate:
                 self.buckets.record_waiting(Pool)  # All pools.
                 return min(free[Pool.INTERACTIVE].wait, MAX_POLL_DELAY)
             queue = self._read_queue()
+            if _is_front_too_large(queue):
+                queue = self._read_queue(depth=_MAX_PASSED_JOBS)
         waiting = [request for request in queue.requests if queue.jobs[request.job].needs_permit]
         self.buckets.record_waiting({Pool(queue.jobs[request.job].pool) for request in waiting})
-        contenders = self._within_hourly_limit(queue)
+        contenders = _with_room(queue)
         due_jobs = [request.job for request, _ in _grantable_now(contenders, free)]
         if not contenders.requests:
-            # A job for which the hour has room waits only for the end of a running check.
-            hour = queue.hour
-            has_room = hour and any(hour.room_for(request.urgency) for request in waiting)
-            return _POLL_DELAY_BEHIND_CHECK if has_room else MAX_POLL_DELAY
+            # A running check may soon end, and leave room for the next one.
+            is_any_running = waiting and queue.room and queue.room.divide(queue.needs.values())
+            return _POLL_DELAY_BEHIND_CHECK if is_any_running else MAX_POLL_DELAY
         if not due_jobs:
             return min(free[Pool.BULK].wait, MAX_POLL_DELAY)
         if sleeping := [job for job in due_jobs if not queue.jobs[job].admitted]:
@@ -140,7 +142,7 @@ class Gate:
         self, queue: PermitQueue, job_id: int, free: Mapping[Pool, FreePermits], acquire: Acquire
     ) -> Permit | timedelta:
         """Call `acquire` if the job is far enough ahead in the queue; else raise NoPermit."""
-        contenders = self._within_hourly_limit(queue, job_id)
+        contenders = _with_room(queue, job_id)
         # With plenty of free permits, ignore the jobs ahead of this one.
         if free[Pool.BULK].permits >= WAKE_BATCH_SIZE:
             own_requests = [request for request in contenders.requests if request.job == job_id]
@@ -170,30 +172,34 @@ class Gate:
         is_short_gap = self._limits.is_billed and free.wait <= _MAX_GAP_IN_THREAD
         return not (free.permits or is_short_gap)
 
-    def _read_queue(self, extra_job_ids: Sequence[int] = ()) -> PermitQueue:
+    def _read_queue(self, extra_job_ids: Sequence[int] = (), *, depth: int = 0) -> PermitQueue:
         with self._database.connect() as connection:
-            # At a provider, the running checks decide whether the hour has room for another.
+            # At a provider, the running checks decide whether there is room for another.
             running_ids = read_running_checks(connection) if self._limits.is_billed else ()
-            return read_permit_queue(connection, self._limits, [*extra_job_ids, *running_ids])
+            return read_permit_queue(
+                connection, self._limits, [*extra_job_ids, *running_ids], depth=depth
+            )
 
-    def _within_hourly_limit(self, queue: PermitQueue, job_id: int | None = None) -> PermitQueue:
-        """Keep the requests of waiting jobs, and of `job_id`, for which a provider has room."""
-        if queue.hour is None:
-            return queue
-        max_searches = {
-            job.id: ceiling_of_job(job, self._limits) - job.searches for job in queue.jobs.values()
-        }
-        # Jobs that wait for a thread keep their place, or later ones would begin and be cut short.
-        allowed = set(
-            queue.hour.allowed_requests([*queue.requests, *queue.late_requests], max_searches)
-        )
-        requests = [
-            request
-            for request in queue.requests
-            if request in allowed
-            and (request.job == job_id or queue.jobs[request.job].needs_permit)
-        ]
-        return replace(queue, requests=requests)
+
+def _is_front_too_large(queue: PermitQueue) -> bool:
+    """Return whether a provider has room, but too little for any job at the queue's front."""
+    if queue.room is None or queue.room.divide(queue.needs.values()):
+        return False
+    return any(queue.room.free_for(need.urgency) for need in queue.needs.values())
+
+
+def _with_room(queue: PermitQueue, job_id: int | None = None) -> PermitQueue:
+    """Keep the requests of waiting jobs, and of `job_id`, for which a provider has room."""
+    if queue.room is None:
+        return queue
+    reserved = queue.room.divide(queue.needs.values())
+    requests = [
+        request
+        for request in queue.requests
+        if request.job in reserved
+        and (request.job == job_id or queue.jobs[request.job].needs_permit)
+    ]
+    return replace(queue, requests=requests)
 
 
 def _grantable_now(

@@ -6,12 +6,11 @@ count covers all workers and proxies, and survives the loss of Redis's data.
 Less urgent work stops earlier. With a limit of 50, background work stops after 40 searches and
 look-ups after 45, which leaves 5 for the first pages of look-ups.
 
-The `gate` makes jobs wait for room, and `forecast` says for how long. Several threads may pass the
-gate at the same moment, so the `meter` counts again under a lock.
+`room` decides which jobs get the searches that are left, and the `gate` makes the others wait.
+Several threads may pass the gate at the same moment, so the `meter` counts again under a lock.
 """
 
-from collections import Counter, defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from datetime import timedelta
 from math import ceil
@@ -19,7 +18,7 @@ from math import ceil
 from sqlalchemy import Connection, text
 
 from ppcfetch.archive.postgres.quota import Quota, read_quota
-from ppcfetch.checks.permits.rule import PermitRequest, Urgency
+from ppcfetch.checks.permits.rule import Urgency
 
 WINDOW = timedelta(hours=1, seconds=5)
 """How long a search counts. We record it before we send it, so the provider's hour ends later."""
@@ -27,7 +26,6 @@ _DEFAULT_LIMIT = 50
 """The hourly limit to assume if a provider does not report one."""
 _MAX_LOOK_UP_RESERVE = 40
 _MAX_FIRST_PAGE_RESERVE = 5
-_MAX_LOOK_UPS_AT_ONCE = 3
 
 # One row for each minute in which searches were sent, the oldest first.
 _SELECT_RECENT_SEARCHES = text("""
@@ -83,43 +81,16 @@ class HourlyUsage:
             wait, excess = delay, excess - expiring
         return wait + full_hours * WINDOW
 
-    def allowed_requests(
-        self, requests: Collection[PermitRequest], max_searches: Mapping[int, int]
-    ) -> Iterator[PermitRequest]:
-        """Yield the requests that may be sent now. `max_searches` is what each job may still use.
+    def after_sending(self, searches: int) -> HourlyUsage:
+        """Return the usage after sending so many searches now."""
+        earlier = [expiry for expiry in self.expiries if expiry[0] < WINDOW]
+        sent_now = searches + sum(count for delay, count in self.expiries if delay >= WINDOW)
+        return replace(self, expiries=[*earlier, (WINDOW, sent_now)])
 
-        A check that the end of the hour interrupts costs more, and may miss ads. So a requester's
-        jobs run side by side only while its part of the room is enough for all of them to finish.
-        Otherwise they run one after the other, and only one is interrupted. Nothing but a lack of
-        room delays the first page of a look-up.
-        """
-        lines = defaultdict[tuple[Urgency, str], list[PermitRequest]](list)
-        for request in sorted(requests, key=lambda request: (request.turn, request.job)):
-            if self.room_for(request.urgency):
-                lines[request.urgency, request.requester].append(request)
-        for (urgency, _requester), line in lines.items():
-            room = self.room_for(urgency) // len(lines)
-            for position, request in enumerate(line):
-                room -= max_searches[request.job]
-                if position == 0 or room >= 0 or urgency is Urgency.FIRST:
-                    yield request
-
-
-def without_mass_first_pages(requests: Sequence[PermitRequest]) -> list[PermitRequest]:
-    """Treat the first pages of a user with many unfinished look-ups like their other pages.
-
-    One button can request look-ups of a whole list. Those must neither use up the searches that are
-    reserved for first pages, nor all be left half done.
-    """
-    look_ups = Counter(
-        request.user for request in requests if request.urgency is not Urgency.BACKGROUND
-    )
-    return [
-        replace(request, urgency=Urgency.LOOK_UP)
-        if request.urgency is Urgency.FIRST and look_ups[request.user] > _MAX_LOOK_UPS_AT_ONCE
-        else request
-        for request in requests
-    ]
+    def after_waiting(self, wait: timedelta) -> HourlyUsage:
+        """Return the usage after a time in which nothing is sent."""
+        expiries = [(delay - wait, searches) for delay, searches in self.expiries if delay > wait]
+        return replace(self, expiries=expiries)
 
 
 def background_searches_per_day(quota: Quota) -> int:

@@ -6,7 +6,7 @@ A permit allows one call to Google's ad archive. The queue consists of the rows 
 
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from typing import Any
 
@@ -14,15 +14,13 @@ import msgspec
 from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.archive.pace import PaceLimits, RequestKind
-from ppcfetch.archive.postgres.quota import read_quota
+from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.checks.billing.allowance import job_ceiling
+from ppcfetch.checks.billing.page_count import read_lengths
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
-from ppcfetch.checks.permits.hourly_limit import (
-    HourlyUsage,
-    read_hourly_usage,
-    without_mass_first_pages,
-)
+from ppcfetch.checks.lifecycle.gaps import HAS_GAP_SQL
+from ppcfetch.checks.permits.room import Need, Room, read_room
 from ppcfetch.checks.permits.rule import PermitRequest, PermitTurns, Urgency, user_of
 from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
 from ppcfetch.infrastructure.database.facts import upsert_fact_sql
@@ -36,6 +34,7 @@ LATE_JOBS = 2
 only have lost its Redis message."""
 JOBS_PER_REQUESTER = {Pool.INTERACTIVE: 100, Pool.BULK: 8}
 """How many jobs of each requester are read from the front of the queue."""
+_MAX_FIRST_PAGES_AT_ONCE = 3
 _AUTOMATIC_PREFIXES = frozenset({"suggestions", "countries", "profile"})
 """The requester prefixes of bulk jobs that no user has requested."""
 
@@ -68,10 +67,10 @@ class PermitQueue:
     requests: Sequence[PermitRequest]
     """The eligible requests: excludes those of stalled pools, and those without daily budget."""
     jobs: Mapping[int, Row[Any]]
-    hour: HourlyUsage | None = None
-    """The usage of a provider's hourly limit. `requests` includes those that wait for room."""
-    late_requests: Sequence[PermitRequest] = ()
-    """At a provider, the background requests that are skipped while no thread is free for them."""
+    room: Room | None = None
+    """The searches that a provider allows. `requests` includes those that wait for room."""
+    needs: Mapping[int, Need] = field(default_factory=dict)
+    """At a provider, the searches that each job needs, by its ID."""
 
     def order(self) -> Iterator[tuple[PermitRequest, Pool]]:
         """Yield each job's next request with its token bucket, in the order of service."""
@@ -85,14 +84,17 @@ def has_waiting_jobs(database: Engine) -> bool:
 
 
 def read_permit_queue(
-    connection: Connection, limits: PaceLimits, also: Collection[int] = ()
+    connection: Connection, limits: PaceLimits, also: Collection[int] = (), *, depth: int = 0
 ) -> PermitQueue:
-    """Read the permit queue, plus the jobs with IDs in `also`, which want a permit or soon will."""
+    """Read the permit queue, plus the jobs with IDs in `also`, which want a permit or soon will.
+
+    `depth` is how many jobs of each requester to read, if that is more than usual.
+    """
     query = t"""
         SELECT clock_timestamp() AS now, (SELECT value FROM facts WHERE name = 'permits') AS turns
     """
     now, turns_json = run_sql(connection, query).one()
-    rows = _read_front_jobs(connection, also)
+    rows = _read_front_jobs(connection, also, depth)
     unstarted = Counter(row.pool for row in rows if _is_late(row, now) and row.state == "queued")
     stalled_pools = {pool for pool, count in unstarted.items() if count >= LATE_JOBS}
     waiting, late = [], []
@@ -103,34 +105,90 @@ def read_permit_queue(
         elif row.due_at <= now:
             late.append(row)
     sent_today = requests_today(connection, now) if limits.per_day else 0
-    hour, late_requests = None, []
-    if limits.is_billed and (quota := read_quota(connection)):
-        hour = read_hourly_usage(connection, quota)
+    quota = read_quota(connection) if limits.is_billed else None
+    if quota:
         # Skip jobs for which the plan allows no search now; `quota.hold` returns the reason.
         waiting = [row for row in waiting if not quota.hold(is_automatic=is_automatic(row))]
-        late_requests = [
-            request
-            for row in late
-            for request in permit_requests(row, limits)
-            if request.urgency is Urgency.BACKGROUND
-        ]
     requests = [
         request
         for row in waiting
         for request in permit_requests(row, limits)
         if _has_budget(request, Pool(row.pool), limits, sent_today)
     ]
-    if hour:
-        requests = without_mass_first_pages(requests)
     turns = msgspec.json.decode(turns_json, type=PermitTurns) if turns_json else PermitTurns()
-    return PermitQueue(
-        now.timestamp(), turns, requests, {row.id: row for row in rows}, hour, late_requests
-    )
+    jobs = {row.id: row for row in rows}
+    if quota is None:
+        return PermitQueue(now.timestamp(), turns, requests, jobs)
+
+    requests = _demote_first_pages(requests, jobs)
+    # Jobs that wait for a thread keep their room, or later ones would begin and be cut short.
+    late_requests = [
+        request
+        for row in late
+        for request in permit_requests(row, limits)
+        if request.urgency is Urgency.BACKGROUND
+    ]
+    needs = _read_needs(connection, [*requests, *late_requests], jobs, quota=quota, limits=limits)
+    return PermitQueue(now.timestamp(), turns, requests, jobs, read_room(connection, quota), needs)
 
 
-def _read_front_jobs(connection: Connection, also: Collection[int]) -> Sequence[Row[Any]]:
+def _demote_first_pages(
+    requests: Sequence[PermitRequest], jobs: Mapping[int, Row[Any]]
+) -> list[PermitRequest]:
+    """Treat those first pages like later pages that may not use a provider's last searches.
+
+    - One button can request look-ups of a whole list. Those must neither use up the searches that
+      are reserved for first pages, nor all be left half done. A user's latest look-up is exempt.
+    - A check for missing ads is wasted if it is interrupted after its first page.
+    """
+    first_pages = Counter(request.user for request in requests if request.urgency is Urgency.FIRST)
+    result = []
+    for request in requests:
+        job = jobs[request.job]
+        is_mass = first_pages[request.user] > _MAX_FIRST_PAGES_AT_ONCE and not job.is_latest_look_up
+        if request.urgency is Urgency.FIRST and (is_mass or job.fills_gap):
+            result.append(replace(request, urgency=Urgency.LOOK_UP))
+        else:
+            result.append(request)
+    return result
+
+
+def _read_needs(
+    connection: Connection,
+    requests: Sequence[PermitRequest],
+    jobs: Mapping[int, Row[Any]],
+    *,
+    quota: Quota,
+    limits: PaceLimits,
+) -> dict[int, Need]:
+    """Return how many searches each requesting job still needs at a provider, by its ID."""
+    check_pages = read_lengths(connection, {request.job for request in requests})
+    needs: dict[int, Need] = {}
+    for request in sorted(requests, key=lambda request: request.urgency):
+        job = jobs[request.job]
+        if job.id in needs:  # A shared look-up has several requests, and the most urgent counts.
+            continue
+        searches = ceiling_of_job(job, limits) - job.searches
+        total_pages = check_pages.get(job.id, job.pages + 1)  # Other jobs need one more request.
+        if total_pages is not None:
+            searches = min(searches, total_pages - job.pages)
+        needs[job.id] = Need(
+            request,
+            max(searches, 1),
+            # A wait for the plan to renew does not count as a wait for the hour.
+            waits_since=max(job.due_at, quota.began_at or job.due_at),
+            is_known=total_pages is not None,
+            has_begun=bool(job.pages or job.searches),
+        )
+    return needs
+
+
+def _read_front_jobs(
+    connection: Connection, also: Collection[int], depth: int
+) -> Sequence[Row[Any]]:
     """Return the first waiting jobs of every requester, and each active job in `also`."""
-    bulk, interactive = JOBS_PER_REQUESTER[Pool.BULK], JOBS_PER_REQUESTER[Pool.INTERACTIVE]
+    bulk = max(JOBS_PER_REQUESTER[Pool.BULK], depth)
+    interactive = max(JOBS_PER_REQUESTER[Pool.INTERACTIVE], depth)
     query = t"""
         WITH RECURSIVE requesters AS (
             -- Jump through the index from one requester to the next, so that a long backlog costs
@@ -171,7 +229,20 @@ def _read_front_jobs(connection: Connection, also: Collection[int]) -> Sequence[
             CASE WHEN kind = 'walk' AND pages <= 1 THEN (
                 SELECT coalesce(checked_at, partly_read_at) IS NULL FROM domains
                 WHERE domain = jobs.subject
-            ) END AS begins_first_check
+            ) END AS begins_first_check,
+            -- Whether it is about to look for ads that earlier checks have missed.
+            CASE WHEN kind = 'walk' AND pages = 0 THEN (
+                SELECT {HAS_GAP_SQL} FROM domains WHERE domain = jobs.subject
+            ) END AS fills_gap,
+            -- Whether it is about to begin the last look-up that its user has requested.
+            CASE WHEN pool = 'interactive' AND pages = 0 THEN (
+                SELECT reason = 'person' AND NOT EXISTS (
+                    SELECT FROM fetches later
+                    WHERE later.asked_by = fetches.asked_by AND later.asked_at > fetches.asked_at
+                        AND later.reason = 'person'
+                )
+                FROM fetches WHERE job_id = jobs.id
+            ) END AS is_latest_look_up
         FROM jobs WHERE id = ANY(ARRAY(SELECT id FROM chosen)) AND state IN ('queued', 'running')
     """
     return run_sql(connection, query).all()

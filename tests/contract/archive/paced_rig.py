@@ -7,6 +7,7 @@ from uuid import uuid4
 from ppcfetch.ad_content.request import fill_preview_slots
 from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.rate_limit.billed import update_quota
+from ppcfetch.checks.permits.hourly_limit import WINDOW
 from ppcfetch.checks.permits.permit_queue import read_permit_queue
 from ppcfetch.errors import LeaseLost, PpcFetchError
 from ppcfetch.infrastructure.database.engine import make_engine
@@ -123,8 +124,12 @@ class PacedWorker(StageClock):
         """Return when a provider's hourly limit next allows one of the waiting jobs a search."""
         with self.engine.connect() as connection:
             queue = read_permit_queue(connection, build_pace_limits(self.settings))
-        waits = (queue.hour.wait_for(1, one.urgency) for one in queue.requests if queue.hour)
-        return min(waits, default=timedelta(0))
+        if not queue.needs or queue.room.divide(queue.needs.values()):
+            return timedelta(0)
+        hour = queue.room.hour
+        next_expiry = hour.expiries[0][0] if hour.expiries else WINDOW
+        first_room = min(hour.wait_for(1, need.urgency) for need in queue.needs.values())
+        return first_room or next_expiry
 
     def publish(self, jobs):
         return len(jobs)

@@ -246,10 +246,17 @@ def test_no_hour_exceeds_the_limit_despite_crashes_and_an_emptied_redis(start, s
     [
         (DAY / 4, 40, 33, 22, False),
         (DAY / 4, 40, 26, 28, False),
-        (1.5 * HOUR, 40, 41, 8, True),
+        (1.5 * HOUR, 40, 41, 27, False),
+        (1.2 * HOUR, 40, 30, 22, True),
         (DAY / 4, 20, 33, 18, True),
     ],
-    ids=["few ads move", "all unread ads move", "too many move", "the ceiling is too near"],
+    ids=[
+        "few ads move",
+        "all unread ads move",
+        "most move early",
+        "all move late",
+        "the ceiling is too near",
+    ],
 )
 def test_a_check_that_waited_rereads_the_top_only_if_it_can_catch_up(
     start, *, period, ceiling, used, searches, is_minimum

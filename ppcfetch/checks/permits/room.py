@@ -1,0 +1,120 @@
+"""Decide which checks may use a provider's searches now, so that few are left half read.
+
+Say that ten shops of seven pages wait, and 41 searches are left. If all ten start, none is read to
+its end. An interrupted check also costs more, and may miss ads. So each check reserves the searches
+that it needs, and starts only if they fit into the *room*: what is left of the hourly limit or of
+the plan, whichever is less. A check that does not fit lets smaller ones pass.
+
+Waiting does not help every check; see `Room.is_worth_waiting`. The others start although they do
+not fit, but each requester runs only one of them at a time.
+
+The `gate` enforces the rule, and `room_forecast` plays it forward.
+"""
+
+from collections import Counter
+from collections.abc import Collection
+from dataclasses import dataclass, replace
+from datetime import datetime, timedelta
+from sys import maxsize
+
+from sqlalchemy import Connection
+
+from ppcfetch.archive.postgres.quota import Quota
+from ppcfetch.checks.permits.hourly_limit import HourlyUsage, read_hourly_usage
+from ppcfetch.checks.permits.rule import PermitRequest, Urgency
+
+MAX_WAIT_FOR_HOUR = timedelta(hours=6)
+"""On a site that is never idle, a check that needs most of an hour would otherwise never start."""
+
+
+@dataclass(frozen=True, slots=True)
+class Need:
+    """The searches that a job needs until it ends, or until it stops at its ceiling."""
+
+    request: PermitRequest
+    searches: int
+    waits_since: datetime
+    is_known: bool = True
+    """If false, `searches` is the most that the job may use."""
+    has_begun: bool = False
+
+    @property
+    def urgency(self) -> Urgency:
+        """The priority class of the job's next search."""
+        return self.request.urgency
+
+
+@dataclass(frozen=True, slots=True)
+class Room:
+    """The searches that a provider allows at the time `now`."""
+
+    now: datetime
+    hour: HourlyUsage
+    plan_left: int
+    plan_size: int
+
+    def free_for(self, urgency: Urgency) -> int:
+        """Return how many searches of this urgency may be sent now."""
+        return min(self.hour.room_for(urgency), self.plan_left)
+
+    def is_worth_waiting(self, need: Need) -> bool:
+        """Return whether a job should wait until there is room for all its searches."""
+        if need.urgency is Urgency.FIRST or need.has_begun or not need.is_known:
+            return False
+        if need.searches > min(self.hour.limit_for(need.urgency), self.plan_size):
+            return False  # It will never fit.
+        return need.searches > self.plan_left or self.now - need.waits_since < MAX_WAIT_FOR_HOUR
+
+    def divide(self, needs: Collection[Need]) -> dict[int, int]:
+        """Return the IDs of the jobs that may send searches now, with the searches kept for each.
+
+        With room for 12, a begun check that needs 4 and waiting checks that need 9 and 7, the first
+        and the last may go.
+        """
+        requesters = {(need.urgency, need.request.requester) for need in needs}
+        requester_counts = Counter(urgency for urgency, _requester in requesters)
+        busy_requesters = set[tuple[Urgency, str]]()
+        reserved: dict[int, int] = {}
+        for need in sorted(needs, key=self._rank):
+            requester = (need.urgency, need.request.requester)
+            free = self.free_for(need.urgency) - sum(reserved.values())
+            if free <= 0:
+                continue
+            if need.urgency is Urgency.FIRST:
+                reserved[need.request.job] = 1
+            elif need.searches <= free:
+                reserved[need.request.job] = need.searches
+            elif requester not in busy_requesters and not self.is_worth_waiting(need):
+                # It will be interrupted anyway, so it leaves the other requesters their parts.
+                reserved[need.request.job] = max(free // requester_counts[need.urgency], 1)
+            else:
+                continue
+            busy_requesters.add(requester)
+        return reserved
+
+    def _rank(self, need: Need) -> tuple[int, bool, bool, int, int, int]:
+        """Return a sort key: begun jobs go first, the shortest first, and the others in turn."""
+        is_look_up = need.urgency is Urgency.LOOK_UP
+        # A look-up that cannot finish now must not keep a small one waiting.
+        gives_way = is_look_up and need.searches > self.free_for(need.urgency)
+        searches_left = need.searches if need.has_begun else 0
+        turn, job = need.request.turn, need.request.job
+        return need.urgency, gives_way, not need.has_begun, searches_left, turn, job
+
+    def after_sending(self, searches: int) -> Room:
+        """Return the room that is left after sending so many searches now."""
+        hour = self.hour.after_sending(searches)
+        return replace(self, hour=hour, plan_left=self.plan_left - searches)
+
+    def after_waiting(self, delay: timedelta) -> Room:
+        """Return the room after a time in which nothing is sent."""
+        return replace(self, now=self.now + delay, hour=self.hour.after_waiting(delay))
+
+
+def read_room(connection: Connection, quota: Quota) -> Room:
+    """Return the room at the time of `quota`."""
+    hour = read_hourly_usage(connection, quota)
+    if quota.renews_early:  # The provider renews the plan only when its last search is used.
+        return Room(quota.now, hour, plan_left=maxsize, plan_size=maxsize)
+    plan_size = max(quota.per_month or 0, quota.left_at_start)
+    return Room(quota.now, hour, quota.searches_left, plan_size)
