@@ -9,7 +9,15 @@ The argument `user` is a user ID, or SQL for one, such as `t"users.id"`.
 
 from string.templatelib import Template
 
+from ppcfetch.domains.targets import is_domain_sql
+from ppcfetch.guests import may_browse_sql
 from ppcfetch.verdicts.team import is_in_team
+
+ACTIVE_ALERTS_SQL = t"""
+SELECT id, user_id, domain, searches, created_at FROM brand_alerts
+WHERE {may_browse_sql(t"brand_alerts.user_id")}
+"""
+"""The brand alerts that are not paused. A guest's alerts are paused; see `ppcfetch.guests`."""
 
 
 def visible_lists_sql(user: int | Template) -> Template:
@@ -25,6 +33,11 @@ def editable_lists_sql(user: int | Template) -> Template:
 
 
 def user_alerts_sql(user: int | Template) -> Template:
+    """Return `kept_alerts_sql` for a user who may browse, and an empty query for a guest."""
+    return t"SELECT id FROM ({kept_alerts_sql(user)}) kept WHERE {may_browse_sql(user)}"
+
+
+def kept_alerts_sql(user: int | Template) -> Template:
     """Return a query of the IDs of a user's brand alerts and the alerts of lists they may edit.
 
     Each brand gets one alert: the user's own if there is one, otherwise the oldest.
@@ -43,6 +56,8 @@ def user_alerts_sql(user: int | Template) -> Template:
 
 WATCHED_SQL = t"""
 SELECT user_id, domain, created_at AS since, CAST(NULL AS bigint) AS list_id, is_rival FROM watches
+-- The watch of an advertiser is paused while its user is a guest.
+WHERE {is_domain_sql(t"watches.domain")} OR {may_browse_sql(t"watches.user_id")}
 UNION ALL
 SELECT list_watches.user_id, domain, greatest(list_watches.created_at, added_at), list_id, is_rival
 FROM list_watches
@@ -67,10 +82,11 @@ SELECT reasons.* FROM (
     SELECT user_id, domain, created_at, refresh_every
     FROM lists JOIN list_domains ON list_id = lists.id WHERE refresh_every IS NOT NULL
     UNION ALL
-    SELECT user_id, domain, NULL, interval '1 day' FROM brand_alerts
+    SELECT user_id, domain, NULL, interval '1 day' FROM ({ACTIVE_ALERTS_SQL}) alert
     UNION ALL  -- Advertisers and look-alike domains that a brand alert has found and monitors.
     SELECT user_id, target, NULL, check_every
-    FROM brand_findings JOIN brand_alerts ON id = alert_id WHERE check_every IS NOT NULL
+    FROM brand_findings JOIN ({ACTIVE_ALERTS_SQL}) alert ON id = alert_id
+    WHERE check_every IS NOT NULL
 ) reasons JOIN users ON users.id = reasons.user_id AND users.disabled_at IS NULL
 """
 """One row per reason that an enabled user has to keep a domain up to date.
@@ -82,9 +98,9 @@ SELECT user_id, domain FROM ({WATCHED_SQL}) watched WHERE NOT is_rival
 UNION
 SELECT user_id, domain FROM lists JOIN list_domains ON list_id = lists.id WHERE NOT is_rival
 UNION
-SELECT user_id, domain FROM brand_alerts
+SELECT user_id, domain FROM ({ACTIVE_ALERTS_SQL}) alert
 UNION
-SELECT user_id, target FROM brand_findings JOIN brand_alerts ON id = alert_id
+SELECT user_id, target FROM brand_findings JOIN ({ACTIVE_ALERTS_SQL}) alert ON id = alert_id
 WHERE check_every IS NOT NULL
 """
 """Each user's own and clients' domains, and the domains that the user's brand alerts check."""
@@ -104,7 +120,7 @@ JOIN users reader ON reader.id = lists.user_id OR for_team AND {is_in_team(t"rea
 JOIN list_domains ON list_domains.list_id = lists.id
 WHERE refresh_every IS NOT NULL OR own.list_id IS NOT NULL
 UNION ALL
-SELECT user_id, user_id, domain, created_at, interval '1 day' FROM brand_alerts
+SELECT user_id, user_id, domain, created_at, interval '1 day' FROM ({ACTIVE_ALERTS_SQL}) alert
 """
 """One row per reason that a user has to expect regular checks of a domain; `payer` is charged.
 
@@ -120,7 +136,8 @@ def _follows_sql(user: int | Template) -> Template:
     SELECT domain, since, is_rival, true AS is_followed
     FROM ({WATCHED_SQL}) watched WHERE watched.user_id = {user}
     UNION ALL
-    SELECT domain, created_at, false, true FROM brand_alerts alert WHERE alert.user_id = {user}
+    SELECT domain, created_at, false, true FROM ({ACTIVE_ALERTS_SQL}) alert
+    WHERE alert.user_id = {user}
     UNION ALL  -- Subscriptions to lists that the user may still see.
     SELECT domain, added_at, is_rival, true
     FROM subscriptions chosen JOIN list_domains USING (list_id)

@@ -60,7 +60,7 @@ def create_app(services: Services, site: SiteConfig, *, follows_origin: bool = F
     # The order matters: `before_request` hooks run as installed, and `after_request` in reverse.
     errors.install(app, account.FORMS | password_links.FORMS | second_factor.FORMS)
     if follows_origin:
-        origin.install(app, services.catalogue)
+        origin.install(app)
     visitor.install(app)
     # HSTS binds a whole host and its subdomains. Under a path, they belong to another site.
     sends_hsts = site.https and not site.prefix

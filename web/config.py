@@ -51,7 +51,7 @@ class SiteConfig:
     signed_in_only: bool = False
     """Whether only signed-in users may read pages."""
     public: bool = True
-    """Whether anonymous visitors may see which domains have been checked here."""
+    """Whether people outside the team may see which domains have been checked here."""
     stale_window: timedelta = timedelta(hours=24)
     """The age at which a domain's last check counts as outdated."""
     depth: CheckDepth = field(default_factory=CheckDepth)

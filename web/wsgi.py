@@ -4,7 +4,7 @@ import atexit
 import gc
 from collections.abc import Iterable
 from contextlib import ExitStack
-from functools import cache
+from functools import cache, partial
 from threading import Lock
 from typing import Any, overload
 from wsgiref.types import StartResponse, WSGIEnvironment
@@ -12,11 +12,13 @@ from wsgiref.types import StartResponse, WSGIEnvironment
 from flask import Flask
 
 from ppcfetch.infrastructure import logs
+from ppcfetch.queue.sweep import try_task
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.site import open_site
 from ppcfetch.wiring.site_background import site_background
 from web import create_app
 from web.config import build_site_config
+from web.http import origin
 
 _GC_THRESHOLD = 50_000
 _creation_lock = Lock()
@@ -54,6 +56,8 @@ def _create_site(threads: int) -> Flask:
     stack.enter_context(site_background(settings))
     config = build_site_config(settings, services.limiter_storage)
     app = create_app(services, config, follows_origin=True)
+    # Workers must learn whether the site is public even if no visitor comes.
+    try_task("configuration", partial(origin.update_config, app))
     for template in app.jinja_env.list_templates():
         app.jinja_env.get_template(template)  # compiled now, not while the first visitor waits
     # A page creates thousands of objects; by default, GC would take a tenth of its time.

@@ -13,6 +13,7 @@ from ppcfetch.brand_alerts.ads import MAX_ADVERTISERS
 from ppcfetch.brand_alerts.findings import Review, count_findings
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import user_alerts_sql
+from ppcfetch.guests import may_browse_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 
 # For queries of `brand_alerts`. Only findings with a brand word in an ad have `said_at`.
@@ -68,7 +69,8 @@ def read_alerts(
 def read_full_alerts(connection: Connection, user_id: int) -> Sequence[DomainName]:
     """Return the domains of a user's alerts that have reached `MAX_ADVERTISERS`."""
     full_alerts_query = t"""
-        SELECT domain FROM brand_alerts WHERE user_id = {user_id} AND {IS_ALERT_FULL_SQL}
+        SELECT domain FROM brand_alerts
+        WHERE user_id = {user_id} AND {may_browse_sql(user_id)} AND {IS_ALERT_FULL_SQL}
         ORDER BY domain
     """
     return list(map(DomainName, run_sql(connection, full_alerts_query, plan_once=True).scalars()))

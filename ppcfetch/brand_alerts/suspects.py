@@ -17,6 +17,7 @@ from ppcfetch.checks.billing.user_limits import checks_left
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import InvalidDomain
+from ppcfetch.guests import may_browse_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.cancelling import cancel_orphans
@@ -135,7 +136,7 @@ def update_suspects(
     # advertisers that were reviewed on other pages and suggestions that were committed late.
     lock_due_alert = t"""
         SELECT alert.* FROM brand_alerts alert JOIN users ON users.id = user_id
-        WHERE disabled_at IS NULL AND (
+        WHERE disabled_at IS NULL AND {may_browse_sql(t"alert.user_id")} AND (
             planned_at IS NULL OR planned_at < now() - interval '1 hour' OR EXISTS (
                 SELECT FROM suggestions WHERE text = ANY(searches) AND read_at > planned_at
             )

@@ -130,10 +130,14 @@ class Catalogue:
         """Return just enough of a domain's page to detect changes, even for unknown domains."""
         return self.read(read_progress, domain, self._lease)
 
-    def ad(self, advertiser_id: str, creative_id: str) -> AdPage:
+    def ad(
+        self, advertiser_id: str, creative_id: str, stored_under: DomainName | None = None
+    ) -> AdPage:
         """Return an ad with every domain that it leads to. Raises: NotFound."""
         with snapshot(self._engine) as connection:
-            return read_ad(connection, _replace_nul(advertiser_id), _replace_nul(creative_id))
+            return read_ad(
+                connection, _replace_nul(advertiser_id), _replace_nul(creative_id), stored_under
+            )
 
     def picture(self, digest: bytes) -> bytes:
         """Return the picture of an ad as WebP. Raises: NotFound."""

@@ -90,7 +90,7 @@ def list_users(*, as_json: bool) -> None:
     is_flag=True,
     help="Make the user an operator, who can stop others' checks and check up-to-date domains.",
 )
-@click.option("--colleague", is_flag=True, help="Let the user edit the team's lists.")
+@click.option("--colleague", is_flag=True, help="Let the user browse, and edit team lists.")
 @link_option
 @json_option
 def add(email: str, *, operator: bool, colleague: bool, link: bool, as_json: bool) -> None:
@@ -178,7 +178,7 @@ def operator(email: str, reason: str | None, *, undo: bool, yes: bool, as_json: 
 @reason_option
 @json_option
 def colleague(email: str, reason: str | None, *, undo: bool, yes: bool, as_json: bool) -> None:
-    """Make EMAIL a colleague, who can edit the team's lists but has no rights in the console."""
+    """Make EMAIL a colleague, who can find all domains and edit team lists, but has no console."""
     action = AuditAction.REMOVE_COLLEAGUE if undo else AuditAction.MAKE_COLLEAGUE
     _apply_change(email, action, reason, asks=not yes, as_json=as_json)
 

@@ -11,6 +11,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import editable_lists_sql
+from ppcfetch.guests import may_browse_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 
 
@@ -35,7 +36,7 @@ def read_list_alerts(connection: Connection, list_id: int, user_id: int) -> Sequ
         JOIN users ON users.id = user_id
         JOIN list_domains USING (domain)
         LEFT JOIN list_alerts ON list_alerts.list_id = {list_id} AND alert_id = brand_alerts.id
-        WHERE list_domains.list_id = {list_id}
+        WHERE list_domains.list_id = {list_id} AND {may_browse_sql(user_id)}
             AND {list_id} IN (SELECT id FROM ({editable_lists_sql(user_id)}) edited)
             AND (user_id = {user_id} OR list_alerts.alert_id IS NOT NULL)
         ORDER BY domain, brand_alerts.id

@@ -4,6 +4,7 @@ from string.templatelib import Template
 
 from sqlalchemy import Connection
 
+from ppcfetch.guests import may_browse_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.store import own_verdicts_sql
 
@@ -50,7 +51,8 @@ def own_data(user_id: int) -> dict[str, Template]:
                 WHERE alert_id = alert.id AND advertiser_id = target
             ) AS ads
             FROM brand_alerts alert JOIN brand_findings ON alert_id = alert.id
-            WHERE user_id = {user_id} ORDER BY domain, target
+            -- Findings come from the ads of every domain, so a guest gets none.
+            WHERE user_id = {user_id} AND {may_browse_sql(user_id)} ORDER BY domain, target
         """,
         "verdicts": own_verdicts_sql(user_id),
     }

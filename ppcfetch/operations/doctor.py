@@ -218,6 +218,16 @@ def diagnose_settings(unknown: Sequence[str], differing: Sequence[str] = ()) -> 
     return good("settings", "this release knows all of them")
 
 
+def diagnose_guests(addresses: Sequence[str]) -> Iterator[Diagnosis]:
+    """Name the guests whose brand alerts or watched advertisers are paused, if there are any."""
+    if addresses:
+        yield warn(
+            "guests",
+            f"the brand alerts and watched advertisers of {', '.join(addresses)} are paused",
+            "to resume them, and let that user find every domain: ppcfetch user colleague EMAIL",
+        )
+
+
 def diagnose_proxies(
     hops: int, *, forwarded: int, requests: int, other_prefix: int = 0
 ) -> Diagnosis:

@@ -8,6 +8,7 @@ verdict "somebody else". Advertisers with the verdict "own account" or "partner"
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Row
@@ -22,7 +23,7 @@ from ppcfetch.brand_alerts.findings import (
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.days import archive_day_sql, start_of
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import user_alerts_sql
+from ppcfetch.followed import kept_alerts_sql, user_alerts_sql
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import Kind
@@ -176,7 +177,7 @@ def _read_findings(connection: Connection, options: ReportOptions) -> Iterator[B
                 AND last_shown >= {period.start}
                 AND (first_shown >= {after}) IS NOT true -- Or no start date.
         ) used
-        WHERE brand.domain = {client} AND brand.id IN ({user_alerts_sql(options.user_id)})
+        WHERE brand.domain = {client} AND brand.id IN ({_alerts_sql(options)})
             AND review IN {UNCLEARED_SQL}
             AND (used.ads > 0 OR named IS NOT NULL AND finding.found_at < {after})
         ORDER BY used.ads, review = 'other'
@@ -194,3 +195,10 @@ def _read_findings(connection: Connection, options: ReportOptions) -> Iterator[B
             quote=sanitise_text(quote),
             word=word,
         )
+
+
+def _alerts_sql(options: ReportOptions) -> Template:
+    """Return a query of the author's alerts. Pausing an alert takes nothing out of a sent link."""
+    if options.listed_by is not None:
+        return kept_alerts_sql(options.user_id)
+    return user_alerts_sql(options.user_id)

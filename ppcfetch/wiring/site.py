@@ -30,6 +30,7 @@ from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks
 from ppcfetch.checks.lifecycle.postgres.checks import PostgresChecks
 from ppcfetch.checks.lifecycle.postgres.requesters import PostgresRequesters
 from ppcfetch.evidence.bundle import write_evidence
+from ppcfetch.guests import record_whether_public
 from ppcfetch.infrastructure.database.engine import Engine
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.mail import Mail, MailServer, can_send_to, send
@@ -116,6 +117,7 @@ class Services:
     console: Console
     form_responses: FormResponseCache
     """Cached responses to forms, so that a double click gets the same response."""
+    record_whether_public: Callable[[bool], None]
     database_facts: Callable[[], DatabaseFacts]
     read_metrics: Callable[[], bytes]
     """Returns the metrics in Prometheus format."""
@@ -202,6 +204,7 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             # Operating the site.
             console=make_console(settings, reading, writing, clients),
             form_responses=FormResponseCache(redis, Keys()),
+            record_whether_public=partial(record_whether_public, writing),
             database_facts=examine_database,
             read_metrics=metrics.text,
             probe_stream=partial(require_writes, redis, Keys()),

@@ -30,7 +30,7 @@ from ppcfetch.checks.lifecycle.check import CheckState as StoredCheckState
 from ppcfetch.days import archive_day
 from ppcfetch.verdicts import Verdict
 from web.domain_page.payers import explain_verdict
-from web.http.visitor import current_user, may_browse, services
+from web.http.visitor import current_user, services
 
 RunningAds = Annotated[
     int | None,
@@ -460,7 +460,7 @@ def serialise_payer(payer: PayingAdvertiser, extent: Extent) -> DomainAdvertiser
         account=payer.verdict,
         verdict=payer.verdict or "unknown",
         suggested=payer.suggested,
-        reason=explain_verdict(payer, user.id if user else None, with_others=may_browse()),
+        reason=explain_verdict(payer, user.id if user else None),
         ads=payer.ads,
         first_shown=day_of(payer.first_shown),
         last_shown=day_of(payer.last_shown),

@@ -27,6 +27,7 @@ from web.api.domains import read_completion
 from web.api.questions import MAX_API_QUERY_LENGTH, Search
 from web.domain_page.reading import read_domain
 from web.http.visitor import current_user, services, site
+from web.pages.visible_ad import read_visible_ad
 
 
 def get_advertiser(advertiser: str) -> Advertiser:
@@ -79,7 +80,7 @@ def _advertiser_totals(page: DomainPage) -> AllAds:
 
 def get_ad(advertiser: str, ad: str) -> Ad:
     """Return an ad, as it was last seen."""
-    page = services().catalogue.ad(advertiser, ad)
+    page = read_visible_ad(advertiser, ad)
     # An ad can be stored under several domains. Report the domain whose check saw it last.
     last_seen = max(page.sightings, key=lambda stored: stored.last_check_id, default=page.newest)
     return serialise_ads([replace(page.newest, domain=last_seen.domain)])[0]

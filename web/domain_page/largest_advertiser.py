@@ -1,6 +1,5 @@
 """Name the advertiser with the most running ads, for the `summary` of a domain's page."""
 
-from flask import url_for
 from markupsafe import Markup, escape
 
 from ppcfetch.catalogue.payers import PayingAdvertiser
@@ -8,7 +7,8 @@ from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.formatting import _, number, sanitise_text
 from ppcfetch.news.grouping.ranking import WARNING_VERDICT
-from web.domain_page.bar import EMPTY_HTML, link_tag
+from web.domain_page.bar import EMPTY_HTML
+from web.rendering.advertiser_links import link_to_advertiser
 
 _MAX_NAMES = 2
 """If more advertisers tie for the most ads, none of them is named."""
@@ -55,8 +55,7 @@ def describe_largest_advertiser(
 def _linked_name(advertiser: PayingAdvertiser) -> Markup:
     """Return the linked name, with its warning if the advertiser is marked as somebody else."""
     label = advertiser.label if sanitise_text(advertiser.name) else _("an unnamed advertiser")
-    name = Markup("<bdi>{}</bdi>").format(label)
-    name = link_tag(url_for("pages.advertiser", advertiser_id=advertiser.advertiser_id), name)
+    name = link_to_advertiser(advertiser.advertiser_id, label)
     if advertiser.verdict is not WARNING_VERDICT:
         return name
     warning = _("marked as somebody else, not the owner")

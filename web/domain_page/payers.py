@@ -107,7 +107,7 @@ def payer_rows(
             payer=advertiser,
             name=advertiser.label,
             verdict=VERDICT_LABELS[advertiser.verdict],
-            evidence=explain_verdict(advertiser, user_id, with_others=may_browse()),
+            evidence=explain_verdict(advertiser, user_id),
             is_warning=_is_warning(advertiser),
             countries=tuple(sorted(countries.get(advertiser.advertiser_id, ()))),
         )
@@ -122,9 +122,12 @@ def _is_warning(advertiser: PayingAdvertiser) -> bool:
 def explain_verdict(
     payer: PayingAdvertiser, user_id: int | None, *, with_others: bool = True
 ) -> str:
-    """Explain an advertiser's verdict. `with_others` adds which other domains it advertises."""
+    """Explain an advertiser's verdict. `with_others` adds which other domains it advertises.
+
+    The explanation says nothing about other domains to a visitor who may not browse.
+    """
     parts = list(_verdict_reasons(payer, user_id))
-    if with_others:
+    if with_others and may_browse():
         parts.append(_describe_other_domains(payer))
     evidence = "; ".join(parts)
     return evidence[:1].upper() + evidence[1:]
@@ -142,7 +145,7 @@ def _verdict_reasons(advertiser: PayingAdvertiser, user_id: int | None) -> Itera
             sentence = _("Set by an operator on {}")
         yield sentence.format(day(advertiser.set_at))
         return
-    if advertiser.named:  # another domain that it advertises and is named after
+    if advertiser.named and may_browse():  # another domain that it advertises and is named after
         yield _("name matches {}").format(advertiser.named.unicode)
     yield from verdict_reasons(advertiser.account.record)
 

@@ -40,7 +40,13 @@ from web.http.problems import InvalidApiRequest, problem_response
 from web.http.responses import request_id
 from web.http.return_path import return_url
 from web.http.unsent import is_long_form, show_unsent
-from web.http.visitor import current_user, is_identified_by_key, keep_private, sends_key
+from web.http.visitor import (
+    RefusedToGuest,
+    current_user,
+    is_identified_by_key,
+    keep_private,
+    sends_key,
+)
 
 DEFAULT_EXPLANATIONS = {
     400: (
@@ -155,7 +161,9 @@ def _specific_message(error: Exception) -> str | None:
         error, ClosedAfterRestore | InvalidDomain | InvalidFilter | NotAllowedNow | ReleaseOutdated
     ):
         return str(error)
-    if isinstance(error, FormExpired | ForeignForm | OtherAccount | TooManyRequests):
+    if isinstance(
+        error, FormExpired | ForeignForm | OtherAccount | RefusedToGuest | TooManyRequests
+    ):
         return error.description
     if isinstance(error, RequestEntityTooLarge):
         return _too_large_message()

@@ -1,7 +1,8 @@
 """Access control: validate the Host header and the endpoint before every request.
 
 An endpoint is public, for signed-in users, or for operators (the site's administrators). Endpoints
-that are not listed here are refused, so a new view must be added to one of the sets.
+that are not listed here are refused, so a new view must be added to one of the sets. Guests (see
+`ppcfetch.guests`) are refused the endpoints that reveal what other people have looked up.
 
 GET requests change nothing, with one exception: the inbox records the visit.
 """
@@ -18,8 +19,10 @@ from web.http.return_path import SIGN_IN_ENDPOINTS, return_url
 from web.http.targets import is_about_advertiser
 from web.http.unsent import is_long_form
 from web.http.visitor import (
+    RefusedToGuest,
     current_session,
     current_user,
+    is_guest,
     is_identified_by_key,
     keep_private,
     sends_key,
@@ -97,14 +100,23 @@ PUBLIC = ALWAYS_OPEN | frozenset(
 BROWSING = frozenset(
     {
         "api.get_advertiser",
+        "api.get_suggestions",
+        "api.list_findings",
         "api.look_up",
+        "api.request_suggestions",
         "api.search",
+        "lists.attach_alert",
         "pages.advertiser",
+        "pages.domain_index",
+        "pages.name_search",
+        "pages.request_name_search",
         "pages.sitemap",
         "pages.sitemap_file",
     }
 )
-"""Public endpoints that reveal which domains users looked up. Open only if `site().public`."""
+"""Endpoints that reveal which domains users looked up. They need `may_browse`."""
+_BROWSING_BLUEPRINTS = frozenset({"brands", "cases", "evidence"})
+"""Brand alerts search the ads of all domains, and evidence names every domain of an ad."""
 SIGNED_IN = frozenset(
     {
         "accounts.change_password",
@@ -257,6 +269,8 @@ def _authorise_request() -> Response | None:
     if endpoint is None or allows_anonymous(endpoint):
         return None
     keep_private()
+    if _is_browsing(endpoint) and is_guest():
+        raise RefusedToGuest
     if _allows_current_user(endpoint):
         return None
     if sends_key():  # A program would follow a redirect, and take the sign-in page for its file.
@@ -312,9 +326,16 @@ def allows_anonymous(endpoint: str) -> bool:
         return True
     if endpoint not in PUBLIC or site().signed_in_only:
         return False
-    # An advertiser's pages name its domains, so they too reveal what users have looked up.
-    is_browsing = endpoint in BROWSING or is_about_advertiser()
-    return site().public or not is_browsing
+    return site().public or not _is_browsing(endpoint)
+
+
+def _is_browsing(endpoint: str) -> bool:
+    """Return whether this request would reveal which domains users have looked up."""
+    blueprint = endpoint.partition(".")[0]
+    if endpoint in BROWSING or blueprint in _BROWSING_BLUEPRINTS:
+        return True
+    # An advertiser's pages name its domains. A guest may still end an earlier watch of one.
+    return is_about_advertiser() and endpoint != "domains.unwatch"
 
 
 def is_trusted(host: str, names: Collection[str]) -> bool:

@@ -20,6 +20,7 @@ from werkzeug.wrappers import Response as BaseResponse
 from ppcfetch.accounts.keys import API_KEY_PREFIX, KeyOwner
 from ppcfetch.accounts.sessions import Session
 from ppcfetch.accounts.users import User
+from ppcfetch.formatting import _
 from ppcfetch.infrastructure.counts import UNKNOWN_PROXY_METRIC, count_metric
 from ppcfetch.wiring.site import Services
 from web.config import SiteConfig
@@ -40,6 +41,15 @@ FILES_FOR_KEYS = frozenset(
 _CODE_ENTRY_TIMEOUT = timedelta(minutes=10)
 _USUAL_PORTS = {"", "80", "443", "8000"}
 """These ports do not appear in cookie names. 8000 is the site's default port."""
+
+
+class RefusedToGuest(Forbidden):
+    """A guest has asked for something that would show what other people have looked up."""
+
+    description = _(
+        "Only the team can use this, because it shows what other people have looked up. To get"
+        " access, ask an operator to make you a colleague."
+    )
 
 
 def services() -> Services:
@@ -187,8 +197,17 @@ def may_browse() -> bool:
     """Return whether the visitor may see which domains were looked up here.
 
     This does not restrict opening the page of a domain whose name the visitor already knows.
+    `ppcfetch.guests` has the same rule for work that is done outside a request.
     """
-    return site().public or current_user() is not None
+    if site().public:
+        return True
+    user = current_user()
+    return user is not None and (user.operator or user.colleague)
+
+
+def is_guest() -> bool:
+    """Return whether the visitor is a user who may not browse; see `ppcfetch.guests`."""
+    return not may_browse() and current_user() is not None
 
 
 def keep_private() -> None:

@@ -20,6 +20,7 @@ from ppcfetch.checks.billing.user_limits import pages_read
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
+from ppcfetch.guests import read_paused
 from ppcfetch.inbox import decisions
 from ppcfetch.inbox.followed import FollowedDomains, read_domains, read_followed_domains
 from ppcfetch.inbox.news import InboxNews, NewsSelection, limit_unread, read_inbox_news
@@ -41,7 +42,7 @@ from ppcfetch.watches.lateness.stoppages import read_stoppages
 from ppcfetch.watches.visits import Visit
 from ppcfetch.watches.watch_list import read_look_ups, read_news_start
 from ppcfetch.watches.watches import MAX_WATCHES
-from web.http.visitor import require_user, services, site
+from web.http.visitor import is_guest, require_user, services, site
 from web.inbox.menu import count_pending_reviews
 from web.inbox.messages import problem_of
 from web.inbox.rivals import read_busiest_rows
@@ -96,7 +97,9 @@ def show() -> str:
             partly_read=followed.partly_read,
             explained=overdue_domains.union(need_agreement),
         )
+    paused = [DomainName(name) for name in read(read_paused, user_id)] if is_guest() else []
     named_domains = [
+        *paused,
         *(event.domain for event in news.began[:_MAX_NEWLY_TRACKED]),
         *(failure.domain for failure in followed.failures),
         *watch_domains,
@@ -110,6 +113,7 @@ def show() -> str:
         whole=expanded,
         found=followed,
         late=overdue,
+        paused=paused,
         news=news,
         news_limits=read(read_news_limits, table_domains, since.date(), archive_day(now)),
         busiest=busiest,

@@ -13,9 +13,10 @@ from ppcfetch.formatting import _, number
 from ppcfetch.lists.lists import UserDomainList
 from ppcfetch.news.queries.selection import read_ads_by_key
 from ppcfetch.reports.saved_ads import MAX_NOTE
-from web.http.visitor import require_user, services
+from web.http.visitor import is_guest, require_user, services
 from web.lists import blueprint
 from web.lists.responses import redirect_to
+from web.pages.visible_ad import read_visible_ad
 
 _INITIAL_ADS = 6
 """A list's page shows this many saved ads until the user expands the section."""
@@ -24,15 +25,19 @@ _INITIAL_ADS = 6
 @blueprint.get("/ads/<advertiser_id>/<creative_id>/save")
 def offer_saving(advertiser_id: str, creative_id: str) -> str:
     """Show an ad's notes in the user's lists, and a form for saving it to another list."""
-    return _render_form(services().catalogue.ad(advertiser_id, creative_id))
+    return _render_form(read_visible_ad(advertiser_id, creative_id))
 
 
 @blueprint.post("/ads/<advertiser_id>/<creative_id>/save")
 def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
     """Save an ad to a list, change its note, or remove it. On error, show the filled form again."""
-    user, ad = require_user(), services().catalogue.ad(advertiser_id, creative_id)
+    user, ad = require_user(), read_visible_ad(advertiser_id, creative_id)
     list_id = services().lists.get(request.form.get("list", 0, type=int), user.id).id
     note = request.form.get("note", "")
+    is_new = "remove" not in request.form and "change" not in request.form
+    if is_new and is_guest() and not ad.sightings:
+        problem = _("To save this ad, first add its domain to one of your lists.")
+        return _render_form(ad, problem), HTTPStatus.BAD_REQUEST
     try:
         if "remove" in request.form:
             services().saved_ads.remove(list_id, user.id, ad)

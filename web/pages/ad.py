@@ -6,7 +6,7 @@ domains; `page.sightings` lists those copies and `page.newest` is the copy that 
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import datetime
 from http import HTTPStatus
 
@@ -43,8 +43,9 @@ from ppcfetch.reports.offer_steps import OfferSteps, read_steps_of_ad
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import ARCHIVE_RETENTION
 from web.http.requests import require_feature
-from web.http.visitor import may_browse, require_user, services
+from web.http.visitor import require_user, services
 from web.pages import blueprint
+from web.pages.visible_ad import read_visible_ad
 from web.rendering.formatting import ad_text, archive_ad
 from web.rendering.template_globals import archive_name
 
@@ -82,7 +83,7 @@ class CountryRow:
 def ad(advertiser_id: str, creative_id: str) -> str:
     """Show an ad, what is known about it, and other ads of its advertiser."""
     catalogue = services().catalogue
-    page = catalogue.ad(advertiser_id, creative_id)
+    page = read_visible_ad(advertiser_id, creative_id)
     stored = page.newest
     domain, ad_key = stored.domain.name, (advertiser_id, creative_id)
     backlog = catalogue.read(read_backlog, [domain]) if page.awaits_content else Backlog()
@@ -92,9 +93,6 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     if page.awaits_content and is_htmx and request.args.get("stage") == stage:
         abort(make_response("", HTTPStatus.NO_CONTENT))
     is_unlisted = catalogue.read(is_any_unlisted, [copy.domain.name for copy in page.sightings])
-    # Some visitors may not see which other domains are stored here.
-    if not may_browse():
-        page = replace(page, sightings=[] if stored.domain.advertiser_id else [stored])
     other_ads = [group for group in page.others if group.content.picture or group.content.wording]
     return render_template(
         "pages/ad.html",

@@ -1,16 +1,14 @@
 """The Flask view for `/domains`, the paginated index of domains by running ads or by name."""
 
 import re
-from http import HTTPStatus
 
-from flask import make_response, redirect, render_template, request, url_for
+from flask import make_response, render_template, request
 from werkzeug.exceptions import BadRequest
 from werkzeug.wrappers import Response
 
 from ppcfetch.catalogue.domain_index import read_by_name, read_by_running_ads, read_index_rows
 from ppcfetch.watches.domain_status import read_now
-from web.http.return_path import return_url
-from web.http.visitor import may_browse, services
+from web.http.visitor import services
 from web.pages import blueprint
 
 _PAGE_SIZE = 50
@@ -21,8 +19,6 @@ _CURSOR_PATTERN = re.compile(r"(?:(?P<running>[0-9]{1,18}):)?(?P<domain>[\w.-]{0
 
 @blueprint.get("/domains", endpoint="domain_index")
 def _show() -> Response:
-    if not may_browse():
-        return redirect(url_for("accounts.show_sign_in", next=return_url()), HTTPStatus.SEE_OTHER)
     catalogue = services().catalogue
     is_by_name = request.args.get("by") == "name"
     cursor = request.args.get("after", "")

@@ -52,9 +52,7 @@ def describe_status(status: PublicStatus, health: Health) -> str:
 @blueprint.get("/privacy")
 def privacy() -> str:
     """Say what is stored about visitors and about people with an account."""
-    return render_template(
-        "pages/privacy.html", session_length=site().session_length, public=site().public
-    )
+    return render_template("pages/privacy.html", session_length=site().session_length)
 
 
 @blueprint.get("/removal")

@@ -42,8 +42,9 @@ from web.http.flash import pop_flash
 from web.http.forms import form_token
 from web.http.permissions import allows_anonymous
 from web.http.return_path import return_url
-from web.http.visitor import may_browse, services, site
+from web.http.visitor import is_guest, may_browse, services, site
 from web.pages.pictures import picture_address
+from web.rendering.advertiser_links import link_to_advertiser
 from web.rendering.agreements import first_checks_of, watch_limit
 from web.rendering.charts import staircase, step_labels
 from web.rendering.costs import (
@@ -125,6 +126,8 @@ def install(app: Flask) -> None:
         plural=plural,
         public_error=public_error,
         has_open_feed=_has_open_feed,
+        is_guest=is_guest,
+        link_to_advertiser=link_to_advertiser,
         shown_tag=shown_tag,
         source_lacks=source_lacks,
         staircase=staircase,
@@ -200,6 +203,7 @@ def _request_context() -> dict[str, object]:
         "is_drill": site().is_drill,  # a rehearsal of restoring a backup
         "source_advice": site().source_advice,
         "may_browse": may_browse(),
+        "is_public": site().public,
         "registration": site().registration,
         "signed_in_only": site().signed_in_only,
         "archive_name": archive_name(),

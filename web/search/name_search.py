@@ -27,7 +27,7 @@ from ppcfetch.name_search.results import (
 )
 from ppcfetch.text.folding import fold_text
 from web.http.requests import queue_name_search
-from web.http.visitor import current_user, require_user, services, site
+from web.http.visitor import current_user, is_guest, require_user, services, site
 from web.pages import blueprint
 
 
@@ -64,8 +64,8 @@ class NameSearchSection:
 
 
 def name_search_section(words: SearchWords) -> NameSearchSection | None:
-    """Return the section, or None for an anonymous visitor or a query that cannot be a name."""
-    if current_user() is None or words.filters or words.excluded:
+    """Return the section, or None if the visitor cannot use it or the query cannot be a name."""
+    if current_user() is None or is_guest() or words.filters or words.excluded:
         return None
     try:
         return _build_section(words.name)

@@ -20,6 +20,7 @@ from ppcfetch.catalogue.transcriber import read_transcriber
 from ppcfetch.catalogue.views import AdQuery, StoredAd
 from ppcfetch.catalogue.wordings import SameAds, group_into_cards
 from ppcfetch.catalogue.words import public_error
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_RELATED_ADS = 60
@@ -74,10 +75,18 @@ class AdPage:
     """Why the details could not be read within the last hour."""
 
 
-def read_ad(connection: Connection, advertiser_id: str, creative_id: str) -> AdPage:
-    """Load everything that an ad's page shows. Raises: NotFound."""
+def read_ad(
+    connection: Connection,
+    advertiser_id: str,
+    creative_id: str,
+    stored_under: DomainName | None = None,
+) -> AdPage:
+    """Load everything that an ad's page shows. Raises: NotFound.
+
+    The page shows the record of the domain `stored_under`, or else the most recently checked one.
+    """
     records = read_ad_records(connection, advertiser_id, creative_id)
-    newest = max(records, key=lambda record: record.last_check_id)
+    newest = max(records, key=lambda record: (record.domain == stored_under, record.last_check_id))
     check_ids = {
         check_id for record in records for check_id in (record.first_check_id, record.last_check_id)
     }

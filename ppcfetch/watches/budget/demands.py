@@ -14,7 +14,7 @@ from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.checks.lifecycle.check import IS_OUT_OF_ORDER
-from ppcfetch.followed import OWN_DOMAINS_SQL, WANTED_DOMAINS_SQL
+from ppcfetch.followed import ACTIVE_ALERTS_SQL, OWN_DOMAINS_SQL, WANTED_DOMAINS_SQL
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.domain_shares import Demand
 from ppcfetch.watches.budget.share import MEAN_JITTER_FACTOR
@@ -114,6 +114,6 @@ def _demands_sql(every: timedelta | None, quota: Quota) -> Template:
         FROM rates JOIN costs USING (domain) WHERE checks IS NOT NULL
         UNION ALL
         SELECT user_id, {NAME_SEARCHES:literal}, sum(cardinality(searches)), 1, 1
-        FROM brand_alerts JOIN users ON users.id = user_id
+        FROM ({ACTIVE_ALERTS_SQL}) alert JOIN users ON users.id = user_id
         WHERE {has_name_search} AND disabled_at IS NULL GROUP BY user_id
     """
