@@ -2703,6 +2703,19 @@ COMMENT ON COLUMN report_presets.name IS 'The name by which reports call the dom
 
 COMMENT ON COLUMN report_presets.pins IS 'The domain''s advertised offers that users have pinned to the top of the report''s table of offers. Each is stored as a key, such as "oak.example/running7", where 7 is the offer''s ID (offer_runs.topic).';
 
+CREATE TABLE report_rivals (
+    list_id bigint NOT NULL,
+    client text NOT NULL COLLATE "C",
+    rivals text[] NOT NULL COLLATE "C",
+    chosen_at timestamp with time zone DEFAULT clock_timestamp() NOT NULL
+);
+
+COMMENT ON TABLE report_rivals IS 'One row holds the rivals that the editors of a list name in their reports to one client. Each editor''s row of report_choices has a copy, but this row stays when an editor leaves.';
+
+COMMENT ON COLUMN report_rivals.rivals IS 'The domains that are ticked under "Rivals to name".';
+
+COMMENT ON COLUMN report_rivals.chosen_at IS 'When an editor last saved the report form for this client.';
+
 CREATE TABLE report_styles (
     hash bytea NOT NULL,
     css text NOT NULL
@@ -3498,6 +3511,9 @@ ALTER TABLE ONLY report_pictures
 ALTER TABLE ONLY report_presets
     ADD CONSTRAINT report_presets_pkey PRIMARY KEY (list_id, domain);
 
+ALTER TABLE ONLY report_rivals
+    ADD CONSTRAINT report_rivals_pkey PRIMARY KEY (list_id, client);
+
 ALTER TABLE ONLY report_styles
     ADD CONSTRAINT report_styles_pkey PRIMARY KEY (hash);
 
@@ -4019,6 +4035,9 @@ ALTER TABLE ONLY report_pictures
 
 ALTER TABLE ONLY report_presets
     ADD CONSTRAINT report_presets_list_id_domain_fkey FOREIGN KEY (list_id, domain) REFERENCES list_domains(list_id, domain) ON DELETE CASCADE;
+
+ALTER TABLE ONLY report_rivals
+    ADD CONSTRAINT report_rivals_list_id_client_fkey FOREIGN KEY (list_id, client) REFERENCES list_domains(list_id, domain) ON DELETE CASCADE;
 
 ALTER TABLE ONLY reports
     ADD CONSTRAINT reports_list_id_client_fkey FOREIGN KEY (list_id, client) REFERENCES list_domains(list_id, domain) ON DELETE CASCADE;

@@ -493,12 +493,14 @@ def _untick_in_reports(connection: Connection, list_id: int, domains: Sequence[s
     A domain that becomes a client must not stay in the reports to other clients, even if it was
     removed and added again.
     """
-    untick = t"""
-        UPDATE report_choices
-        SET rivals = ARRAY(SELECT unnest(rivals) EXCEPT SELECT unnest(CAST({domains} AS text[])))
-        WHERE list_id = {list_id} AND rivals && CAST({domains} AS text[])
-    """
-    run_sql(connection, untick)
+    for table in (t"report_choices", t"report_rivals"):
+        untick = t"""
+            UPDATE {table} SET rivals = ARRAY(
+                SELECT unnest(rivals) EXCEPT SELECT unnest(CAST({domains} AS text[]))
+            )
+            WHERE list_id = {list_id} AND rivals && CAST({domains} AS text[])
+        """
+        run_sql(connection, untick)
 
 
 def _attach_alerts(connection: Connection, list_id: int, user_id: int, domains: list[str]) -> int:

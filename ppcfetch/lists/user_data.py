@@ -32,6 +32,10 @@ def own_data(user_id: int) -> dict[str, Template]:
             SELECT report_presets.* FROM report_presets JOIN lists ON lists.id = list_id
             WHERE user_id = {user_id} ORDER BY list_id, domain
         """,
+        "report_rivals": t"""
+            SELECT report_rivals.* FROM report_rivals JOIN lists ON lists.id = list_id
+            WHERE user_id = {user_id} ORDER BY list_id, client
+        """,
         "watch_notices": t"""
             SELECT domain, kind, since, running_ads, reason FROM watch_notices
             WHERE user_id = {user_id} ORDER BY domain, kind

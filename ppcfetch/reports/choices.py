@@ -1,8 +1,9 @@
 """Store what a user last entered in the report form for each client, to prefill the form.
 
 `web.reports` uses `ReportChoices`, which mostly wraps `saved_form` in transactions. Choices (title,
-sender, rivals) apply to all reports to a client, and a draft to one period. Presets (rivals'
-display names and pinned offers) belong to the domain list, and all its editors share them.
+sender) apply to all of a user's reports to a client, and a draft to one period. The list's editors
+share the rivals that each client's reports name, and the presets (rivals' display names and pinned
+offers).
 """
 
 from collections.abc import Collection, Sequence
@@ -12,12 +13,12 @@ import msgspec
 from sqlalchemy import Engine
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import listed_domains_sql
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.drafts import ReportDraft
 from ppcfetch.reports.edits import Edits, without_hidden_names
+from ppcfetch.reports.named_rivals import read_named_rivals
 from ppcfetch.reports.saved_form import (
     FormEdit,
     FormKey,
@@ -34,8 +35,6 @@ class Choices:
     """A user's lasting report settings for one client, and the most recently edited draft."""
 
     client: DomainName
-    rivals: Sequence[DomainName]
-    """The selected rivals that are still in the list."""
     title: str
     sender: str
     unticked: Collection[str]
@@ -54,10 +53,7 @@ class ReportChoices:
         """Return a user's choices for each client of a list, the latest first."""
         # One row per client: the user's choices and most recently edited draft.
         query = t"""
-            SELECT client, client_name, title, sender, unticked, ARRAY(
-                SELECT domain FROM ({listed_domains_sql(user_id)}) listed
-                WHERE list_id = {list_id} AND domain = ANY(rivals) ORDER BY domain
-            ) AS rivals, (
+            SELECT client, client_name, title, sender, unticked, (
                 SELECT draft FROM report_drafts
                 WHERE user_id = {user_id} AND list_id = {list_id} AND client = chosen.client
                 ORDER BY edited_at DESC LIMIT 1
@@ -70,7 +66,6 @@ class ReportChoices:
         return [
             Choices(
                 DomainName(row.client),
-                [DomainName(name) for name in row.rivals],
                 row.title,
                 row.sender,
                 frozenset(row.unticked),
@@ -79,6 +74,11 @@ class ReportChoices:
             )
             for row in rows
         ]
+
+    def named_rivals(self, list_id: int, client: DomainName, user_id: int) -> Sequence[str] | None:
+        """Return the rivals that a user's reports to a client name; None if nobody has chosen."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            return read_named_rivals(connection, list_id, client, user_id)
 
     def latest_sender(self, user_id: int) -> str:
         """Return the sender of a user's latest report to any client."""

@@ -1,9 +1,9 @@
 """Load and save a user's report form for one client, inside a transaction of `ReportChoices`.
 
-The form is spread over three tables: `report_choices` per client (title, sender, rivals),
+The form is spread over three tables: `report_choices` per client (title, sender),
 `report_presets` per domain list (rivals' display names, pinned offers), and `report_drafts` per
-period (comment, reworded rows). `drafts` has the merge rules. Advertiser names that an operator has
-hidden are redacted from all texts.
+period (comment, reworded rows). `named_rivals` stores the ticked rivals, and `drafts` has the merge
+rules. Advertiser names that an operator has hidden are redacted from all texts.
 """
 
 from collections.abc import Collection, Sequence
@@ -33,10 +33,12 @@ from ppcfetch.reports.drafts import (
     is_preset,
     is_rolling,
     is_text,
+    join_keys,
     merge_fields,
     without_empty,
 )
 from ppcfetch.reports.edits import Edits, key_domain, lock_hidden_names, without_hidden_names
+from ppcfetch.reports.named_rivals import read_named_rivals, share_named_rivals
 from ppcfetch.reports.period import ReportPeriod
 
 _MAX_SUBMISSION_IDS = 100
@@ -72,6 +74,8 @@ class SavedForm:
     fields: Fields
     has_choices: bool
     """False until the user first changes the report to this client."""
+    has_chosen_rivals: bool
+    """Whether the user, or another editor of the list, has saved a choice of rivals."""
     unticked: frozenset[str]
     drafts: Sequence[SavedDraft]
     """The drafts of all periods, the most recently edited first."""
@@ -100,10 +104,7 @@ class FormEdit:
 def read_form(connection: Connection, key: FormKey) -> SavedForm:
     """Combine the list's presets, the period's draft and the client's choices into one form."""
     query = t"""
-        SELECT title, sender, client_name, unticked, replaced, array_to_string(ARRAY(
-            SELECT domain FROM ({listed_domains_sql(key.user_id)}) listed
-            WHERE list_id = {key.list_id} AND domain = ANY(rivals) ORDER BY domain
-        ), ' ') AS rival
+        SELECT title, sender, client_name, unticked, replaced
         FROM report_choices WHERE {_match_form_sql(key)}
     """
     row = run_sql(connection, query).one_or_none()
@@ -116,7 +117,9 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
         can_edit = _can_edit(connection, key)
         fields |= _draft_fields(draft.fields, can_edit=can_edit)
     if row:
-        fields |= {field: getattr(row, field) for field in CLIENT_FIELDS}
+        fields |= {"title": row.title, "sender": row.sender, "client_name": row.client_name}
+    rivals = read_named_rivals(connection, key.list_id, key.client, key.user_id)
+    fields["rival"] = join_keys(rivals or ())
     texts = {entry.id: entry.words for entry in replaced}
     fields, texts, *draft_fields = _hide_names(
         connection, key.list_id, fields, texts, *(saved.draft.fields for saved in drafts)
@@ -124,6 +127,7 @@ def read_form(connection: Connection, key: FormKey) -> SavedForm:
     return SavedForm(
         fields=fields,
         has_choices=row is not None,
+        has_chosen_rivals=rivals is not None,
         unticked=frozenset(row.unticked if row else ()),
         drafts=[
             replace(saved, draft=ReportDraft.of_fields(saved.draft.period, redacted))
@@ -137,7 +141,13 @@ def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     """Merge a submission into the saved form, once. Raises: NotAllowedNow, saving nothing."""
     lock_hidden_names(connection)
     was, now = _hide_names(connection, key.list_id, edit.was, edit.now)
-    submissions = _lock_choices(connection, key, was)
+    # Editors share their choice of rivals, so they save one after another.
+    run_sql(connection, t"SELECT FROM lists WHERE id = {key.list_id} FOR NO KEY UPDATE")
+    first_choices = dict(was)
+    rivals = read_named_rivals(connection, key.list_id, key.client, key.user_id)
+    if rivals is not None:  # The form may have been opened before another editor chose them.
+        first_choices["rival"] = join_keys(rivals)
+    submissions = _lock_choices(connection, key, first_choices)
     if submissions is None or edit.submission in submissions:
         return
     # Merge, and keep any text from another tab that this overwrites, so that it can be recovered.
@@ -168,6 +178,8 @@ def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     before, after = (ReportDraft.of_fields(key.period, fields) for fields in (saved.fields, merged))
     write_presets(connection, key, before.edits, after.edits)
     can_edit = _can_edit(connection, key)
+    if can_edit:
+        share_named_rivals(connection, key.list_id, key.client, rival.split())
     old, new = (_draft_fields(draft.fields, can_edit=can_edit) for draft in (before, after))
     # Any edit renews the draft of a rolling period ("last 30 days") for four more days.
     if new != old or (new and is_rolling(key.period, archive_today())):

@@ -323,13 +323,13 @@ ROUTES: Mapping[str, Route] = {
     "reports.compose": Route(f"/lists/5/report?client={DOMAIN}", is_private=True),
     "reports.preview": private(
         "/lists/5/report",
-        *("report_choices", "report_drafts"),
+        *("report_choices", "report_drafts", "report_rivals"),
         **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31", "comment": "Hold"},
     ),
     "reports.revoke": private("/lists/5/report/links/3/revoke", "reports"),
     "reports.share": private(
         "/lists/5/report/links",
-        *("reports", "report_choices", "report_pages", "report_styles"),
+        *("reports", "report_choices", "report_pages", "report_rivals", "report_styles"),
         **{"client": BUSY, "from": "2024-01-01", "to": "2024-01-31"},
     ),
     "reports.show": Route("/reports/secret"),

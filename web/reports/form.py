@@ -115,14 +115,36 @@ def prefill_form(
             previous.sender if previous else services().report_choices.latest_sender(user.id)
         )
         if "rival" not in sent and "rivals" not in sent:
-            rivals = previous.rivals if previous else roles.rivals[: MAX_COMPARED - 1]
-            form.setlist("rival", [rival.name for rival in rivals])
+            form.setlist("rival", _preticked_rivals(list_id, roles, client))
     for name, values in sent.lists():
         form.setlist(name, values)
     form["client"] = client
     if "period" in sent:
         form["from"], _slash, form["to"] = sent["period"].partition("/")
     return form, previous.unticked if previous else ()
+
+
+def _preticked_rivals(list_id: int, roles: Roles, client: str) -> Sequence[str]:
+    """Return the rivals that were last chosen for the client, or else the list's first rivals."""
+    for domain in (*roles.clients, *roles.rivals):
+        if client in {domain.name, domain.unicode}:
+            chosen = services().report_choices.named_rivals(list_id, domain, require_user().id)
+            if chosen is not None:
+                return chosen
+    return [rival.name for rival in roles.rivals[: MAX_COMPARED - 1]]
+
+
+def describe_hidden_rivals(options: ReportOptions, form: MultiDict[str, str]) -> str | None:
+    """Name the ticked rivals that were hidden elsewhere since the form was shown, if any."""
+    still_ticked = set(form.getlist("was_rival")).intersection(options.rival_names or ())
+    if not still_ticked:
+        return None
+    named = services().report_choices.named_rivals(options.list_id, options.client, options.user_id)
+    if named is None or still_ticked.issubset(named):
+        return None
+    hidden = [DomainName(name).unicode for name in sorted(still_ticked.difference(named))]
+    problem = _("Somebody has unticked {} meanwhile. Read the report again before you send it.")
+    return problem.format(", ".join(hidden))
 
 
 def parse_options(list_id: int, form: MultiDict[str, str]) -> ReportOptions:

@@ -253,6 +253,8 @@ def _parse_fields(full_form: Form, prefix: str = "") -> dict[str, str]:
 def _with_defaults(saved: SavedForm, form: Form) -> Fields:
     """Return the saved fields, plus the form's defaults if the client has no saved choices."""
     defaults = _client_fields(_parse_fields(form))
+    if saved.has_chosen_rivals:
+        defaults.pop("rival", None)
     return saved.fields if saved.has_choices else {**defaults, **saved.fields}
 
 

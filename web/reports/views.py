@@ -31,6 +31,7 @@ from web.reports import blueprint
 from web.reports.edit_fields import edits_in, unshown_fields
 from web.reports.form import (
     CheckboxState,
+    describe_hidden_rivals,
     parse_options,
     prefill_form,
     read_checkboxes,
@@ -81,6 +82,8 @@ def share(list_id: int) -> BaseResponse | tuple[str, int]:
         require_same_notes(ticks.options, form)
         links = services().reports.of_list(list_id, require_user().id)
         save_changes(ticks, form, unticked, links, always=True)
+        if problem := describe_hidden_rivals(ticks.options, form):
+            return _handle_form(list_id, request.form, problem)
         create_link(ticks.options)
     except (InvalidDomain, NotAllowedNow) as error:
         return _handle_form(list_id, request.form, str(error))
@@ -147,7 +150,9 @@ def _handle_form(
             if is_posted:
                 save_changes(ticks, form, unticked, links)
                 if "print" in submitted:
-                    return _render_for_print(report, logo, _form_url(list_id, form))
+                    problem = describe_hidden_rivals(ticks.options, form)
+                    if not problem:
+                        return _render_for_print(report, logo, _form_url(list_id, form))
                 if leads_to_saved_form(submitted):
                     return redirect(_form_url(list_id, form), HTTPStatus.SEE_OTHER)
                 # Pick up anything that another tab has saved meanwhile.

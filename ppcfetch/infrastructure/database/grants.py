@@ -140,6 +140,7 @@ TABLE_PRIVILEGES = {
     "report_pages": Rights(READ_INSERT, NONE),
     "report_pictures": Rights(READ_INSERT, READ),
     "report_presets": Rights(WRITE, NONE),
+    "report_rivals": Rights(WRITE, NONE),
     "report_styles": Rights(READ_INSERT, NONE),
     "reports": Rights(WRITE, NONE),
     "standstills": Rights(READ, WRITE),
