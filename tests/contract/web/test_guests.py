@@ -15,6 +15,7 @@ from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import EXPECTED_CHECKS_SQL, WANTED_DOMAINS_SQL
 from ppcfetch.infrastructure.database.sql import run_sql
+from tests.contract.web.test_competitor_report import FORM, link_of, store_month
 from tests.contract.web.test_offers import texts
 from tests.support.routes import AD, ADDRESSES, BUSY, CHECKED, KEY, ROUTES, store_examples
 from tests.support.site import (
@@ -30,6 +31,7 @@ from tests.support.site import (
     token_in,
 )
 from web import create_app
+from web.http.visitor import FILES_FOR_KEYS
 
 SECRET = DomainName("secret-orchard.example")
 SHARED = "shared.example"
@@ -95,9 +97,13 @@ def make_colleague(site):
     site.run("UPDATE users SET colleague = true WHERE id = :ada", ada=ADA.id)
 
 
-def open_as_ada(site, address, **request):
+def reset_rate_limits(site):
     for limiter in site.app.extensions["limiter"]:
         limiter.reset()
+
+
+def open_as_ada(site, address, **request):
+    reset_rate_limits(site)
     if address.startswith("/api/v1/"):
         request.setdefault("headers", KEY_HEADER)
     response = site.signed_in().open(address, follow_redirects=True, **request)
@@ -109,7 +115,11 @@ def read_every_page(site):
     """Return the response to each address that can be read, by address."""
     addresses = [route.address for route in ROUTES.values() if route.changes is None]
     addresses += [*ADDRESSES, *MORE_ADDRESSES]
-    return {address: open_as_ada(site, address) for address in dict.fromkeys(addresses)}
+    responses = {address: open_as_ada(site, address) for address in dict.fromkeys(addresses)}
+    files = [ROUTES[name].address for name in FILES_FOR_KEYS]
+    for address in (*files, f"/advertisers/{CHECKED}/ads.csv"):
+        responses[f"{address} by key"] = site.visitor().get(address, headers=KEY_HEADER)
+    return responses
 
 
 def send_every_form(site):
@@ -122,6 +132,7 @@ def send_every_form(site):
         if name.startswith("api."):
             response = open_as_ada(site, route.address, method=route.method, json=route.question)
         else:
+            reset_rate_limits(site)
             ada = site.signed_in()
             form = {"csrf_token": token_in(ada.get("/account").text), **route.fields}
             response = ada.post(route.address, data=form, follow_redirects=True)
@@ -166,6 +177,10 @@ def test_no_route_names_a_domain_that_a_guest_does_not_know_or_offers_a_refusal(
 
     assert unknown_domains(pages) == {}
     assert unknown_domains(forms) == {}
+    assert pages[f"/advertisers/{CHECKED}/ads.csv by key"].status_code == 403
+    for name in ("domains.show", "lists.load_domains", "lists.show", "reports.compose", "pages.ad"):
+        assert DOMAIN.name in pages[ROUTES[name].address].text, name
+    assert DOMAIN.name in pages["/lists/5/domains.csv by key"].text
     refused = {address for address, page in pages.items() if page.status_code == 403}
     assert {link: links[link] for link in refused & links.keys()} == {}
     refused_forms = {name for name, page in forms.items() if "Only the team can use" in page.text}
@@ -249,6 +264,19 @@ def test_a_guests_brand_alerts_and_advertisers_are_paused_until_a_remedy(private
     assert len(site.run("SELECT FROM suggestion_requests")) == 1
     assert texts(site.signed_in(), "/", "#paused") == []
     assert SECRET.name in site.signed_in().get(f"/brands/{DOMAIN}").text
+
+
+@pytest.mark.proof
+def test_pausing_an_alert_keeps_its_findings_in_a_sent_report_but_out_of_a_new_one(site):
+    store_month(site)
+    link = link_of(site.signed_in())
+    sent = texts(site.visitor(), link, "body")
+
+    private = follow_database(site, public=False, examples=())
+
+    assert "Better Than FIR" in sent[0]
+    assert texts(private.visitor(), link, "body") == sent
+    assert "Better Than FIR" not in private.signed_in().get(FORM).text
 
 
 def test_a_guest_can_end_the_paused_watch_of_an_advertiser(private):
