@@ -11,12 +11,10 @@ whether it is public. A paused alert still matches new ads, which costs nothing,
 findings are complete when it resumes.
 """
 
-from collections.abc import Sequence
 from string.templatelib import Template
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import delete_fact, write_fact
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -43,31 +41,3 @@ def record_whether_public(engine: Engine, is_public: bool) -> None:  # noqa: FBT
             delete_fact(connection, _PRIVATE_SITE_FACT)
         else:
             write_fact(connection, _PRIVATE_SITE_FACT, "")
-
-
-def _paused_sql() -> Template:
-    """Return a query with one row per brand alert or watched advertiser of a guest."""
-    return t"""
-        SELECT user_id, domain FROM (
-            SELECT user_id, domain FROM brand_alerts
-            UNION ALL
-            SELECT user_id, domain FROM watches WHERE NOT {is_domain_sql(t"domain")}
-        ) followed
-        WHERE NOT {may_browse_sql(t"followed.user_id")}
-    """
-
-
-def read_paused(connection: Connection, user_id: int) -> Sequence[str]:
-    """Return the domains of a guest's brand alerts, and the IDs of the guest's advertisers."""
-    query = t"SELECT domain FROM ({_paused_sql()}) paused WHERE user_id = {user_id} ORDER BY domain"
-    return run_sql(connection, query).scalars().all()
-
-
-def read_guests_with_paused(connection: Connection) -> Sequence[str]:
-    """Return the e-mail addresses of enabled guests who have a paused brand alert or watch."""
-    query = t"""
-        SELECT email FROM users
-        WHERE disabled_at IS NULL AND id IN (SELECT user_id FROM ({_paused_sql()}) paused)
-        ORDER BY email
-    """
-    return run_sql(connection, query).scalars().all()

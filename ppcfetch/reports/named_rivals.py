@@ -16,7 +16,7 @@ from string.templatelib import Template
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.followed import editable_lists_sql, listed_domains_sql
+from ppcfetch.followed import editable_lists_sql, list_entry_sql, listed_domains_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 
 
@@ -40,12 +40,12 @@ def read_named_rivals(
         SELECT ARRAY(
             SELECT domain
             FROM ({listed_domains_sql(user_id)}) listed
-            JOIN list_domains USING (list_id, domain)
+            CROSS JOIN LATERAL ({list_entry_sql(list_id, t"listed.domain")}) entry
             CROSS JOIN forms
             CROSS JOIN LATERAL (
                 SELECT domain = ANY(rivals) AS is_ticked, (added_at > chosen_at) IS true AS is_newer
-            ) entry
-            WHERE list_id = {list_id} AND domain IN (SELECT unnest(rivals) FROM forms)
+            ) in_form
+            WHERE listed.list_id = {list_id} AND domain IN (SELECT unnest(rivals) FROM forms)
             GROUP BY domain
             -- Release 0.18 leaves the shared tick behind when it removes a domain from the list.
             HAVING bool_or(is_ticked AND NOT (is_shared AND is_newer))

@@ -142,7 +142,11 @@ def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     lock_hidden_names(connection)
     was, now = _hide_names(connection, key.list_id, edit.was, edit.now)
     # Editors share their choice of rivals, so they save one after another.
-    run_sql(connection, t"SELECT FROM lists WHERE id = {key.list_id} FOR NO KEY UPDATE")
+    lock_list = t"""
+        SELECT FROM ({editable_lists_sql(key.user_id)}) edited WHERE id = {key.list_id}
+        FOR NO KEY UPDATE
+    """
+    run_sql(connection, lock_list)
     first_choices = dict(was)
     rivals = read_named_rivals(connection, key.list_id, key.client, key.user_id)
     if rivals is not None:  # The form may have been opened before another editor chose them.

@@ -8,7 +8,7 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.formatting import _, number, sanitise_text
 from ppcfetch.news.grouping.ranking import WARNING_VERDICT
 from web.domain_page.bar import EMPTY_HTML
-from web.rendering.advertiser_links import link_to_advertiser
+from web.rendering.formatting import link_to_advertiser
 
 _MAX_NAMES = 2
 """If more advertisers tie for the most ads, none of them is named."""

@@ -20,7 +20,6 @@ from ppcfetch.checks.billing.user_limits import pages_read
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
-from ppcfetch.guests import read_paused
 from ppcfetch.inbox import decisions
 from ppcfetch.inbox.followed import FollowedDomains, read_domains, read_followed_domains
 from ppcfetch.inbox.news import InboxNews, NewsSelection, limit_unread, read_inbox_news
@@ -39,6 +38,7 @@ from ppcfetch.watches.known_days import read_news_limits
 from ppcfetch.watches.lateness.late_reasons import Stoppage, explain_late
 from ppcfetch.watches.lateness.lateness import read_late_watches
 from ppcfetch.watches.lateness.stoppages import read_stoppages
+from ppcfetch.watches.paused import read_paused
 from ppcfetch.watches.visits import Visit
 from ppcfetch.watches.watch_list import read_look_ups, read_news_start
 from ppcfetch.watches.watches import MAX_WATCHES

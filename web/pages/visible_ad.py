@@ -12,7 +12,7 @@ from ppcfetch.catalogue.pages.ad import AdPage
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.inbox.familiar import read_familiar_domains
+from ppcfetch.watches.familiar import read_familiar_domains
 from web.http.visitor import current_user, may_browse, services
 
 

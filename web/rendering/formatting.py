@@ -11,12 +11,12 @@ from typing import Protocol
 from urllib.parse import quote
 
 from babel.dates import format_date
-from flask import has_app_context
+from flask import has_app_context, url_for
 from markupsafe import Markup, escape
 
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.formatting import LOCALE, _, day, format_moment, sanitise_text, shown_day
-from web.http.visitor import site
+from web.http.visitor import is_guest, site
 
 MAX_TEXT_LENGTH = 300
 OWN_PATH = re.compile(r"/(?![/\\])[\x21-\x5b\x5d-\x7e]*")
@@ -153,6 +153,15 @@ def video_address(video_id: str | None) -> str | None:
     if video_id is None or not _VIDEO_ID_PATTERN.fullmatch(video_id):
         return None
     return f"https://www.youtube.com/watch?v={video_id}"
+
+
+def link_to_advertiser(advertiser_id: str, name: str) -> Markup:
+    """Link a name to the advertiser's page here. A guest cannot open that, and gets plain text."""
+    text = Markup("<bdi>{}</bdi>").format(name)
+    if is_guest():
+        return text
+    url = url_for("pages.advertiser", advertiser_id=advertiser_id)
+    return Markup('<a href="{}">{}</a>').format(url, text)
 
 
 def _advertiser_url(advertiser_id: str) -> str | None:

@@ -44,7 +44,6 @@ from web.http.permissions import allows_anonymous
 from web.http.return_path import return_url
 from web.http.visitor import is_guest, may_browse, services, site
 from web.pages.pictures import picture_address
-from web.rendering.advertiser_links import link_to_advertiser
 from web.rendering.agreements import first_checks_of, watch_limit
 from web.rendering.charts import staircase, step_labels
 from web.rendering.costs import (
@@ -62,6 +61,7 @@ from web.rendering.formatting import (
     exact_time_tag,
     gettext,
     language_tag,
+    link_to_advertiser,
     name_or,
     shown_tag,
     start_tag,

@@ -27,6 +27,7 @@ def two_domains(site: Site) -> None:
 @pytest.mark.proof
 @pytest.mark.usefixtures("two_domains")
 def test_strangers_do_not_learn_which_domains_were_looked_up(site: Site) -> None:
+    site.join_team()
     limited = site.variant(public=False)
     stranger, ada = limited.visitor(), limited.signed_in()
     table = f"{ADDRESS}?all=payers"

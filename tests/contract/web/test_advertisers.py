@@ -22,6 +22,7 @@ def store(site, *ads):
 def test_strangers_learn_nothing_of_looked_up_domains_by_any_of_its_addresses(site):
     site.store(a_fetch(), ads=[an_ad(1)])
     store(site, an_ad(1))
+    site.join_team()
     private = site.variant(public=False)
 
     for part in PARTS:

@@ -121,6 +121,7 @@ def test_a_hidden_name_leaves_every_list_at_once(site):
 @pytest.mark.parametrize("closed", [{"public": False}, {"signed_in_only": True}])
 def test_a_site_that_is_not_public_lists_domains_only_after_signing_in(site, closed):
     site.store(a_fetch(), ads=[an_ad(1)], count=1)
+    site.join_team()
     private = site.variant(**closed)
 
     for path in (*LISTS, "/search?q=blue", "/sitemap-after-a.xml"):

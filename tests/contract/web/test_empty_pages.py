@@ -37,6 +37,7 @@ def test_only_a_watcher_is_promised_news(site):
 
 
 def test_other_domains_are_offered_only_to_those_who_may_browse(site):
+    site.join_team()
     public, closed = site.variant(public=True), site.variant(public=False)
     assert not texts(public.visitor(), EMPTY, "#busiest")
     check(site, *ads_of(OWNER, range(4), last=6), at=ago(6))

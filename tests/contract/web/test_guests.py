@@ -93,10 +93,6 @@ def private(site):
     return follow_database(site, public=False, signed_in_only=True, examples=())
 
 
-def make_colleague(site):
-    site.run("UPDATE users SET colleague = true WHERE id = :ada", ada=ADA.id)
-
-
 def reset_rate_limits(site):
     for limiter in site.app.extensions["limiter"]:
         limiter.reset()
@@ -194,7 +190,7 @@ def test_no_route_names_a_domain_that_a_guest_does_not_know_or_offers_a_refusal(
 
 @pytest.mark.proof
 def test_the_same_walk_shows_the_secret_to_a_colleague(private):
-    make_colleague(private)
+    private.join_team()
 
     pages = read_every_page(private)
 
@@ -255,7 +251,7 @@ def test_a_guests_brand_alerts_and_advertisers_are_paused_until_a_remedy(private
 
     site = private
     if remedy == "colleague":
-        make_colleague(site)
+        site.join_team()
     else:
         site = follow_database(private, public=True)
     update_alerts(site.engine, timedelta(0))

@@ -191,6 +191,7 @@ def test_other_domains_are_linked_unless_they_must_stay_out_of_sight(site):
         [(OWNER, "yew"), (AGENCY, "elm"), (RESELLER, "ash")]
     ):
         fetched(site.engine, *ads_of(advertiser, [100 + number]), domain=f"{name}.example")
+    site.join_team()
     visitor, closed = site.variant(public=True).visitor(), site.variant(public=False)
     ada = closed.signed_in()
     assert related(visitor) == related(ada) == ["yew.example", "elm.example", "ash.example"]

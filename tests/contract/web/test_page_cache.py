@@ -60,6 +60,8 @@ def test_a_page_is_rendered_again_only_when_it_would_differ(site):
 
 
 def test_nobody_gets_the_view_of_another(site):
+    site.join_team(ADA)
+    site.join_team(BOB)
     site = site.variant(public=False)
     for check in (HOURS_AGO, a_fetch(id=42, domain=OTHER)):
         site.store(check, ads=[an_ad(1)], count=1)
