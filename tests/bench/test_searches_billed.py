@@ -20,8 +20,20 @@ from tests.contract.over_time.finishing import (
     stored_ads,
 )
 from tests.contract.over_time.moving_shop import RIVAL, use_searches
+from tests.contract.over_time.shops import Account
 from tests.contract.over_time.slow_provider import Workers
 from tests.contract.over_time.steady_shop import MORNING
+from tests.contract.over_time.stopping import (
+    MINUTE,
+    SHOP,
+    call_api,
+    create_list,
+    delete_list_while_adding,
+    pause,
+    read_until_page,
+)
+from tests.contract.over_time.test_spending import commands_for
+from tests.contract.over_time.year.installation import Person
 
 MAX_RATIO = 1.1
 """The most searches that may be billed for each one needed, if no ads move."""
@@ -90,3 +102,65 @@ def test_a_small_look_up_after_five_large_ones(start):
     needed = int(sum(count for (count,) in pages))
     assert report("a small look-up after five large ones", site.billed, needed) <= MAX_RATIO
     assert "active" not in site.states().values()
+
+
+@pytest.mark.parametrize("how", ["stop", "stop for everyone", "cancel the rest"])
+def test_a_check_that_is_stopped_during_page_17_of_19(start, how):
+    site = start(per_month=1000, per_hour=250)
+    site.shops[SHOP] = [Account(1850, running=50)]
+    workers, operator = Workers(site), Person(site.site, "ben", operator=True)
+    if how == "cancel the rest":
+        address = create_list(site, site.ada, [SHOP])
+    else:
+        site.press(SHOP)
+    read_until_page(site, workers, 17)
+
+    if how == "stop":
+        site.ada.post(f"/domains/{SHOP}/stop")
+    elif how == "stop for everyone":
+        [(check_id,)] = site.postgres.run("SELECT id FROM fetches")
+        operator.post(f"/domains/{SHOP}/stop", end=check_id)
+    else:
+        site.ada.post(f"{address}/cancel")
+    pause(site, workers, MINUTE)
+    assert site.states() == {SHOP: "cancelled"}
+    site.press(SHOP)
+    workers.run()
+
+    assert site.states() == {SHOP: "done"}
+    assert report(f"{how} during page 17, and read all", site.billed, 19) <= MAX_RATIO
+
+
+def test_a_weekly_list_that_is_unwatched(start):
+    site = start()
+    address = create_list(site, site.ada, ["ads-7.example"])
+    site.ada.post(f"{address}/change", refresh="weekly")
+    site.worker.work()
+
+    call_api(site.ada, "PATCH", address, watch=False)
+    site.passes(28 * DAY, step=7 * DAY)
+
+    assert report("a weekly list, unwatched for four weeks", site.billed, 1) <= MAX_RATIO
+
+
+def test_a_list_that_is_deleted_while_40_rivals_are_added(start):
+    site = start()
+
+    delete_list_while_adding(site, [f"ads-{ads}.example" for ads in range(100, 140)])
+    site.passes(4 * HOUR)
+
+    assert report("a list of one, deleted while it gains 40 rivals", site.billed, 1) <= MAX_RATIO
+
+
+def test_an_import_of_300_unknown_domains_with_940_searches_left(start, product):
+    site = start(per_month=1000, left=940)
+    site.look_up("ads-7.example")
+    billed = site.billed
+    content = "".join(f"shop{number}.example\n" for number in range(300)).encode()
+
+    result = commands_for(site, product).run("import", "-", content=content)
+    site.passes(HOUR)
+
+    print(f"\nan import of 300 unknown domains: {site.billed - billed} searches billed")
+    assert "add --yes" in str(result.exception)
+    assert site.billed == billed
