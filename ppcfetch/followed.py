@@ -200,6 +200,10 @@ def listed_domains_sql(user: int | Template) -> Template:
     """
 
 
+ALL_LISTS_SQL = t"SELECT id, user_id, name, NOT (shared OR for_team) AS is_private FROM lists"
+"""Every list, without any permission check. Only its owner may learn a private list's name."""
+
+
 def list_entry_sql(list_id: int | Template, domain: Template) -> Template:
     """Return a query of a domain's entry in a list, without any permission check."""
     return t"""

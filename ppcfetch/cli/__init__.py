@@ -53,6 +53,7 @@ _COMMANDS_BY_HEADING = {
         "user": ("people:user", "Manage accounts."),
         "hide": ("people:hide", "Hide the name of an advertiser."),
         "unlist": ("unlist:_unlist", "Keep a domain off the start page, index and sitemap."),
+        "forget": ("forget:forget", "Delete a domain with its ads, news and checks."),
         "unmark": ("evidence:unmark", "Stop keeping an advertiser's pictures as evidence."),
     },
     "Maintain the database": {

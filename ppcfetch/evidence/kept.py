@@ -25,7 +25,8 @@ from ppcfetch.lists.user_data import LIST_OWNERS
 from ppcfetch.verdicts.store import MARKED_OTHER
 
 MAX_KEPT_PICTURES = 10_000
-_MARKS_SQL = t"{MARKED_OTHER} UNION ALL {LOOK_ALIKE_ADVERTISERS_SQL}"
+MARKS_SQL = t"{MARKED_OTHER} UNION ALL {LOOK_ALIKE_ADVERTISERS_SQL}"
+"""Selects each mark on an advertiser, given directly or through a look-alike domain."""
 
 # Ads saved by a deleted user count towards the quota of the list's owner.
 _SAVED_ADS_SQL = t"""
@@ -48,7 +49,7 @@ def _pins_sql(user_filter: Template) -> Template:
     WITH marks AS (
         -- The advertisers that each user has marked.
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
-        FROM ({_MARKS_SQL}) marked WHERE {user_filter} GROUP BY set_by, advertiser_id
+        FROM ({MARKS_SQL}) marked WHERE {user_filter} GROUP BY set_by, advertiser_id
     ), marked_pictures AS (
         -- Their current and replaced pictures. OFFSET 0 forces a lookup per advertiser and domain.
         SELECT advertiser_id, picture FROM domain_advertisers advertised
@@ -139,7 +140,7 @@ def read_picture_retention(
             SELECT FROM ({_pins_sql(t"set_by = {user_id}")}) pinned
             WHERE advertiser_id = {advertiser_id} AND saved_id IS NULL AND NOT is_kept
         ) AS is_over_limit
-        FROM ({_MARKS_SQL}) marked
+        FROM ({MARKS_SQL}) marked
         WHERE advertiser_id = {advertiser_id} AND (set_by = {user_id} OR by_operator)
         HAVING count(*) > 0
     """
@@ -162,6 +163,6 @@ def is_over_limit(
 
 def read_marked_domain(connection: Connection, advertiser_id: str) -> str | None:
     """Return a domain for which an advertiser is marked "somebody else", if there is one."""
-    query = t"SELECT min(domain) FROM ({_MARKS_SQL}) marked WHERE advertiser_id = {advertiser_id}"
+    query = t"SELECT min(domain) FROM ({MARKS_SQL}) marked WHERE advertiser_id = {advertiser_id}"
     domain: str | None = run_sql(connection, query).scalar()
     return domain

@@ -28,6 +28,7 @@ class AuditAction(StrEnum):
     SHOW_NAME = "show name"
     UNLIST = "unlist domain"
     RELIST = "list domain again"
+    FORGET = "forget domain"
     ADD_USER = "add user"
     SET_PASSWORD = "set password"  # noqa: S105 - the name of an action
     CHANGE_PASSWORD = "change own password"  # noqa: S105

@@ -143,14 +143,18 @@ class Pruner:
             unused = [row.advertiser_id for row in rows if row.unused]
             if not unused:
                 return 0
-            # Waits for transactions that are saving ads, since one may add an advertiser's first
-            # ad.
-            run_sql(connection, t"LOCK TABLE advertisers IN SHARE ROW EXCLUSIVE MODE")
-            delete_unused_advertisers = t"""
-                DELETE FROM advertisers
-                WHERE advertiser_id = ANY(CAST({unused} AS text[])) AND {_IS_UNUSED_ADVERTISER}
-            """
-            return run_sql(connection, delete_unused_advertisers).rowcount
+            return delete_unused_advertisers(connection, unused)
+
+
+def delete_unused_advertisers(connection: Connection, advertiser_ids: list[str]) -> int:
+    """Delete those of the advertisers that nothing refers to, and return how many they were."""
+    # Waits for transactions that are saving ads, since one may add an advertiser's first ad.
+    run_sql(connection, t"LOCK TABLE advertisers IN SHARE ROW EXCLUSIVE MODE")
+    statement = t"""
+        DELETE FROM advertisers
+        WHERE advertiser_id = ANY(CAST({advertiser_ids} AS text[])) AND {_IS_UNUSED_ADVERTISER}
+    """
+    return run_sql(connection, statement).rowcount
 
 
 def _delete_jobs_of_checks(connection: Connection, ids: list[int]) -> None:

@@ -88,6 +88,7 @@ class RestoreNotice:
                 " which are back: ppcfetch user disable EMAIL stops all of that user’s."
             ),
             _("Hide names, and unlist domains: ppcfetch hide ADVERTISER, or unlist DOMAIN."),
+            _("Forget domains, which are back with their ads: ppcfetch forget DOMAIN."),
             _("Cancel jobs: ppcfetch cancel JOB, or cancel --imports."),
         )
 

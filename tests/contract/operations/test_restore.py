@@ -191,7 +191,7 @@ def test_the_backup_of_a_drill_is_restored_for_real(commands, empty_database_url
 
     said = copy.json("restore", "-", content=backup_of(commands.database_url))
 
-    assert (said["drill"], len(said["checklist"])) == (False, 6)
+    assert (said["drill"], len(said["checklist"])) == (False, 7)
     assert "drill" not in copy.findings()
 
 

@@ -1,0 +1,11 @@
+"""Delete a domain that should never have been looked up, for `ppcfetch forget`.
+
+To *forget* a domain is to delete its ads and everything that was derived from them, so that a later
+look-up works like a first one. An advertiser that was looked up by its ID is forgotten in the same
+way.
+
+- `obstacles` finds the users' work that still needs the domain, and prevents forgetting it.
+- `preview` tells the operator what would go and what would stay.
+- `tables` says what happens to each table. A new table that names a domain must be added there.
+- `deletion` deletes the rows, in one transaction.
+"""
