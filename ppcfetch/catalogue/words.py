@@ -105,7 +105,7 @@ def describe_state(check: Check, *, is_job_queued: bool = False) -> str:
 
 
 def describe_scope(check: Check) -> str:
-    """Describe which ads a check reads: all, or those shown since a date."""
+    """Describe which ads a check sets out to read: all, or those shown since a date."""
     if check.is_short:
         # A check reads backwards in time, so `until` is the oldest time that it covers.
         return _("ads shown since {}").format(shown_day(check.until))

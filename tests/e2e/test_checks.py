@@ -136,3 +136,19 @@ def test_the_fetch_command_waits_and_returns_the_right_exit_code(deployment: Dep
     assert " warning" in text
     assert "were incomplete or malformed" in text
     assert "were incomplete or malformed" in deployment.run("explain", "ads-101.example")[1]
+
+
+@pytest.mark.proof
+def test_a_check_whose_list_broke_off_never_claims_all_ads(deployment):
+    domain = "ads-750.example"
+    deployment.behave(domain=domain, fault="list_without_cursor")
+    deployment.start_worker()
+
+    first_code, first = deployment.run("fetch", domain, "--wait")
+    second_code, second = deployment.run("fetch", domain, "--wait")
+
+    assert (first_code, second_code) == (1, 0)
+    assert "incomplete; ads may be missing; 4 pages, 200 ads" in first
+    assert "done; ads may be missing; 4 pages, 200 ads" in second
+    assert "The archive’s list of ads broke off" in second
+    assert "all ads;" not in deployment.run("explain", domain)[1]
