@@ -11,12 +11,14 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 from string.templatelib import Template
 
+from sqlalchemy import Connection
+
 from ppcfetch.archive.pace import read_default_ceiling
 from ppcfetch.archive.postgres.quota import read_quota
 from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.checks.billing.total_cost import read_cost
 from ppcfetch.checks.billing.user_limits import BudgetUsed, describe_next_check
-from ppcfetch.checks.lifecycle.check import CheckReason
+from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from ppcfetch.checks.lifecycle.import_domains import request_domains
 from ppcfetch.checks.lifecycle.postgres.bulk_request import BulkChecks, BulkRequest
 from ppcfetch.checks.lifecycle.request import (
@@ -29,6 +31,7 @@ from ppcfetch.checks.lifecycle.request import (
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import list_domains_sql, wanted_domains_sql
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.cancelling import list_requester
 from ppcfetch.lists.lists import ListEdit, Lists
 from ppcfetch.lists.roles import Role, read_roles
@@ -58,10 +61,18 @@ class UserActions:
     is_unattended: bool = True
     """Whether the caller is a program such as an API client, which cannot be shown a cost."""
 
-    def check_outdated(self, domains: Iterable[DomainName], user_id: int) -> None:
-        """Start an interactive check of each outdated domain. Raises: TooManyActive, BudgetUsed."""
+    def check_now(self, domains: Iterable[DomainName], user_id: int) -> int:
+        """Start an interactive check of each outdated domain; return how many are being checked.
+
+        If the last check of every domain was incomplete, they are retried however fresh they are.
+        Raises: TooManyActive, BudgetUsed.
+        """
         targets = list(domains)
         max_age, depth = self.limits.max_age, self.limits.depth
+        is_retry = self.catalogue.read(_have_all_failed, targets)
+        if is_retry:
+            max_age = timedelta(0)
+        active_count = 0
         # If the user has accepted the total, each check gets its own ceiling, not the default.
         is_accepted = self._is_cost_accepted(targets, max_age)
         for domain in targets:
@@ -72,13 +83,17 @@ class UserActions:
                 domain,
                 CheckReason.PERSON,
                 asked_by=user_id,
+                force=is_retry,
                 limits=self.limits,
                 agrees_to_cost=False,
                 accepts=ceiling,
                 is_unattended=self.is_unattended,
             )
             with suppress(AlreadyFresh):
-                request_check(request, checks=self.checks, publisher=self.publisher)
+                result = request_check(request, checks=self.checks, publisher=self.publisher)
+                if result.check.state is CheckState.ACTIVE:  # A stopped check stays stopped.
+                    active_count += 1
+        return active_count
 
     def watch(self, domains: Sequence[DomainName], user_id: int, role: Role | None = None) -> str:
         """Watch a few domains and check the outdated ones; return the refusal, if any."""
@@ -207,3 +222,15 @@ class UserActions:
             )
             raise BudgetUsed(template.format(cost.describe()))
         return is_covered
+
+
+def _have_all_failed(connection: Connection, domains: Sequence[DomainName]) -> bool:
+    """Return whether each domain has an incomplete check since its last complete one."""
+    names = [domain.name for domain in domains]
+    failed_count = t"""
+    SELECT count(DISTINCT domain) FROM incomplete_checks
+    WHERE domain = ANY({names}) AND id > (
+        SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = incomplete_checks.domain
+    )
+    """
+    return run_sql(connection, failed_count).scalar() == len(set(names))

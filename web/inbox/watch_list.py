@@ -19,7 +19,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.entries import describe_doubt, split_entries
 from ppcfetch.domains.targets import parse_target
 from ppcfetch.errors import InvalidDomain, NotAllowedNow
-from ppcfetch.formatting import _, number
+from ppcfetch.formatting import _, number, plural
 from ppcfetch.inbox.watched import WatchedDomainNews, read_news_page
 from web.domain_page.download import BYTE_ORDER_MARK
 from web.http.flash import FlashMessage, set_flash
@@ -101,9 +101,18 @@ def mark_read() -> BaseResponse:
 
 @blueprint.post("/watch/checks")
 def check() -> BaseResponse:
-    """Request checks of the submitted domains that are outdated."""
-    user_actions().check_outdated(_domains_in_form(), require_user().id)
-    return _redirect_to_inbox(FlashMessage(_("Their checks will run ahead of background work.")))
+    """Request checks of the submitted domains that are outdated, or whose last check failed."""
+    domains = _domains_in_form()
+    active_count = user_actions().check_now(domains, require_user().id)
+    if active_count == 0:
+        message = _("No check was started, because one has ended recently.")
+    else:
+        message = plural(
+            active_count,
+            "{} check will run ahead of background work.",
+            "{} checks will run ahead of background work.",
+        )
+    return _redirect_to_inbox(FlashMessage(message))
 
 
 @blueprint.post("/watch/feed")

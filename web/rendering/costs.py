@@ -182,6 +182,11 @@ def estimate_check_cost(
     )
 
 
+def estimate_retry_cost(domain: DomainName) -> CostEstimate | None:
+    """Estimate the cost of repeating a failed check, however fresh the domain is."""
+    return estimate_check_cost([domain], timedelta(0), are_look_ups=True)
+
+
 def estimate_list_cost(list_id: int, *, failed: bool = False) -> CostEstimate | None:
     """Estimate the cost of checking a list's outdated domains, or of retrying the `failed`."""
     if not site().source.is_billed:

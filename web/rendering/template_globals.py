@@ -52,6 +52,7 @@ from web.rendering.costs import (
     describe_look_up_coming_wait,
     estimate_check_cost,
     estimate_list_cost,
+    estimate_retry_cost,
 )
 from web.rendering.formatting import (
     ad_text,
@@ -109,6 +110,7 @@ def install(app: Flask) -> None:
         watch_limit=watch_limit,
         allowance_refusal=allowance_refusal,
         quote_for=estimate_check_cost,
+        quote_for_retry=estimate_retry_cost,
         quote_for_list=estimate_list_cost,
         language_tag=language_tag,
         name_or=name_or,

@@ -203,6 +203,33 @@ def test_the_inbox_says_that_a_check_is_requested_and_offers_to_hurry_it_once(si
     assert "Check 1 domain now" not in ada.get("/").text
 
 
+def active_checks(site):
+    return site.run("SELECT domain FROM fetches WHERE state = 'active'")
+
+
+@pytest.mark.quick
+def test_check_again_repeats_a_failed_check_of_a_fresh_domain(site):
+    complete = a_fetch(id=40, finished_at=NOW - DAY / 4)
+    site.store(a_fetch(CheckState.FAILED, id=50, error="no answer"), complete, ads=[an_ad(1)])
+    watched(site, DOMAIN.name)
+    ada = site.signed_in()
+    assert "Check again" in ada.get("/").text
+
+    send(ada, "/watch/checks", "/", domains=DOMAIN.name)
+
+    assert active_checks(site) == [(DOMAIN.name,)]
+    assert "1 check will run ahead" in ada.get("/").text
+
+
+def test_the_inbox_promises_no_check_of_a_domain_that_has_just_been_checked(site):
+    ada = site.signed_in()
+
+    send(ada, "/watch/checks", "/", domains=DOMAIN.name)
+
+    assert active_checks(site) == []
+    assert "No check was started" in ada.get("/").text
+
+
 def test_pages_say_when_the_next_check_is(site):
     site.run("UPDATE domains SET checked_at = now()")
     site.run("INSERT INTO lists (id, user_id, name) VALUES (1, :ada, 'Shops')", ada=ADA.id)

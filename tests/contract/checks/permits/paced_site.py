@@ -295,7 +295,7 @@ class PacedSite(Scheduler):
         if how in {"list", "schedule"}:
             self._were_seen(asks)
         if how == "look-up":
-            requests.check_outdated(domains, person)
+            requests.check_now(domains, person)
         elif how == "list":
             requests.check_in_bulk(domains, person)
         elif how == "rivals and client":
