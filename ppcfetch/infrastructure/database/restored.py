@@ -72,7 +72,7 @@ class RestoreNotice:
 
     @property
     def checklist(self) -> tuple[str, ...]:
-        """The changes to repeat, since losing them would grant access, send data or cost money."""
+        """The changes to repeat, since their loss affects access, privacy or spending."""
         return (
             _("Disable or delete accounts: ppcfetch user disable EMAIL, or user delete EMAIL."),
             _(
@@ -90,6 +90,10 @@ class RestoreNotice:
             _("Hide names, and unlist domains: ppcfetch hide ADVERTISER, or unlist DOMAIN."),
             _("Forget domains, which are back with their ads: ppcfetch forget DOMAIN."),
             _("Cancel jobs: ppcfetch cancel JOB, or cancel --imports."),
+            _(
+                "Add the people who joined later, and tell them: ppcfetch user add EMAIL --link."
+                " Their accounts are gone, and signing in only says that the password is wrong."
+            ),
         )
 
     @property

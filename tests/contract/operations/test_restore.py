@@ -29,6 +29,8 @@ TOPICS = (
     "links",
     "Hide names",
     "unlist",
+    "forget DOMAIN",
+    "joined later",
     "sent again",
 )
 SHOP = "shop.example"
@@ -191,7 +193,7 @@ def test_the_backup_of_a_drill_is_restored_for_real(commands, empty_database_url
 
     said = copy.json("restore", "-", content=backup_of(commands.database_url))
 
-    assert (said["drill"], len(said["checklist"])) == (False, 7)
+    assert (said["drill"], len(said["checklist"])) == (False, 8)
     assert "drill" not in copy.findings()
 
 
