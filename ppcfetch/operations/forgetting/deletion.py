@@ -181,6 +181,11 @@ def _remove_from_users_records(connection: Connection, domain: str) -> None:
     """
     run_sql(connection, subscriptions)
 
+    report_rivals = t"""
+    UPDATE report_rivals SET rivals = array_remove(rivals, {domain}) WHERE {domain} = ANY(rivals)
+    """
+    run_sql(connection, report_rivals)
+
     prefix = f"{domain}/"  # The key of a report's item is like "elm.example/event12".
     report_choices = t"""
     UPDATE report_choices SET rivals = array_remove(rivals, {domain}),

@@ -59,6 +59,7 @@ OWN_STATEMENT_TABLES = frozenset(
         "pictures",
         "preview_claims",
         "report_choices",
+        "report_rivals",
         "subscriptions",
     }
 )

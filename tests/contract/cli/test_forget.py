@@ -282,6 +282,7 @@ def test_users_records_lose_the_domain_but_keep_what_protects_them(commands):
     for statement in (
         FIND_ASH.format("review", "'unrelated'"),
         "INSERT INTO removed_list_domains VALUES (1, :ash)",
+        "INSERT INTO report_rivals (list_id, client, rivals) VALUES (1, :oak, ARRAY[:ash])",
         "INSERT INTO suggestions (text, domains) VALUES ('tree', ARRAY[:ash, :oak])",
         (
             "INSERT INTO report_choices (user_id, list_id, client, rivals, title, sender, unticked)"
