@@ -120,7 +120,8 @@ def sends_key() -> bool:
     if API_KEY_PREFIX in header:
         return True
     is_password = header.lower().startswith("basic ")
-    return not is_password and not session_token()
+    is_browser = bool(session_token()) or "text/html" in request.headers.get("Accept", "")
+    return not is_password and not is_browser
 
 
 def is_identified_by_key() -> bool:

@@ -68,3 +68,13 @@ def test_the_header_of_a_proxy_does_not_sign_a_browser_out(closed, header):
     ada = closed.signed_in()
 
     assert ada.get("/watch.csv", headers={"Authorization": header}).status_code == 200
+
+
+@pytest.mark.parametrize("header", ["Negotiate YTpi", "Bearer token-of-a-proxy"])
+def test_a_signed_out_browser_behind_such_a_proxy_is_asked_to_sign_in(closed, header):
+    headers = {"Authorization": header, "Accept": "text/html,*/*;q=0.8"}
+
+    for path in ("/", "/lists/5", "/watch.csv"):
+        response = closed.visitor().get(path, headers=headers, follow_redirects=True)
+
+        assert (response.status_code, response.mimetype) == (200, "text/html"), path
