@@ -120,4 +120,7 @@ def _build_story(steps: list[Event]) -> Event:
         steps=steps,
         known_at=max(step.known_at for step in steps),
         is_doubted=any(step.is_doubted for step in steps),
+        # A story lies before a period only if its last step does.
+        found_on=steps[-1].found_on,
+        is_only_listed=steps[-1].is_only_listed,
     )

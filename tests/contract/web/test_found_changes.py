@@ -45,6 +45,17 @@ def test_a_change_belongs_to_the_period_that_found_it_and_pages_say_so(site, ada
     assert "cut a price" not in site.visitor().get(link).text, "a rebuilt link gains no row"
 
 
+def test_a_story_that_goes_on_in_the_period_is_not_said_to_lie_before_it(ada, rival):
+    prices = [(80, -300, -7), (60, -6, -3), (40, -2, 0)]
+    play(rival, *((f"Tents From £{price}", first, last, 1) for price, first, last in prices))
+    path = f"/lists/5?from={rival.day(-3)}&to={rival.day(0)}"
+
+    [text] = texts(ada, path, ".inbox-events li")
+
+    assert ("£80" in text, "£40" in text, LATE in text) == (True, True, False)
+    assert "£40" in " ".join(texts(ada, path, ".lead"))
+
+
 @pytest.mark.usefixtures("ada")
 def test_the_offers_beneath_a_launch_are_named_with_it(site, rival):
     small = [(f"{name} Boots From £{70 + n}", -5, 0, 1) for n, name in enumerate(NAMES[:2])]
