@@ -175,3 +175,16 @@ def test_the_manuals_program_prints_the_table_of_two_mondays(player):
         page = page_text(player.person.get(f"{path}?from={day_of(7)}&to={day_of(13)}"))
         assert "20% Off" in page
         assert "This happened before the period, but was found only on 11 Jun 2025." in page
+
+
+def test_the_manuals_program_says_unknown_of_a_week_that_nobody_has_read(player):
+    oak, elm = Shop("Oak"), Shop("Elm")
+    oak.runs(3, "Tents From £80")
+    elm.runs(22, "Made to Last")
+    player.play_day(day_of(0), [oak.listing(0), elm.listing(0)])
+    player.play_day(day_of(14), [oak.listing(14), elm.listing(14, 22)])
+
+    _header, unread_elm, _oak = run_weekly_program(player)
+
+    assert unread_elm[3].startswith("unknown → ")
+    assert unread_elm[4:] == ["unknown", "unknown"]
