@@ -75,11 +75,14 @@ class AutomaticBackups:
         if self._failed_at is not None and self._failed_at <= now < self._failed_at + _RETRY_DELAY:
             return
         with translate_db_errors(), maintenance_engine(self._url).connect() as connection:
-            # Without this, an empty site's backup would pose as the newest one of the lost data.
-            if not has_real_check(connection):
-                return
             epoch = read_fact(connection, "epoch")
-        if not self._is_due(epoch, now):
+            ours = [one for one in list_backups(self._folder) if has_epoch(one.path, epoch)]
+            # Wait for a first check, or an empty site's backup would pose as the newest one of the
+            # lost data. Once begun, backups go on even if all checks are deleted.
+            if not ours and not has_real_check(connection):
+                return
+        # A backup from the future does not count, or a clock that was wrong would stop all backups.
+        if any(now - self._interval < backup.made_at <= now for backup in ours):
             return
         try:
             self._back_up(now)
@@ -87,13 +90,6 @@ class AutomaticBackups:
             structlog.get_logger().warning("backup.failed", error=str(failure))
             record_failed_automatic_backup(self._url, str(failure))
             self._failed_at = now
-
-    def _is_due(self, epoch: str | None, now: datetime) -> bool:
-        # A backup from the future does not count, or a clock that was wrong would stop all backups.
-        for backup in list_backups(self._folder):
-            if now - self._interval < backup.made_at <= now and has_epoch(backup.path, epoch):
-                return False
-        return True
 
     def _back_up(self, now: datetime) -> None:
         path = backup_path(self._folder, now)

@@ -40,6 +40,8 @@ _END_OF_TABLE = b"\\.\n"
 BACKUP_GZIP_LEVEL = 1
 """This gzip level gives files a tenth larger than the best level, but is several times as fast."""
 BLOCK_BYTES = 256 * 1024
+_INTERNAL_ERROR_CLASS = "XX"
+"""The SQLSTATE class with which PostgreSQL reports damaged data."""
 _DAMAGED = "the backup is incomplete or damaged: use another one"
 _NOT_GZIP = (
     "this is not a gzip file, as every backup of ppcfetch is: if a backup was unpacked, use the"
@@ -257,7 +259,10 @@ def _connect(url: str) -> Iterator[Connection]:
 
 @contextmanager
 def _snapshot(connection: Connection) -> Iterator[None]:
-    """Begin a read-only snapshot, in which a query fails if row-level security could hide rows."""
+    """Begin a read-only snapshot, in which a query fails if row-level security could hide rows.
+
+    Raises: DatabaseUnfit in that case, or if the database's files are damaged.
+    """
     connection.execution_options(isolation_level="REPEATABLE READ", postgresql_readonly=True)
     connection.execute(_TURN_OFF_ROW_SECURITY)
     try:
@@ -271,6 +276,11 @@ def _snapshot(connection: Connection) -> Iterator[None]:
             f"{details.message_primary}: use a login with BYPASSRLS,"
             " or the owner's login unless the table has FORCE ROW LEVEL SECURITY"
         ) from error
+    except exc.InternalError as error:
+        details = cast("psycopg.Error", error.orig).diag
+        if not (details.sqlstate or "").startswith(_INTERNAL_ERROR_CLASS):
+            raise
+        raise DatabaseUnfit(f"the database may be damaged: {details.message_primary}") from error
 
 
 @contextmanager

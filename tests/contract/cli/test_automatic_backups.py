@@ -130,6 +130,28 @@ def test_a_failed_backup_is_tried_again_after_an_hour(commands, backups, folder)
     assert len(list_backups(folder)) == 1
 
 
+def test_backups_go_on_when_all_checks_have_been_deleted(commands, backups, folder):
+    run_on_days(backups, 0)
+    commands.database.run("TRUNCATE fetches CASCADE")
+
+    run_on_days(backups, 1)
+
+    assert days_in(folder) == [0, 1]
+
+
+def test_a_damaged_database_fails_both_kinds_of_backup_with_an_alarm(commands, backups, tmp_path):
+    commands.database.run("CREATE TABLE damaged () INHERITS (ads)")
+    try:
+        [(page,)] = commands.database.run("SELECT lo_from_bytea(0, repeat('x', 8192)::bytea)")
+        commands.database.run(f"SELECT lo_export({page}, pg_relation_filepath('damaged'))")
+        run_on_days(backups, 0)
+        assert "automatic backup failed (the database may be" in make_cause(commands)().message
+        commands.run("backup", str(tmp_path / "own"))
+        assert "latest backup failed (the database may be" in make_cause(commands)().message
+    finally:
+        commands.database.run("DROP TABLE damaged")
+
+
 def test_a_success_clears_no_failure_of_the_other_kind(commands, backups, folder, tmp_path):
     commands.run("db", "record-backup", "--failed", "the vault is away")
     run_on_days(backups, 0)
