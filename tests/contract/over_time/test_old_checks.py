@@ -26,9 +26,9 @@ def site(start):
     return site
 
 
-def allow(site, searches, per_month=250):
+def allow(site, searches):
     """Give the plan some searches, spend them on the shop's check, and return how many it took."""
-    set_plan(site.emulator, per_month=per_month, left=searches, renews=False)
+    set_plan(site.emulator, per_month=250, left=searches, renews=False)
     site.read_account(force=True)
     site.postgres.checks.request(CheckRequest(DomainName(SHOP), CheckReason.IMPORT))
     site.passes(HOUR / 4)
@@ -63,7 +63,10 @@ def test_a_first_check_that_has_read_the_running_ads_rereads_nothing(site, lengt
 def test_a_short_check_that_waits_among_the_running_ads_rereads_one_page(site, length):
     allow(site, 250)
     site.postgres.checks.request(CheckRequest(DomainName(SHOP), CheckReason.IMPORT, force=True))
-    assert allow(site, 1, per_month=1) == 1  # It starts, because it exceeds the whole plan.
+    # Another program has used the plan, so the check starts in the belief that it can finish.
+    set_plan(site.emulator, per_month=250, left=1, renews=False)
+    site.worker.work()
+    assert site.billed == 1
     wait(site, length)
 
     searches = allow(site, 250)
