@@ -19,7 +19,6 @@ from ppcfetch.archive.postgres.request_count import requests_today
 from ppcfetch.checks.billing.allowance import job_ceiling
 from ppcfetch.checks.billing.page_count import read_lengths
 from ppcfetch.checks.lifecycle.check import CHECK_JOB
-from ppcfetch.checks.lifecycle.gaps import HAS_GAP_SQL
 from ppcfetch.checks.permits.room import Need, Room, read_room
 from ppcfetch.checks.permits.rule import PermitRequest, PermitTurns, Urgency, user_of
 from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
@@ -230,9 +229,11 @@ def _read_front_jobs(
                 SELECT coalesce(checked_at, partly_read_at) IS NULL FROM domains
                 WHERE domain = jobs.subject
             ) END AS begins_first_check,
-            -- Whether it is about to look for ads that earlier checks have missed.
+            -- Whether it is about to look for ads that earlier checks have missed. If the
+            -- listing breaks off (`stays_short`), only a full check does that.
             CASE WHEN kind = 'walk' AND pages = 0 THEN (
-                SELECT {HAS_GAP_SQL} FROM domains WHERE domain = jobs.subject
+                SELECT gap_after IS NOT NULL OR (stays_short AND fetches.kind = 'full')
+                FROM fetches JOIN domains USING (domain) WHERE job_id = jobs.id
             ) END AS fills_gap,
             -- Whether it is about to begin the last look-up that its user has requested.
             CASE WHEN pool = 'interactive' AND pages = 0 THEN (

@@ -138,6 +138,26 @@ def test_a_small_look_up_does_not_wait_behind_its_owner_s_large_ones(start):
     assert finished(site) == ["ads-7.example"]
 
 
+@pytest.mark.parametrize(("is_for_missing_ads", "searches"), [(False, 1), (True, 0)])
+def test_only_the_completing_check_of_a_broken_listing_waits_for_room(
+    start, is_for_missing_ads, searches
+):
+    site = open_site(start)
+    domain = "ads-7.example"
+    site.look_up(domain)
+    site.postgres.run("UPDATE domains SET stays_short = true")
+    site.worker.passes(2 * DAY)
+    site.read_account(force=True)
+    use_searches(site, 47)
+    billed = site.billed
+
+    form = {"complete": "yes"} if is_for_missing_ads else {"visit": "yes"}
+    site.ada.post(f"/domains/{domain}/refresh", **form)
+    site.worker.work()
+
+    assert (len(site.checks(domain)), site.billed - billed) == (2, searches)
+
+
 def test_the_latest_of_many_look_ups_gets_its_first_page(start):
     site = open_site(start)
     workers = Workers(site)
