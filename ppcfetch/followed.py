@@ -66,6 +66,9 @@ JOIN list_domains USING (list_id)
 """
 """Who watches which domain since when: one row per direct watch, and per watched list's domain."""
 
+ALL_WATCHES_SQL = t"SELECT user_id, domain FROM watches"
+"""Every direct watch, including the paused ones that `WATCHED_SQL` leaves out."""
+
 IS_ANY_FOLLOWED = t"(EXISTS (SELECT FROM watches) OR EXISTS (SELECT FROM list_domains))"
 """Whether anybody watches a domain or has one in a list."""
 

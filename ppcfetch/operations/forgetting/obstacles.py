@@ -11,7 +11,7 @@ from sqlalchemy import Connection, Row
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.evidence.kept import MARKS_SQL
-from ppcfetch.followed import ALL_LISTS_SQL, WATCHED_SQL, list_entry_sql
+from ppcfetch.followed import ALL_LISTS_SQL, ALL_WATCHES_SQL, list_entry_sql
 from ppcfetch.formatting import plural, sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 
@@ -48,8 +48,8 @@ def _describe_lists(connection: Connection, domain: str) -> list[str]:
 
 def _describe_watches(connection: Connection, domain: str) -> list[str]:
     watchers = t"""
-    SELECT {_USER_SQL} FROM ({WATCHED_SQL}) watched JOIN users ON users.id = watched.user_id
-    WHERE watched.domain = {domain} AND watched.list_id IS NULL
+    SELECT {_USER_SQL} FROM ({ALL_WATCHES_SQL}) watched JOIN users ON users.id = watched.user_id
+    WHERE watched.domain = {domain}
     ORDER BY users.email
     """
     return [f"{watcher} watches it." for watcher in run_sql(connection, watchers).scalars()]

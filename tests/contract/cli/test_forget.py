@@ -9,6 +9,7 @@ from sqlalchemy import text
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow
+from ppcfetch.guests import record_whether_public
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction
 from ppcfetch.infrastructure.database.engine import maintenance_engine
 from ppcfetch.operations.forgetting import tables
@@ -265,6 +266,16 @@ def test_a_domain_that_somebody_needs_stays(commands, statement, sentence):
     assert sentence in str(refusal)
     assert "Secret pitch" not in str(refusal)
     assert values(postgres, "SELECT domain FROM ads") == [ASH]
+
+
+def test_an_advertiser_stays_while_a_guests_watch_of_it_is_paused(commands):
+    add_ann(commands.database)
+    commands.database.run(WATCH_ASH, ash=ASH_LTD)
+    record_whether_public(commands.database.engine, is_public=False)
+
+    refusal = commands.run("forget", ASH_LTD, "--yes").exception
+
+    assert "ann@agency.example watches it." in str(refusal)
 
 
 def test_a_domain_that_is_being_checked_stays(commands):
