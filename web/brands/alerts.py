@@ -42,7 +42,7 @@ from ppcfetch.verdicts.words import VERDICT_LABELS
 from web.domain_page.selection import parse_enum
 from web.http.flash import FlashMessage, set_flash
 from web.http.requests import request_look_up
-from web.http.visitor import require_user, services, site
+from web.http.visitor import is_guest, require_user, services, site
 from web.inbox.menu import count_pending_reviews
 from web.review import rows
 from web.review.rows import REVIEW_LABELS
@@ -151,7 +151,8 @@ def review(domain: str) -> Response:
 def delete(domain: str) -> Response:
     """Delete the alert."""
     services().alerts.delete(require_user().id, DomainName.parse(domain))
-    return _redirect_with_flash(url_for("brands.index"), _("Deleted."))
+    next_page = "pages.home" if is_guest() else "brands.index"
+    return _redirect_with_flash(url_for(next_page), _("Deleted."))
 
 
 def _render_look_up(domain: DomainName) -> Response | None:

@@ -117,6 +117,8 @@ BROWSING = frozenset(
 """Endpoints that reveal which domains users looked up. They need `may_browse`."""
 _BROWSING_BLUEPRINTS = frozenset({"brands", "cases", "evidence"})
 """Brand alerts search the ads of all domains, and evidence names every domain of an ad."""
+_ENDING_PAUSED_WORK = frozenset({"brands.delete", "domains.unwatch"})
+"""A guest may still delete a paused brand alert, and end the paused watch of an advertiser."""
 SIGNED_IN = frozenset(
     {
         "accounts.change_password",
@@ -331,11 +333,12 @@ def allows_anonymous(endpoint: str) -> bool:
 
 def _is_browsing(endpoint: str) -> bool:
     """Return whether this request would reveal which domains users have looked up."""
+    if endpoint in _ENDING_PAUSED_WORK:
+        return False
     blueprint = endpoint.partition(".")[0]
     if endpoint in BROWSING or blueprint in _BROWSING_BLUEPRINTS:
         return True
-    # An advertiser's pages name its domains. A guest may still end an earlier watch of one.
-    return is_about_advertiser() and endpoint != "domains.unwatch"
+    return is_about_advertiser()  # An advertiser's pages name its domains.
 
 
 def is_trusted(host: str, names: Collection[str]) -> bool:

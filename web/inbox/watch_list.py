@@ -25,7 +25,7 @@ from web.domain_page.download import BYTE_ORDER_MARK
 from web.http.flash import FlashMessage, set_flash
 from web.http.requests import user_actions
 from web.http.targets import submitted_role
-from web.http.visitor import require_user, services
+from web.http.visitor import RefusedToGuest, is_guest, require_user, services
 from web.inbox import page as inbox
 from web.inbox.selection import parse_news_selection, parse_whole_number
 from web.inbox.summary import event_sentences
@@ -150,13 +150,18 @@ def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
 
 
 def _domains_in_form() -> Sequence[DomainName]:
-    """Return the submitted domains without duplicates. Raises: InvalidDomain, NotAllowedNow."""
+    """Return the submitted domains without duplicates.
+
+    Raises: InvalidDomain, NotAllowedNow; RefusedToGuest for an advertiser's ID.
+    """
     typed = request.form.get("domains", "")
     if doubt := describe_doubt(typed):
         raise InvalidDomain(doubt)
     domains = list(dict.fromkeys(map(parse_target, split_entries(typed))))
     if not domains:
         raise InvalidDomain(_("Type a domain, such as example.com."))
+    if is_guest() and any(domain.advertiser_id for domain in domains):
+        raise RefusedToGuest
     if len(domains) > inbox.MAX_FORM_DOMAINS:
         raise NotAllowedNow(
             _("Please enter at most {} domains at once.").format(number(inbox.MAX_FORM_DOMAINS))

@@ -281,6 +281,23 @@ def test_a_guest_can_end_the_paused_watch_of_an_advertiser(private):
     assert private.run("SELECT domain FROM watches") == [(DOMAIN.name,)]
 
 
+def test_a_guest_can_delete_a_paused_brand_alert(private):
+    ada = private.signed_in()
+    [action] = offered({"/": ada.get("/")}, "form[action$=delete]", "action")
+
+    deleted = send(ada, action, "/")
+
+    assert deleted.location == "/"
+    assert private.run("SELECT FROM brand_alerts") == []
+
+
+def test_a_guest_cannot_watch_or_check_an_advertiser_through_the_inbox(private):
+    for action in ("/watch", "/watch/checks"):
+        assert send(private.signed_in(), action, "/", domains=ADVERTISER).status_code == 403
+
+    assert private.run("SELECT FROM watches WHERE domain = :id", id=ADVERTISER) == []
+
+
 def test_sharing_and_inviting_say_what_guests_see(site, private):
     operator = private.signed_in(OPERATOR)
 
