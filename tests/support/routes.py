@@ -255,7 +255,7 @@ ROUTES: Mapping[str, Route] = {
     "lists.set_for_team": private("/lists/5/team", team="no"),
     "lists.show_mentions": private("/lists/5/mentions", mentions="yes"),
     "lists.attach_alert": private("/lists/5/alerts", domain=BUSY, detach=""),
-    "lists.change": private("/lists/5/change", "lists", refresh="weekly"),
+    "lists.change": private("/lists/5/change", "list_watches", "lists", refresh="weekly"),
     "lists.delete": private("/lists/5/delete", "list_domains", "lists", "offer_links", "reports"),
     "lists.check": private("/lists/5/check", "domains", "fetches", "jobs"),
     "lists.review": Route("/lists/5/review", is_private=True),
