@@ -6,7 +6,7 @@ none needs repair after an outage. Only four things change the due time:
 
 - A scheduled check that began after the due time and failed is retried with backoff. If the
   archive's listing broke off, only the first retry is early, because each costs all its pages.
-- A first listing that may have been cut is checked again within two days, unless a share is short.
+- A first listing that may have been cut is checked again after two days, unless a share is short.
 - A user who cancels a check delays only their own next check.
 - A last check dated in the future means that the clock was set back, so the domain is due now.
 
@@ -177,6 +177,7 @@ def due_times_sql(every: timedelta | None) -> Template:
 
     `every` is the interval of watches, None for never.
     """
+    can_settle_from = t"(domains.may_be_cut_since + {CONFIRM_LOSS_AFTER:literal})"
     # In `domains`, `checked_at` is the time of the last complete check, and `attempted_at` the end
     # of the last check, complete or not.
     return t"""
@@ -204,11 +205,17 @@ def due_times_sql(every: timedelta | None) -> Template:
                     % 1000) / 4e3) AS at
         ) by_interval
         CROSS JOIN LATERAL (
-            -- A listing that may be cut gets one early check, which can settle its size.
+            -- A listing that may be cut gets one early check, which can settle its size. A look-up
+            -- or an import does not settle it, and only keeps the domain fresh for a day.
             SELECT least(by_interval.at, CASE
                 WHEN domains.stays_short AND actual.stretch <= 1
-                    AND domains.checked_at < domains.may_be_cut_since + {CONFIRM_LOSS_AFTER:literal}
-                THEN domains.may_be_cut_since + 2 * {CONFIRM_LOSS_AFTER:literal}
+                    AND domains.walked_at < {can_settle_from}
+                    AND NOT EXISTS (
+                        SELECT FROM fetches
+                        WHERE fetches.domain = wanted.domain AND reason = 'schedule'
+                            AND state = 'done' AND asked_at >= {can_settle_from}
+                    )
+                THEN greatest({can_settle_from}, domains.checked_at) + interval '1 day'
             END) AS at
         ) regular
         CROSS JOIN LATERAL (
