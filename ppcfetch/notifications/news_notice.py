@@ -28,14 +28,18 @@ def write_news_notice(draft: Draft, coverage: SubscriptionCoverage) -> Notice:
     shown = _write_sentences(draft, chosen)
     more_updates = [event for event in omitted_news if is_update(event)]
     notice = layout.lay_out(shown, len(more_updates), is_digest=is_digest)
+    coverage_notes = coverage.notes()
     if draft.followed.total and not layout.has_lead(shown, is_digest=is_digest):
         # No item is important enough to open with, so say "We checked the 5 companies you follow."
-        lead = coverage.notice().lead if coverage.has_checks else notice.lead
-        notice = replace(notice, subject=coverage.neutral_subject, lead=lead)
+        notice = replace(notice, subject=coverage.neutral_subject)
+        if coverage.has_checks:
+            about_checks = coverage.notice()
+            notice = replace(notice, lead=about_checks.lead)
+            coverage_notes = about_checks.notes  # They say until which day that holds.
     if warnings := [event for event in omitted_news if is_warning(event)]:
         suffix = plural(len(warnings), ", with {} warning", ", with {} warnings")
         notice = replace(notice, more=notice.more + suffix)  # "See 3 more updates, with 1 warning"
-    notes = (*notice.notes, *_count_omitted(omitted, shown), *coverage.notes())
+    notes = (*notice.notes, *_count_omitted(omitted, shown), *coverage_notes)
     return replace(notice, notes=notes)
 
 

@@ -4,6 +4,8 @@ A rival launches ads and changes a price while its checks succeed, fail, break o
 Each reader's claims are compared with what the archive had listed at the last good check.
 """
 
+import dataclasses
+import json
 import re
 from dataclasses import dataclass, field
 from datetime import date
@@ -14,6 +16,9 @@ from msgspec.structs import replace
 
 from ppcfetch.days import archive_day
 from ppcfetch.notifications.frequency import Frequency
+from ppcfetch.notifications.preparation import prepare_notification
+from ppcfetch.notifications.subscriptions import Channel, SubscriptionOptions, read_subscription
+from ppcfetch.notifications.writing import NoticeUrls, write_json, write_text
 from tests.contract.over_time.billed_rig import DAY, HOUR
 from tests.contract.over_time.steady_shop import MORNING, SHOP, SteadyShop, serve_shops, shop_ad
 from tests.contract.over_time.test_gap_words import FIRST
@@ -113,6 +118,27 @@ class Rival:
             "file of watched domains": readers.site.ada.get(f"/watch.csv?since={first_day}").text,
         }
 
+    def weekly_notifications(self):
+        """Return what each channel would be sent now, and then start the next week."""
+        site, urls = self.readers.site, NoticeUrls("http://localhost", "http://localhost/stop")
+        [(subscription_id,)] = site.postgres.run("SELECT id FROM subscriptions")
+        stored = site.site.services.catalogue.read(read_subscription, subscription_id)
+
+        def prepare(**changes):
+            weekly = SubscriptionOptions(frequency=Frequency.WEEKLY, even_if_nothing=True)
+            subscription = dataclasses.replace(stored, choice=weekly, **changes)
+            return prepare_notification(site.worker.engine, subscription, is_test=False).notice
+
+        mail, chat = prepare(channel=Channel.MAIL), prepare(address=f"{stored.address}#slack")
+        webhook = json.loads(write_json(prepare(), urls, "localhost"))
+        texts = {
+            "e-mail": " ".join(write_text(mail, urls).split()),
+            "chat": json.loads(write_json(chat, urls, "localhost"))["text"],
+            "webhook": webhook["text"],
+        }
+        site.notifications()
+        return texts, [entry for entry in webhook["domains"] if entry["domain"] == SHOP]
+
     def row(self, query=""):
         rows = self.readers.json(self.readers.list + query)["rows"]
         return next(row for row in rows if row["domain"] == SHOP)
@@ -157,6 +183,26 @@ def assert_claims_are_true(rival, first_day):
         assert max(rival.listed_starts) < first_day
 
 
+def assert_notifications_are_true(rival):
+    texts, webhook_entries = rival.weekly_notifications()
+    assert {entry["known_until"] for entry in webhook_entries} <= {str(rival.known_until)}
+
+    day, name = short(rival.known_until), f"(?:Oak|{SHOP})"
+    names_the_day = re.compile(
+        rf"{name} \(?since {day}|{name}, whose ads are known until {day}"
+        rf"|checked (?:completely )?since {day}\w*: {name}"
+    )
+    for place, text in texts.items():
+        is_day_named = bool(names_the_day.search(text))
+        if rival.has_failed or (rival.today - rival.known_until).days > 2:
+            assert is_day_named, place
+        else:
+            assert WARNING not in text, place
+            assert "ould not be checked" not in text, place
+        if "We checked" in text and not is_day_named:
+            assert f"This covers what Google had listed by {day}" in text, place
+
+
 def keep_client_checked(rival):
     rival.readers.site.look_up(CLIENT)
     judge_now(rival.readers.site.worker.engine)
@@ -179,6 +225,21 @@ def test_no_claim_reaches_beyond_the_last_good_check(start, seed):
         keep_client_checked(rival)
 
         assert_claims_are_true(rival, monday)
+        assert_notifications_are_true(rival)
+
+
+def test_a_week_with_only_minor_news_says_until_when_it_is_known(start):
+    rival = Rival.start(start)
+    rival.readers.site.notifications()
+    rival.launch(1)
+    rival.passes(DAY)
+    rival.check("good")
+    keep_client_checked(rival)
+
+    texts, _webhook_entries = rival.weekly_notifications()
+
+    assert "We checked the 2 companies" in texts["e-mail"]
+    assert f"This covers what Google had listed by {short(rival.known_until)}" in texts["e-mail"]
 
 
 @pytest.mark.parametrize("fault", [pytest.param("refused", marks=pytest.mark.quick), "broken"])
@@ -307,6 +368,20 @@ def test_a_scheduled_check_settles_a_round_hundred_within_three_days(start, days
 
     assert readers.json(PAGE)["partial_reason"] is None
     assert [check.kind for check in readers.site.checks(SHOP)].count("full") == 2
+
+
+def test_a_look_up_does_not_put_off_the_settling_of_a_round_hundred(start):
+    ended = [shop_ad(500 + n, last_day=MORNING.date() - 20 * DAY) for n in range(140)]
+    readers = scheduled_list(start, SteadyShop(60, 0, tuple(ended)), 7 * DAY)
+    site = readers.site
+    site.passes(30 * HOUR, step=6 * HOUR)
+    site.look_up(SHOP)
+
+    site.passes(36 * HOUR, step=6 * HOUR)
+    assert readers.json(PAGE)["partial_reason"] is None
+
+    site.passes(2 * DAY, step=12 * HOUR)
+    assert [check.kind for check in site.checks(SHOP)] == ["full", "refresh", "full"]
 
 
 def test_a_list_s_chat_is_not_told_the_text_of_an_error(start):
