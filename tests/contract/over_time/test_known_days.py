@@ -28,8 +28,8 @@ from tests.support.wordings import judge_now
 
 pytestmark = pytest.mark.proof
 
-LASTING_ADS = 210
-"""Enough for the archive's total to reveal a listing that ends after one page."""
+LASTING_ADS = 310
+"""Enough for the archive's total to reveal a listing that ends after two pages."""
 FAULTS = {
     "good": {},
     "refused": {"fault": "refused_cursor", "after_calls": 1},
