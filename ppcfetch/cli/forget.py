@@ -53,8 +53,10 @@ def forget(domain: str, reason: str | None, *, yes: bool, as_json: bool) -> None
                 "advertisers_with_copies": preview.advertisers_with_copies,
             }
         )
-    else:
+    elif preview.is_looked_up:
         click.echo(f"{target.unicode} is forgotten.")
+    else:
+        click.echo(f"No ads were deleted, because {target.unicode} has not been looked up.")
 
 
 def _describe_preview(domain: DomainName, preview: ForgettingPreview) -> list[str]:

@@ -147,6 +147,14 @@ def test_the_domains_of_a_site_that_has_used_every_feature_leave_no_trace(empty_
         postgres.close()
 
 
+def test_a_mistyped_domain_is_not_called_forgotten(commands):
+    look_up(commands.database, ASH, (ASH_LTD, 1))
+
+    output = commands.run("forget", "ahs.example", "--yes").stdout
+
+    assert output.endswith("No ads were deleted, because ahs.example has not been looked up.\n")
+
+
 def test_nothing_is_deleted_unless_the_answer_is_yes(commands):
     look_up(commands.database, ASH, (ASH_LTD, 1))
     before = rows_by_table(commands.database)
