@@ -25,7 +25,7 @@ from ppcfetch.catalogue.payers import disambiguated_names
 from ppcfetch.catalogue.related_domains import read_related_domains
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.checks.billing.agreement import RemainingCost, read_remaining_cost
-from ppcfetch.checks.billing.price import is_cancelled_midway, read_price
+from ppcfetch.checks.billing.price import read_price
 from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.checks.lifecycle.postgres.promotion import promotion_refusal
 from ppcfetch.checks.permits.rule import Urgency
@@ -50,7 +50,12 @@ from web.domain_page.facets import (
     period_filter,
     selected_options,
 )
-from web.domain_page.freshness import bar_for, with_price, without_preview_progress
+from web.domain_page.freshness import (
+    bar_for,
+    offers_to_continue,
+    with_price,
+    without_preview_progress,
+)
 from web.domain_page.latest import latest_news_cards
 from web.domain_page.limits import describe_refusal, within_limits
 from web.domain_page.outcome import link_to_outcome
@@ -135,7 +140,7 @@ def _build_bar(page: DomainPage, *, are_cards_filled: bool = True) -> FreshnessB
     user, latest = current_user(), page.latest
     active = latest if latest and latest.state is CheckState.ACTIVE else None
     unfinished = active
-    if latest and (latest.needs_consent or is_cancelled_midway(latest, page.now)):
+    if latest and (latest.needs_consent or offers_to_continue(page, site().stale_window)):
         unfinished = latest
     requested = bool(user and active and services().requesters.include(active.id, user.id))
     remaining_cost = _read_remaining_cost(unfinished, user)

@@ -37,7 +37,7 @@ def test_unchanged_rows_are_read_once(ada):
         event.remove(Engine, "before_cursor_execute", note)
 
     assert first == second != []
-    assert sum("AS has_content FROM distinct_ads" in statement for statement in sent) == 1
+    assert sum("content IS NOT NULL AS has_content" in statement for statement in sent) == 1
 
 
 @pytest.mark.proof
