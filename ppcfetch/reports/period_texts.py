@@ -11,7 +11,9 @@ from functools import partial
 
 from sqlalchemy import Connection
 
+from ppcfetch.days import start_of
 from ppcfetch.formatting import _, day_in_words, plural, with_one_full_stop
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import split_biggest, with_clients
@@ -60,7 +62,11 @@ def _describe_main_offers(shop: Shop, last: date) -> str:
 def read_found_changes(
     connection: Connection, roles: Roles, period: ReportPeriod, viewer: int, *, is_over: bool
 ) -> Mapping[str, Sequence[str]]:
-    """Return a sentence for each update that became news in a period, the biggest first."""
+    """Return a sentence for each update that became news in a period, the biggest first.
+
+    A domain that was first looked up after the period is left out, because nobody was looking for
+    its changes then. An empty sequence would say that it had none.
+    """
     domains = compared_domains(roles)
     wanted = BiggestEvents(
         dict.fromkeys(domains, MAX_CHANGES), period.first, period.last, rule=PeriodRule.FOUND
@@ -83,7 +89,21 @@ def read_found_changes(
                 count, "{} more update is in its History.", "{} more updates are in its History."
             )
         )
+    for name in _read_later_domains(connection, list(sentences), period):
+        if not sentences[name]:
+            del sentences[name]
     return sentences
+
+
+def _read_later_domains(
+    connection: Connection, names: list[str], period: ReportPeriod
+) -> Sequence[str]:
+    """Return those of the domains that were first looked up after the period."""
+    select_later_domains = t"""
+        SELECT domain FROM domains
+        WHERE domain = ANY(CAST({names} AS text[])) AND created_at >= {start_of(period.last + DAY)}
+    """
+    return run_sql(connection, select_later_domains).scalars().all()
 
 
 def _describe_change(row: Event, last: date) -> str:

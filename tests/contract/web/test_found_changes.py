@@ -29,6 +29,7 @@ def row_of(site, rival, first, last):
 @pytest.mark.quick
 def test_a_change_belongs_to_the_period_that_found_it_and_pages_say_so(site, ada, rival):
     play(rival, *change("Tents From", 80, 60))
+    site.run("UPDATE domains SET created_at = now() - interval '30 days'")
     query = f"?from={rival.day(-2)}&to={rival.day(0)}"
 
     [sentence] = row_of(site, rival, -2, 0)["changes"]
@@ -43,6 +44,13 @@ def test_a_change_belongs_to_the_period_that_found_it_and_pages_say_so(site, ada
     assert LATE not in ada.get("/lists/5").text
     store_as_earlier(site)
     assert "cut a price" not in site.visitor().get(link).text, "a rebuilt link gains no row"
+
+
+@pytest.mark.usefixtures("ada")
+def test_the_changes_of_a_period_before_the_first_look_up_are_unknown(site, rival):
+    play(rival, *change("Tents From", 80, 60))
+
+    assert row_of(site, rival, -9, -3)["changes"] is None
 
 
 def test_a_story_that_goes_on_in_the_period_is_not_said_to_lie_before_it(ada, rival):
@@ -97,6 +105,7 @@ def test_replaced_ads_explain_the_count_wherever_it_stands(site, ada, rival):
 @pytest.mark.usefixtures("ada")
 def test_a_row_passes_off_neither_old_offers_nor_unknown_days_as_current(site, rival):
     play(rival, ("Tents From £80", -300, 0, 3), checks=(-12, -9))
+    site.run("UPDATE domains SET created_at = now() - interval '12 days'")
 
     partly_known, unknown = row_of(site, rival, -13, -7), row_of(site, rival, -6, 0)
 
