@@ -6,6 +6,6 @@ way.
 
 - `obstacles` finds the users' work that still needs the domain, and prevents forgetting it.
 - `preview` tells the operator what would go and what would stay.
-- `tables` says what happens to each table. A new table that names a domain must be added there.
+- `tables` lists the rows that simply go, and says what to do about a new table with a domain.
 - `deletion` deletes the rows, in one transaction.
 """

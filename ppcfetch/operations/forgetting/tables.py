@@ -1,7 +1,7 @@
-"""What forgetting a domain does to each table that can name it, or that hangs on its ads.
+"""The tables from which forgetting a domain simply deletes the rows that name it.
 
-Few of these tables have a foreign key to `domains`, so nothing cascades by itself. A test compares
-the names below with the schema, and fails until a new table is in one of the groups.
+Few of these tables have a foreign key to `domains`, so nothing cascades by itself. A test fails
+until each table that can name a domain is either here or in `tests/support/forget_tables.py`.
 """
 
 DOMAIN_COLUMNS = (
@@ -43,47 +43,3 @@ DOMAIN_COLUMNS = (
     ("revisions", "domain"),
 )
 """Pairs of a table and a column. The rows with the domain in that column go, in this order."""
-
-OWN_STATEMENT_TABLES = frozenset(
-    {
-        "ad_content",
-        "ad_days",
-        "ad_details",
-        "ads",
-        "advertisers",
-        "brand_ads",
-        "brand_findings",
-        "earlier_pictures",
-        "jobs",
-        "page_log",
-        "pictures",
-        "preview_claims",
-        "report_choices",
-        "report_rivals",
-        "subscriptions",
-    }
-)
-"""The tables for which `deletion` has a statement of their own."""
-
-OBSTACLE_TABLES = frozenset(
-    {
-        "brand_alerts",
-        "list_domains",
-        "report_drafts",  # Its client is in `list_domains`.
-        "report_presets",  # Its domain is in `list_domains`.
-        "reports",
-        "saved_ads",
-        "watches",
-    }
-)
-"""The tables in which a row of the domain prevents forgetting it; see `obstacles`."""
-
-KEPT_TABLES = {
-    "audit": "It records who has forgotten the domain.",
-    "hidden_names": "A hidden name must stay hidden.",
-    "removed_list_domains": "The list's reports must still not name a former client.",
-    "report_pictures": "A sent report keeps its pictures.",
-    "spending": "The searches were paid for, and count towards users' allowances.",
-    "unlisted_domains": "The domain must stay unlisted if somebody looks it up again.",
-}
-"""The tables whose rows stay, each with the reason."""

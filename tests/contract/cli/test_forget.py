@@ -17,6 +17,7 @@ from ppcfetch.operations.forgetting.deletion import forget_domain
 from tests.contract.cli.commands_rig import Commands
 from tests.contract.database_rig import RealRig
 from tests.support.builders import an_ad
+from tests.support.forget_tables import KEPT_TABLES, OBSTACLE_TABLES, OWN_STATEMENT_TABLES
 from tests.support.logins import as_login
 from tests.support.restoring import restore_and_open
 from tests.support.waiting import wait_until
@@ -86,10 +87,10 @@ def test_every_table_that_can_name_a_domain_is_known_to_forget(postgres):
     )
     naming = {table for table, column in columns if NAMING_COLUMN_PATTERN.search(column)}
     known = {table for table, _column in tables.DOMAIN_COLUMNS}
-    known |= tables.OWN_STATEMENT_TABLES | tables.OBSTACLE_TABLES | tables.KEPT_TABLES.keys()
+    known |= OWN_STATEMENT_TABLES | OBSTACLE_TABLES | KEPT_TABLES.keys()
 
     # The rows of `picture_addresses` go with their picture.
-    assert naming - known == {"picture_addresses"}, "add it to operations/forgetting/tables.py"
+    assert naming - known == {"picture_addresses"}, "see operations/forgetting/tables.py"
     assert known <= {table for table, _column in columns}
 
 
@@ -138,7 +139,7 @@ def test_the_domains_of_a_site_that_has_used_every_feature_leave_no_trace(empty_
 
         for domain in domains:
             if not domain.startswith("AR"):  # A search by name may have listed an advertiser.
-                assert tables_naming(postgres, domain) <= tables.KEPT_TABLES.keys()
+                assert tables_naming(postgres, domain) <= KEPT_TABLES.keys()
         stored = rows_by_table(postgres)
         assert [stored[name] for name in ("ad_details", "earlier_pictures", "sightings")] == [
             []
