@@ -114,3 +114,12 @@ def test_a_row_passes_off_neither_old_offers_nor_unknown_days_as_current(site, r
     assert [unknown[key] for key in ("main_offers", "changes", "running_ads_at_start")] == [
         None
     ] * 3
+
+
+def test_days_without_a_payer_are_said_to_reach_only_as_far_as_is_known(ada, rival):
+    play(rival, ("Tents From £80", -300, -100, 3), checks=(-12, -9))
+
+    page = ada.get(f"/domains/{SHOES}?from={rival.day(-6)}&to={rival.day(0)}").text
+
+    after_the_claim = page.split("Nobody pa", 1)[1].split("</p>", 1)[0]
+    assert "This covers what Google had listed by" in after_the_claim
