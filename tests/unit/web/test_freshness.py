@@ -188,7 +188,7 @@ def test_a_page_does_not_request_again_what_was_tried_recently(
 def test_a_check_that_was_cancelled_lately_can_be_continued() -> None:
     cancelled = a_fetch(CheckState.CANCELLED, total=TOTAL, finished_at=NOW - MOMENT)
 
-    shown = bar(cancelled, user=ADA, ads=231, total=TOTAL)
+    shown = bar(cancelled, user=ADA, tried=MOMENT, ads=231, total=TOTAL)
 
     assert (shown.label, shown.continues, shown.submits) == ("Read all", True, False)
     assert shown.spoken.endswith("The rest takes about 17 pages.")
