@@ -73,7 +73,7 @@ check_site() {
     for unit in ppcfetch-web ppcfetch-worker@interactive ppcfetch-worker@bulk; do
         inside systemctl is-active --quiet $unit || fail "$unit is not active"
     done
-    inside ppcfetch restore --check "$(newest_backup)" || fail "there is no sound backup"
+    inside "${1:-ppcfetch}" restore --check "$(newest_backup)" || fail "there is no sound backup"
 }
 
 visit_signed_out() { inside curl -sS -m 30 --cacert /root/issuer.pem "$@"; }
@@ -356,7 +356,9 @@ if [ -n "${FROM:-}" ] && [ -z "$is_breaking" ]; then
     inside sh -ec "$(sed -n "/^ln -sfn OLDER-RELEASE/,/^systemctl/ { s/OLDER-RELEASE/$old_release/; p }" docs/upgrade.md)"
     wait_for site_runs_on "$old_python"
     echo "The site ran on $new_python, and now runs on $old_python."
-    check_site
+    # The database keeps its newer schema, so only the new release can verify the backup.
+    run_nightly_backup
+    check_site "/opt/ppcfetch/$new_release/bin/ppcfetch"
     check_settings
     check_user_data
     sends_mail || fail "the old release sends no mail"
