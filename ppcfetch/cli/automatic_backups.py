@@ -76,7 +76,8 @@ class AutomaticBackups:
             return
         with translate_db_errors(), maintenance_engine(self._url).connect() as connection:
             epoch = read_fact(connection, "epoch")
-            ours = [one for one in list_backups(self._folder) if has_epoch(one.path, epoch)]
+            backups = list_backups(self._folder)
+            ours = [backup for backup in backups if has_epoch(backup.path, epoch)]
             # Wait for a first check, or an empty site's backup would pose as the newest one of the
             # lost data. Once begun, backups go on even if all checks are deleted.
             if not ours and not has_real_check(connection):

@@ -94,7 +94,7 @@ def store_rivals(site, rivals, ads_each):
             for number, (_headline, first, last) in shown.items()
         ]
         fetched(site.engine, *ads, domain=domain)
-        say(site, [Ad(number, "", 0, 0) for number in shown], [one[0] for one in shown.values()])
+        say(site, [Ad(number, "", 0, 0) for number in shown], [ad[0] for ad in shown.values()])
         judge_now(site.engine)
     store_list(site, *shops)
     site.run("UPDATE list_domains SET is_rival = domain <> :client", client=shops[0])

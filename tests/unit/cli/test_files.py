@@ -81,16 +81,16 @@ MOUNTS = rf"""20 1 0:40 / / rw,relatime master:9 - overlay overlay rw
 23 20 8:1 /containers/9c/hosts /etc/hosts rw,relatime - ext4 /dev/sda1 rw
 24 20 8:1 /srv/a\040-\040b /my\040backups rw,relatime shared:1 master:2 - ext4 /dev/sda1 rw
 25 24 0:43 / /my\040backups/scratch rw - tmpfs tmpfs rw
-26 20 8:1 {POD}/kubernetes.io~empty-dir/work /work rw,relatime - ext4 /dev/sda1 rw
-27 20 8:1 {POD}/kubernetes.io~empty-dir/work/part /sub-path rw,relatime - ext4 /dev/sda1 rw
-28 26 8:16 / /work/claim rw,relatime - ext4 /dev/sdb rw
+26 20 8:1 {POD}/kubernetes.io~empty-dir/scratch /scratch rw,relatime - ext4 /dev/sda1 rw
+27 20 8:1 {POD}/kubernetes.io~empty-dir/scratch/part /sub-path rw,relatime - ext4 /dev/sda1 rw
+28 26 8:16 / /scratch/claim rw,relatime - ext4 /dev/sdb rw
 """
 
 
 def test_an_empty_dir_of_kubernetes_does_not_outlast_its_pod():
-    paths = ["/work", "/work/nightly", "/sub-path", "/work/claim"]
+    paths = ["/scratch", "/scratch/nightly", "/sub-path", "/scratch/claim"]
 
-    assert [path for path in paths if is_in_volume(Path(path), MOUNTS)] == ["/work/claim"]
+    assert [path for path in paths if is_in_volume(Path(path), MOUNTS)] == ["/scratch/claim"]
 
 
 def test_only_a_mounted_disk_outlasts_the_container():
