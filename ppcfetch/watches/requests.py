@@ -26,6 +26,8 @@ from ppcfetch.checks.lifecycle.request import (
     CheckLimits,
     CheckRequest,
     Checks,
+    ReadAll,
+    Trigger,
     request_check,
 )
 from ppcfetch.domains.domain_name import DomainName
@@ -85,9 +87,9 @@ class UserActions:
                 asked_by=user_id,
                 force=is_retry,
                 limits=self.limits,
-                agrees_to_cost=False,
-                accepts=ceiling,
-                is_unattended=self.is_unattended,
+                trigger=Trigger.PROGRAM if self.is_unattended else Trigger.CLICK,
+                read_all=ReadAll.NO,
+                accepted_ceiling=ceiling,
             )
             with suppress(AlreadyFresh):
                 result = request_check(request, checks=self.checks, publisher=self.publisher)

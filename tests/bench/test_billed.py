@@ -11,7 +11,7 @@ from fixtures.emulator.providers.billing import Plan
 from ppcfetch.checks.billing.domain_size import read_sizes
 from ppcfetch.checks.billing.price import price_check
 from ppcfetch.checks.lifecycle.check import CheckDepth, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckLimits, CheckRequest, ReadAll
 from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from tests.bench.test_requests import DOMAINS, fewest_pages
@@ -105,7 +105,7 @@ def read_all(worker):
     worker.work()
     while rows := worker.postgres.run(ACTIVE):
         for domain in (row.subject for row in rows if row.needs_consent):
-            agreed = CheckRequest(DomainName(domain), CheckReason.COMMAND, agrees_to_cost=True)
+            agreed = CheckRequest(DomainName(domain), CheckReason.COMMAND, read_all=ReadAll.YES)
             worker.postgres.checks.request(agreed)
         worker.passes(min(max(worker.work() or timedelta(0), timedelta(0)), DAY / 24))
 

@@ -28,7 +28,7 @@ from ppcfetch.brand_alerts.matching import DISTINCTIVE_LENGTH, MAX_WORDS
 from ppcfetch.brand_alerts.progress import has_pending_search
 from ppcfetch.brand_alerts.suspects import LARGE_SUSPECT_ADS, MAX_CHECKED_SUSPECTS
 from ppcfetch.checks.lifecycle.check import CheckState
-from ppcfetch.checks.lifecycle.request import AlreadyFresh
+from ppcfetch.checks.lifecycle.request import AlreadyFresh, ReadAll, Trigger
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.domains.targets import parse_advertiser, parse_target
 from ppcfetch.errors import InvalidAdvertiser, NotAllowedNow
@@ -108,7 +108,7 @@ def look_up(domain: str) -> Response:
     brand = DomainName.parse(domain)
     g.back = url_for("brands.edit", domain=brand.name)
     with suppress(AlreadyFresh):
-        request_look_up(brand, require_user().id, agrees_to_cost=False)
+        request_look_up(brand, require_user().id, Trigger.CLICK, read_all=ReadAll.NO)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 
 

@@ -10,7 +10,7 @@ from flask import request
 from ppcfetch.archive.sources.source import Feature
 from ppcfetch.catalogue.completion import read_completing_depth
 from ppcfetch.checks.lifecycle.check import Check, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest, request_check
+from ppcfetch.checks.lifecycle.request import CheckRequest, ReadAll, Trigger, request_check
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.watches.requests import UserActions
@@ -20,11 +20,11 @@ from web.http.visitor import services, site
 def request_look_up(
     domain: DomainName,
     user_id: int,
+    trigger: Trigger,
     *,
     force: bool = False,
     completes: bool = False,
-    agrees_to_cost: bool | None = None,
-    is_visit: bool = False,
+    read_all: ReadAll = ReadAll.IF_FREE,
 ) -> Check:
     """Start a check, or join the running one. `CheckRequest` explains the options.
 
@@ -41,10 +41,9 @@ def request_look_up(
         asked_by=user_id,
         force=force,
         limits=limits,
-        agrees_to_cost=agrees_to_cost,
-        accepts=_accepted_searches(),
-        is_unattended=_is_api_request(),
-        is_visit=is_visit,
+        trigger=trigger,
+        read_all=read_all,
+        accepted_ceiling=_accepted_searches(),
     )
     result = request_check(check_request, checks=services().checks, publisher=services().publisher)
     return result.check

@@ -21,7 +21,7 @@ from ppcfetch.checks.billing.user_limits import (
     require_allowance,
 )
 from ppcfetch.checks.lifecycle.check import Check, CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckRequest, ReadAll, Trigger
 from ppcfetch.checks.lifecycle.shared_check import NewPayer, SharedCheck
 from ppcfetch.formatting import _, number
 
@@ -50,8 +50,9 @@ def bill_start(
     connection: Connection, request: CheckRequest, job_id: int, price: CheckPrice
 ) -> None:
     """Record that the user has accepted the price of a new check, if it needs agreement."""
-    if request.accepts and price.needs_agreement and read_quota(connection):
-        agree_to_pay(connection, job_id, request.asked_by, price.ceiling_for(request.accepts))
+    accepted = request.accepted_ceiling
+    if accepted and price.needs_agreement and read_quota(connection):
+        agree_to_pay(connection, job_id, request.asked_by, price.ceiling_for(accepted))
 
 
 def bill_joining(
@@ -67,7 +68,7 @@ def bill_joining(
         quota = read_quota(connection)
         if quota and not _join_billed(connection, quota, request, check, has_joined=has_joined):
             return False
-        if not quota and request.agrees_to_cost is not False:
+        if not quota and request.read_all is not ReadAll.NO:
             add_agreement(connection, check.job_id, request.asked_by)
     record_allowance(connection, [check.id], request.limits.pages_per_day)
     return True
@@ -84,22 +85,22 @@ def _join_billed(
         connection, quota, check, user_id=request.asked_by, per_day=request.limits.pages_per_day
     )
     if cost is None or not cost.can_take_over:
-        if request.agrees_to_cost:
+        if request.read_all is ReadAll.YES:
             add_agreement(connection, check.job_id, request.asked_by)
         return True
     # Joining means paying. `accepted` is the number of searches that the user agreed to, if any.
-    price, accepted = cost.price, request.accepts
-    if accepted is None and request.agrees_to_cost:
+    price, accepted = cost.price, request.accepted_ceiling
+    if accepted is None and request.read_all is ReadAll.YES:
         accepted = price.ceiling
     if cost.allowance is not None and cost.allowance < price.estimate:
         # The site explains why nothing happens, but a program would take silence for success.
-        if accepted is None and (has_joined or not request.is_unattended):
+        if accepted is None and (has_joined or request.trigger is not Trigger.PROGRAM):
             return False
         raise _allowance_error(connection, request, cost.allowance)
-    if accepted is None and price.needs_agreement and not request.is_unattended:
+    if accepted is None and price.needs_agreement and request.trigger is not Trigger.PROGRAM:
         return False
-    # A program (`is_unattended`) that has accepted no cost pays, but cannot raise the ceiling.
-    keeps_ceiling = accepted is None and request.is_unattended
+    # A program that has accepted no cost pays, but cannot raise the ceiling.
+    keeps_ceiling = accepted is None and request.trigger is Trigger.PROGRAM
     searches = None if keeps_ceiling else price.ceiling_for(accepted)
     is_revocable = price.needs_agreement and not keeps_ceiling
     agree_to_pay(connection, check.job_id, request.asked_by, searches, is_revocable=is_revocable)
@@ -114,9 +115,9 @@ def grant_extension(
     Raises: BudgetUsed, TooManyActive.
     """
     quota = read_quota(connection)
-    # Unless the request says otherwise, continue only if no provider bills the searches.
-    agrees = quota is None if request.agrees_to_cost is None else request.agrees_to_cost
-    if not agrees:
+    if request.read_all is ReadAll.NO:
+        return None
+    if request.read_all is ReadAll.IF_FREE and quota is not None:
         return None
     user_id, per_day = request.asked_by, request.limits.pages_per_day
     if refusal := limit_reached(connection, user_id, request.limits.at_once, None):
@@ -132,7 +133,8 @@ def grant_extension(
         return Extension()
     if cost.allowance == 0:
         raise _allowance_error(connection, request, 0)
-    return Extension(searches=cost.price.ceiling_for(request.accepts or cost.price.ceiling))
+    accepted = request.accepted_ceiling or cost.price.ceiling
+    return Extension(searches=cost.price.ceiling_for(accepted))
 
 
 def bill_continuation(

@@ -1,10 +1,19 @@
 """Request a check of a domain, for the site, the API and the commands.
 
-The request is committed to PostgreSQL first, and only then is its job published to Redis.
+Say Ada clicks "Check now" on the page of shop.example. The view describes her click in a
+`CheckRequest` and passes it to `request_check`, which has one of three results:
+
+- If a check of the shop is already active, Ada *joins* it and shares its result.
+- If the shop's latest check has stopped early, her request may *continue* it from where it stopped.
+- Otherwise a new check starts, unless the shop is still fresh or Ada has reached a limit.
+
+A check stops early if it is cancelled or reaches its *ceiling*, the most searches that it may use.
+A *search* is one request to the archive that a provider bills. `billing.steps` decides who pays.
 """
 
 from dataclasses import dataclass, field
 from datetime import timedelta
+from enum import Enum, auto
 from typing import Protocol
 
 import structlog
@@ -38,6 +47,28 @@ class CheckLimits:
     """The user's daily allowance of archive pages; None for no limit."""
 
 
+class Trigger(Enum):
+    """What sent a request, which decides whether anybody can be asked about the cost."""
+
+    PROGRAM = auto()
+    """An API client, a command or ppcfetch itself. Nobody is there to be shown a price."""
+    CLICK = auto()
+    """A user pressed a button on the site, which shows the price of an expensive check."""
+    VISIT = auto()
+    """A user opened the page of an outdated domain, whose form then submitted itself."""
+
+
+class ReadAll(Enum):
+    """Whether the requester agrees that a check reads on beyond the point where it stopped."""
+
+    YES = auto()
+    """Continue it, even if that is billed: "Read all" on the site, in the API or in a command."""
+    NO = auto()
+    """Do not continue it. The site's other buttons say this, and so does a visit."""
+    IF_FREE = auto()
+    """Continue a check that has reached its ceiling, but only if no provider bills the searches."""
+
+
 @dataclass(frozen=True, slots=True)
 class CheckRequest:
     """A request to check a domain."""
@@ -45,36 +76,41 @@ class CheckRequest:
     domain: DomainName
     reason: CheckReason
     asked_by: int | None = None
-    """The ID of the requesting user."""
+    """The ID of the requesting user; None if no user is behind the request, as in a command."""
     force: bool = False
     """Whether to check the domain even if it is fresh."""
     limits: CheckLimits = field(default_factory=CheckLimits)
-    agrees_to_cost: bool | None = None
-    """Whether to continue a stopped check. None continues one at its ceiling, if that is free."""
-    accepts: int | None = None
-    """The maximum cost, in billed searches, that the user was shown."""
-    is_unattended: bool = True
-    """Whether the request comes from a program, so that no user can be shown the cost."""
-    is_visit: bool = False
-    """Whether the request was triggered by opening the domain's page, rather than by a button."""
+    trigger: Trigger = Trigger.PROGRAM
+    read_all: ReadAll = ReadAll.IF_FREE
+    accepted_ceiling: int | None = None
+    """The ceiling that the user accepted with the form's price; None if it showed no price."""
+
+    def __post_init__(self) -> None:
+        if self.trigger is Trigger.PROGRAM and self.accepted_ceiling is not None:
+            raise ValueError("a program is shown no price, so it cannot have accepted a ceiling")
 
     @property
     def is_explicit(self) -> bool:
         """Whether the request comes from a button, the API or a command, and so is urgent."""
-        return self.reason in {CheckReason.PERSON, CheckReason.COMMAND} and not self.is_visit
+        if self.trigger is Trigger.VISIT:
+            return False
+        return self.reason in {CheckReason.PERSON, CheckReason.COMMAND}
 
     @property
     def requester(self) -> str:
         """The name under which the job takes its turn in the queue, such as `user:7`."""
-        return str(self.reason) if self.asked_by is None else f"user:{self.asked_by}"
+        if self.asked_by is None:
+            return str(self.reason)
+        return f"user:{self.asked_by}"
 
 
 @dataclass(frozen=True, slots=True)
 class RequestedCheck:
-    """The requested check, and the (ID, pool) of all jobs to publish, including unrelated ones."""
+    """The result of a stored request."""
 
     check: Check
     jobs: tuple[tuple[int, Pool], ...]
+    """The ID and pool of each job to publish now, which may include the jobs of other checks."""
     joined: bool
     """Whether the check already existed."""
 
@@ -101,15 +137,19 @@ class Checks(Protocol):
 def request_check(request: CheckRequest, *, checks: Checks, publisher: Publisher) -> RequestedCheck:
     """Return the domain's new or active check, or a stopped one that needs agreement to continue.
 
-    Once this returns, the request is in the database and cannot be lost: while Redis is unavailable
-    no message is published, and the sweeper does it later.
-    Raises: NotAllowedNow when the domain is fresh or the requester has too many active checks;
+    The request is committed to PostgreSQL before its job is published to Redis, so it cannot be
+    lost once this returns. If Redis is unavailable, the sweeper publishes the job later.
+
+    Raises: NotAllowedNow when the domain is fresh or the requester has reached a limit;
     DatabaseUnavailable when nothing is known to be stored.
     """
     result = checks.request(request)
     log = structlog.get_logger().bind(
         fetch=result.check.id, domain=str(request.domain), reason=str(request.reason)
     )
-    log.info("fetch.joined" if result.joined else "fetch.requested", asked_by=request.asked_by)
+    if result.joined:
+        log.info("fetch.joined", asked_by=request.asked_by)
+    else:
+        log.info("fetch.requested", asked_by=request.asked_by)
     publish_committed(publisher, result.jobs)
     return result

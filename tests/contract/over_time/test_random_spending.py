@@ -19,7 +19,7 @@ import pytest
 
 from fixtures.emulator.answers import rounded
 from ppcfetch.checks.lifecycle.check import CheckReason
-from ppcfetch.checks.lifecycle.request import CheckRequest
+from ppcfetch.checks.lifecycle.request import CheckRequest, ReadAll
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import ArchiveUnavailable
 from tests.contract.over_time.billed_rig import DAY, HOUR
@@ -110,7 +110,7 @@ class Months:
         site = self.site
         site.shops[BUSY], self.largest[BUSY] = QUIET_DAY, 1500
         for _ in range(2):
-            read_all = CheckRequest(DomainName(BUSY), CheckReason.COMMAND, agrees_to_cost=True)
+            read_all = CheckRequest(DomainName(BUSY), CheckReason.COMMAND, read_all=ReadAll.YES)
             site.postgres.checks.request(read_all)
             site.worker.work()
         self.watchers |= {name: Person(site.site, name, operator=False) for name in ("cleo", "dan")}

@@ -41,7 +41,13 @@ from ppcfetch.checks.lifecycle.postgres.requesters import (
     is_requester,
     lock_for_joining,
 )
-from ppcfetch.checks.lifecycle.request import AlreadyFresh, CheckRequest, RequestedCheck
+from ppcfetch.checks.lifecycle.request import (
+    AlreadyFresh,
+    CheckRequest,
+    ReadAll,
+    RequestedCheck,
+    Trigger,
+)
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable, NotFound
 from ppcfetch.formatting import _, format_moment
@@ -129,7 +135,7 @@ def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[An
         run_sql(connection, query)
     # Retry if a concurrent transaction ends or creates a check, or deletes the domain.
     for _attempt in range(_MAX_ATTEMPTS):
-        if request.is_visit:
+        if request.trigger is Trigger.VISIT:
             _refuse_if_tried_lately(connection, request)
         active = run_sql(connection, _active_check_sql(request.domain)).one_or_none()
         if active is not None:
@@ -190,7 +196,7 @@ def _freshness_sql(domain: DomainName) -> Template:
 def _join_check(connection: Connection, request: CheckRequest, active: Row[Any]) -> None:
     """Add the requester to an active check. A visit changes at most its pool and queue position."""
     check = check_from_row(active)
-    if request.is_visit and POOLS[check.reason] is Pool.BULK:
+    if request.trigger is Trigger.VISIT and POOLS[check.reason] is Pool.BULK:
         promote_on_visit(connection, request, check)
         return
     if request.is_explicit:
@@ -206,7 +212,7 @@ def _join_check(connection: Connection, request: CheckRequest, active: Row[Any])
 def continues_cancelled(request: CheckRequest, latest: Check, now: datetime) -> bool:
     """Return whether a request continues the domain's latest check, which was cancelled."""
     is_too_short = latest.is_short and request.limits.depth.full
-    has_asked = request.is_explicit and bool(request.agrees_to_cost)
+    has_asked = request.is_explicit and request.read_all is ReadAll.YES
     return has_asked and not is_too_short and is_cancelled_midway(latest, now)
 
 
@@ -284,8 +290,9 @@ def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | N
     if row is None:
         return None
     pool, is_first = POOLS[request.reason], domain.checked_at is None
-    # The job's spending limit depends on the cost that the user was shown (`accepts`).
-    ceiling = price.ceiling_for(request.accepts, is_unattended=request.is_unattended)
+    # The job's spending limit depends on the cost that the user was shown.
+    is_unattended = request.trigger is Trigger.PROGRAM
+    ceiling = price.ceiling_for(request.accepted_ceiling, is_unattended=is_unattended)
     job = check_job(row, pool, request.requester, is_first=is_first, max_searches=ceiling)
     enqueue_jobs(connection, [job])
     bill_start(connection, request, row.job_id, price)

@@ -13,6 +13,7 @@ from ppcfetch.checks.lifecycle.request import (
     CheckLimits,
     CheckRequest,
     RequestedCheck,
+    Trigger,
 )
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
@@ -174,3 +175,8 @@ def test_a_check_that_has_stopped_uses_the_budget_of_one_day_only(postgres):
     postgres.passes(DAY)
 
     assert watches.due_for(timedelta(0), 1, pages=1) == {SHOP: 70}
+
+
+def test_a_program_cannot_have_accepted_a_ceiling():
+    with pytest.raises(ValueError, match="shown no price"):
+        CheckRequest(SHOP, CheckReason.PERSON, trigger=Trigger.PROGRAM, accepted_ceiling=80)
