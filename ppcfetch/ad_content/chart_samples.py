@@ -22,7 +22,7 @@ from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
 from ppcfetch.news.sentences.volume_changes import filters_for_volume_change
 
@@ -77,7 +77,7 @@ def _read_samples(connection: Connection, domain: DomainName) -> Iterator[AdKey]
                 yield stored.ad.advertiser_id, stored.ad.creative_id
 
 
-def _marker_query(event: Event, volume_change: VolumeChange) -> AdQuery:
+def _marker_query(event: DetailedRow, volume_change: VolumeChange) -> AdQuery:
     """Return the query for the ads that an event's chart marker links to."""
     filters = filters_for_volume_change(event, volume_change)
     if cohort := Cohort.parse(filters):

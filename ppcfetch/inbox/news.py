@@ -18,7 +18,7 @@ from ppcfetch.days import RECENT_PERIOD, archive_day
 from ppcfetch.inbox.followed import read_domains
 from ppcfetch.lists.grouping import read_first_list_by_domain
 from ppcfetch.lists.roles import with_roles
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import (
     group_events,
     is_minor,
@@ -49,14 +49,14 @@ _MAX_OLD_EVENTS = 5_000
 
 
 @dataclass(frozen=True, slots=True)
-class ListNews:
+class ListNews[Row: NewsRow]:
     """The ranked news of one domain list, with related events merged into one row."""
 
     list_id: int
     name: str
-    events: Sequence[Event]
-    """The events shown on this page, with their details loaded."""
-    more: Sequence[Event] = ()
+    events: Sequence[Row]
+    """The rows to show. Their details are loaded once the page has been chosen."""
+    more: Sequence[NewsRow] = ()
     """The events that did not fit, and appear only on the list's own news page."""
     biggest: int = 0
     """How many leading `events` are among their domain's biggest. The page collapses the others."""
@@ -70,16 +70,16 @@ class InboxNews:
 
     position: int
     """The position that "Mark as read" stores. No news up to this position was missed."""
-    events: Sequence[Event]
+    events: Sequence[NewsRow]
     """The merged and ranked events of all pages."""
-    lists: Sequence[ListNews]
+    lists: Sequence[ListNews[DetailedRow]]
     """The lists on this page, ordered by their most important event."""
     pages: int
-    later: Sequence[Event]
+    later: Sequence[NewsRow]
     """The events on later pages."""
     began: Sequence[Event]
     """The selected "tracking began" events. Less is known about a domain before that day."""
-    opening: Event | None = None
+    opening: DetailedRow | None = None
     """The biggest change, with its details, for the page's opening sentence."""
 
 
@@ -149,7 +149,10 @@ def read_inbox_news(
         position=last_position if span.until is None else min(last_position, span.until),
         events=news.rows,
         lists=[
-            replace(section, events=events) for section, events in zip(shown, detailed, strict=True)
+            ListNews(
+                section.list_id, section.name, rows, section.more, section.biggest, section.minor
+            )
+            for section, rows in zip(shown, detailed, strict=True)
         ],
         pages=pages,
         later=later,
@@ -158,7 +161,7 @@ def read_inbox_news(
     )
 
 
-def _build_list_news(list_id: int, name: str, ranked: Sequence[Event]) -> ListNews:
+def _build_list_news(list_id: int, name: str, ranked: Sequence[NewsRow]) -> ListNews[NewsRow]:
     """Order a list's events: each domain's biggest updates, other updates, then the remainder."""
     biggest, smaller = split_biggest(ranked)
     non_updates = [event for event in ranked if not is_update(event)]
@@ -167,7 +170,9 @@ def _build_list_news(list_id: int, name: str, ranked: Sequence[Event]) -> ListNe
     return ListNews(list_id, name, events, biggest=len(biggest), minor=minor)
 
 
-def _paginate(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Sequence[Event], int]:
+def _paginate(
+    lists: Sequence[ListNews[NewsRow]], page: int
+) -> tuple[list[ListNews[NewsRow]], Sequence[NewsRow], int]:
     """Return (the lists on this page, the events on later pages, the number of pages).
 
     A single list is paginated by event. Several lists are paginated by list, and each is truncated.
@@ -184,7 +189,7 @@ def _paginate(lists: Sequence[ListNews], page: int) -> tuple[list[ListNews], Seq
     return shown, later, ceil(len(lists) / _LISTS_PER_PAGE)
 
 
-def _truncate(news: ListNews) -> ListNews:
+def _truncate(news: ListNews[NewsRow]) -> ListNews[NewsRow]:
     """Put a list's excess events into `more`. The row limit is raised to fit warnings."""
     routine = [event for event in news.events if is_routine(event)]
     rows = [event for event in news.events if not is_routine(event)]

@@ -16,7 +16,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.inbox.followed import read_domains
 from ppcfetch.inbox.news import NewsSelection
 from ppcfetch.lists.roles import with_roles
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import group_events, merge, rank
 from ppcfetch.news.queries.selection import (
     EventFilter,
@@ -41,7 +41,7 @@ class WatchedDomainNews:
 
     status: DomainStatus
     """When the domain was checked, and its ad counts."""
-    events: Sequence[Event]
+    events: Sequence[DetailedRow]
     """The most important events, with related events merged and details loaded."""
     more: int
     """The number of events that did not fit into `events`."""
@@ -61,7 +61,7 @@ class NewsPage:
     """The position to continue after. No news up to this position was missed."""
     domains: Sequence[WatchedDomainNews]
     """The domains, ordered by their most important event. Domains without events come last."""
-    events: Sequence[Event]
+    events: Sequence[DetailedRow]
     """This page's events: ranked and with details, but not merged."""
     count: int
     """The number of events on all pages."""

@@ -1,19 +1,22 @@
-"""`Event`: one item of news about a domain's ads, such as "Oak cut a price from $80 to $60".
+"""The types of a piece of news, on its way from the database to a page or an e-mail.
 
-A change to a phrase or offer, like that cut, is a *copy change*. A launch, stop or similar change
-in the number of ads is a *volume change*. Related events are merged into one *row*, which is also
-an `Event`:
+Suppose that Oak cuts the price of its tents from $80 to $60 in the ads for 42 towns, and a user
+opens the inbox. The news passes through three stages, and each has a type that extends the last:
 
-- `parts` are events that share the row's sentence, such as the same cut in the ads for 42 towns.
-- `steps` are one offer's successive changes: $80 to $60, and then back to $80.
-- `under` has the copy changes listed beneath a volume change, such as a launch's new offers, the
-  biggest first.
+1. `selection.read_events` loads 42 `Event`s. They have IDs and numbers, which is enough to rank.
+2. `ranking.merge` merges them into one `NewsRow`, because the user should read of the cut once.
+3. If the row is on the requested page, `selection.with_details` loads its names, phrases and ads.
+   The result is a `DetailedRow`, from which "Oak cut a price from $80 to $60" can be written.
+
+A *copy change* is a change to a phrase or offer, like that cut. A *volume change* is a launch, a
+stop or a similar change in the number of ads. The *viewer* is the user for whom news is loaded.
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, fields
 from datetime import date, datetime, timedelta
-from typing import Protocol
+from operator import attrgetter
+from typing import Protocol, Self, override
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
@@ -51,9 +54,13 @@ class BrandFindingNews(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """Something that happened to a domain. `Kind` says what the stored fields mean."""
+    """One thing that happened to a domain's ads, as loaded for one viewer.
 
-    # Columns of the table `events`, in the order in which queries select them.
+    Most events are rows of the table `events`, and `Kind` says what their columns mean. The others,
+    such as a brand alert's findings, are built when they are read, and have the ID 0.
+    """
+
+    # The columns of `events`, in the order in which `selection` selects them.
     kind: Kind
     domain: DomainName
     """For a brand finding, the domain of the brand."""
@@ -76,113 +83,72 @@ class Event:
     """Whether an amount comes from a single picture, which OCR may have misread."""
     is_offer: bool = False
 
-    # Set when events are loaded for a viewer (`queries`) and folded (`grouping.ranking.merge`).
-    verdict: Verdict | None = None
-    """Whose account the advertiser is, for the viewer. None if unknown or followed directly."""
-    finding: BrandFindingNews | None = None
-    parts: Sequence[Event] = ()
-
-    # For display. These four fields are empty until `selection.with_details` loads them.
-    title: str = ""
-    """The display name of the domain, or of the advertiser that is followed in its place."""
-    advertiser: str = ""
-    """The advertiser's display name."""
-    shown: Sequence[StoredAd] = ()
-    """The example ads to display."""
-    old: StoredAd | None = None
-    """The ad with the headline from before a change."""
-
-    concerns_client: bool = False
-    """Whether this is a warning or an unreviewed advertiser at a client of the viewer."""
-
+    # What exactly happened. An event has at most one of these three.
     copy_change: CopyChange | None = None
-    is_owners: bool = True
-    """Whether the change came from an account advertising for the domain's owner."""
-    # For display. `with_details` loads the six fields from `phrase` to `phrases`.
-    phrase: str = ""
-    old_phrase: str = ""
-    variants: Sequence[str] = ()
-    """The first phrases of the other `parts`."""
-    former_topics: Sequence[int] = ()
-    """The topic IDs that its phrases had under earlier versions of the phrase rules."""
-    brand: str = ""
-    """The display name of the business behind the domain."""
-    phrases: Sequence[Phrase] = ()
-    """The parsed phrase, followed by the old phrase if there is one."""
-
-    steps: Sequence[Event] = ()
-    has_rough_day: bool = False
-    """Whether the copy change is an edit, made at some time between two checks days apart."""
-    unread: int = 0
-    """In a summary of many price changes, how many more were counted but not loaded."""
-
     volume_change: VolumeChange | None = None
-    is_explained: bool = False
-    """Whether a volume change implies this: an ending in a stop, or a new phrase in a launch."""
-    is_uncertain: bool = False
-    """Whether a notification has deferred this copy change, and it is still not confirmed."""
-    # For display. `with_details` loads these four fields for volume changes.
-    shared_words: str = ""
-    """The text that most ads of a launch have in common."""
-    running_ads: int | None = None
-    """The domain's number of running ads at its last check."""
-    is_lower_bound: bool = False
-    """Whether checks have missed ads of the domain, so that its counts are minimums."""
-    resumed_on: date | None = None
-    """The day on which a stop ended."""
+    finding: BrandFindingNews | None = None
 
-    under: Sequence[Event] = ()
-    more_under: int = 0
-    """How many more rows belong in `under`, but were not loaded."""
-    unloaded_net_impact: float = 0
-    """The impact of the price cuts that `unread` counts, minus that of the rises."""
-    is_at_rival: bool = False
-    """Whether the viewer follows the domain only as a rival of a client."""
-    is_known: bool = False
-    """Whether the viewer already knows of this, from earlier news or because a client did it."""
-    opened: Sequence[Event] = ()
-    """The first events of `parts` or `under`, for the expanded row. Set by `with_details`."""
-    message_quote: str = ""
-    """A new phrase, quoted with its ad's headline or opening. Set by `with_details`."""
-    is_only_listed: bool = False
-    """Whether the change must not lead: a stop confirmed in June is no top story in May."""
-    later_ads: int = 0
-    """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
+    # Who the advertiser is, in the viewer's eyes.
+    verdict: Verdict | None = None
+    """Whose account the advertiser is. None if that is unknown, or it is followed directly."""
+    is_owners: bool = True
+    """Whether the change came from an account that advertises for the domain's owner."""
     payer: str = ""
     """The name of the account that made a copy change for the owner, unless the names match."""
     may_be_reseller: bool = False
     """Whether it is only a guess that the `payer` works for the owner."""
-    is_past: bool = False
-    """Whether the row is shown for a period that has ended, so that no sentence may say "now"."""
-    replaces_stop: bool = False
-    """Whether this cutback also corrects a stop that was reported wrongly."""
+
+    # What the domain's other checks and events say about this event.
+    is_explained: bool = False
+    """Whether a volume change implies this: an ending in a stop, or a new phrase in a launch."""
+    has_rough_day: bool = False
+    """Whether the copy change is an edit, made at some time between two checks days apart."""
+    running_ads: int | None = None
+    """The domain's number of running ads at its last check.
+
+    It is loaded for an advertiser that has gone quiet, and for a volume change's `DetailedRow`.
+    """
+
+    # Marks that a page, report or notification sets to change an event's rank or to hide it.
+    concerns_client: bool = False
+    """Whether this is a warning or an unreviewed advertiser at a client of the viewer."""
+    is_at_rival: bool = False
+    """Whether the viewer follows the domain only as a rival of a client."""
+    is_known: bool = False
+    """Whether the viewer already knows of this, from earlier news or because a client did it."""
+    is_uncertain: bool = False
+    """Whether a notification has deferred this copy change, and it is still not confirmed."""
+    is_only_listed: bool = False
+    """Whether the change must not lead: a stop confirmed in June is no top story in May."""
     found_on: date | None = None
     """The day on which it became news, if it happened before the period for which it is shown."""
 
-    @property
-    def is_correction(self) -> bool:
-        """Whether it is a return so early that the stop before was only a delay of the archive."""
-        is_return = self.kind is Kind.ADS_RESUMED
-        return (
-            is_return
-            and self.volume_change is not None
-            and self.volume_change.absent_days < SHORTEST_STOP
-        )
+    # `biggest_changes` loads only a domain's biggest copy changes, and counts the others here.
+    unread: int = 0
+    """On the biggest of a product feed's price changes, how many others were not loaded."""
+    unloaded_net_impact: float = 0
+    """The impact of the price cuts that `unread` counts, minus that of the rises."""
+    more_under: int = 0
+    """How many rows belong beneath this event (see `NewsRow.under`), but were not loaded."""
 
     @property
-    def first_day(self) -> date:
-        """The day of the earliest event in a folded row."""
-        return min(event.day for event in (*self.members, *self.under))
+    def news_kind(self) -> NewsKind:
+        """This kind's entry in `NEWS`, with its weight, label and sentence."""
+        if self.copy_change:
+            return NEWS[self.copy_change.kind]
+        return NEWS[self.kind]
 
     @property
     def changed_on(self) -> date:
         """The first day with the new ad text or, for an ending, without the old text."""
-        return self.away_since + timedelta(days=1) if self.away_since else self.day
+        if self.away_since:
+            return self.away_since + timedelta(days=1)
+        return self.day
 
     @property
-    def members(self) -> list[Event]:
-        """The stored events that the row's sentence covers: all `steps` of all `parts`."""
-        return [step for part in self.parts or (self,) for step in part.steps or (part,)]
+    def new_ads(self) -> int:
+        """How many new ads it reports. Summed over any events, no ad counts twice."""
+        return self.ads if self.kind is Kind.NEW_ADS else 0
 
     @property
     def ends_takedown(self) -> bool:
@@ -190,11 +156,17 @@ class Event:
         return self.kind in {Kind.ADS_BACK, Kind.ADS_MOVED}
 
     @property
+    def is_correction(self) -> bool:
+        """Whether it is a return so early that the stop before was only a delay of the archive."""
+        if self.kind is not Kind.ADS_RESUMED or self.volume_change is None:
+            return False
+        return self.volume_change.absent_days < SHORTEST_STOP
+
+    @property
     def is_restoration(self) -> bool:
         """Whether it is the end of a temporary price cut."""
-        return (
-            self.copy_change is not None and self.copy_change.kind is CopyChangeKind.PRICE_RESTORED
-        )
+        change = self.copy_change
+        return change is not None and change.kind is CopyChangeKind.PRICE_RESTORED
 
     @property
     def is_single_day(self) -> bool:
@@ -206,33 +178,141 @@ class Event:
         """Whether it gets no row of its own. It may still be listed beneath a volume change."""
         return self.is_explained or self.is_uncertain
 
-    @property
-    def has_current_ad(self) -> bool:
-        """Whether the latest step's ad still shows the offer: it has not ended or been undone."""
-        return not (self.steps and (self.latest.is_restoration or self.latest.away_since))
+
+@dataclass(frozen=True, slots=True)
+class NewsRow(Event):
+    """One item in a list of news: an event, and the related events that were merged into it.
+
+    The inherited fields are those of the leading event, except that merging adjusts a few, such as
+    `ads` and `known_at`, to cover the whole row. An event without relatives is a row by itself.
+    """
+
+    parts: Sequence[NewsRow] = ()
+    """The events that share the row's sentence, such as the same cut in the ads for 42 towns.
+
+    They include the leading event. A row that has absorbed no other has no parts.
+    """
+    steps: Sequence[NewsRow] = ()
+    """One offer's successive changes, if it has several: $80 to $60, and then back to $80."""
+    under: Sequence[NewsRow] = ()
+    """The copy changes listed beneath the row, such as a launch's new offers, the biggest first."""
+    later_ads: int = 0
+    """In the row of a third-party advertiser's arrival, the number of ads that it started later."""
+    replaces_stop: bool = False
+    """Whether this cutback also corrects a stop that was reported wrongly."""
+    resumed_on: date | None = None
+    """The day on which a stop ended. `merge` knows it only if the return is among its events."""
 
     @property
-    def news_kind(self) -> NewsKind:
-        """This kind's entry in `NEWS`, with its weight, label and sentence."""
-        return NEWS[self.copy_change.kind if self.copy_change else self.kind]
+    def members(self) -> list[NewsRow]:
+        """The single events that the row's sentence covers: all `steps` of all `parts`."""
+        members: list[NewsRow] = []
+        for part in self.parts or [self]:
+            members += part.steps or [part]
+        return members
 
     @property
-    def latest(self) -> Event:
-        """The last of `steps`, or the event itself if there are none."""
+    def latest(self) -> NewsRow:
+        """The last of `steps`, or the row itself if there are none."""
         return self.steps[-1] if self.steps else self
 
     @property
-    def count(self) -> int:
-        """The number of events that this row represents."""
-        return sum(1 + part.unread for part in self.parts or (self,))
+    def first_day(self) -> date:
+        """The day of the row's earliest event, including those listed beneath it."""
+        return min(event.day for event in (*self.members, *self.under))
 
     @property
+    def count(self) -> int:
+        """The number of the row's parts, including those that were not loaded; at least 1."""
+        return sum(1 + part.unread for part in self.parts or [self])
+
+    @property
+    @override
     def new_ads(self) -> int:
-        """How many new ads it reports. Summed over any events, no ad counts twice."""
-        return sum(part.ads for part in self.parts or (self,) if part.kind is Kind.NEW_ADS)
+        """How many new ads the row's parts report together."""
+        return sum(part.ads for part in self.parts or [self] if part.kind is Kind.NEW_ADS)
 
     @property
     def ad_keys(self) -> Iterator[tuple[str, str]]:
         """The (advertiser ID, creative ID) of each ad that the row names."""
-        for part in self.parts or (self,):
-            yield from ((part.advertiser_id or "", creative) for creative in part.creative_ids)
+        for part in self.parts or [self]:
+            for creative_id in part.creative_ids:
+                yield part.advertiser_id or "", creative_id
+
+    @property
+    def has_current_ad(self) -> bool:
+        """Whether the latest step's ad still shows the offer: it has not ended or been undone."""
+        if not self.steps:
+            return True
+        return not (self.latest.is_restoration or self.latest.away_since)
+
+
+@dataclass(frozen=True, slots=True)
+class DetailedRow(NewsRow):
+    """A news row with the names, phrases and example ads that its sentence needs.
+
+    Its `steps` have their details too. Its `parts` and `under` have none, as there may be hundreds.
+    """
+
+    steps: Sequence[DetailedRow] = ()
+    opened: Sequence[DetailedRow] = ()
+    """What the row lists when it is expanded: the first `parts` of a copy change, or else `under`.
+
+    Of their details, only the phrases are loaded, and their own `steps` have none.
+    """
+
+    # Display names.
+    title: str = ""
+    """The name of the domain, or of the advertiser that is followed in its place."""
+    brand: str = ""
+    """The name of the business behind the domain. It may be empty if the sentence needs none."""
+    advertiser: str = ""
+
+    # Example ads.
+    shown: Sequence[StoredAd] = ()
+    old: StoredAd | None = None
+    """The ad with the headline from before a change."""
+
+    # The phrases of a copy change.
+    phrase: str = ""
+    old_phrase: str = ""
+    phrases: Sequence[Phrase] = ()
+    """The parsed phrase, followed by the old phrase if there is one."""
+    variants: Sequence[str] = ()
+    """The phrases of the next few `parts`."""
+    former_topics: Sequence[int] = ()
+    """The topic IDs that its phrases had under earlier versions of the phrase rules."""
+    message_quote: str = ""
+    """A new phrase, quoted with its ad's headline or opening."""
+
+    # The details of a volume change.
+    shared_words: str = ""
+    """The text that most ads of a launch have in common."""
+    is_lower_bound: bool = False
+    """Whether checks have missed ads of the domain, so that its counts are minimums."""
+
+    is_past: bool = False
+    """Whether the row is shown for a period that has ended, so that no sentence may say "now"."""
+
+    @classmethod
+    def blank(cls, row: NewsRow) -> Self:
+        """Return a row with empty details, for `selection.with_details` to fill in."""
+        values = {field.name: getattr(row, field.name) for field in fields(NewsRow)}
+        values["steps"] = tuple(cls.blank(step) for step in row.steps)
+        return cls(**values)
+
+    @property
+    @override
+    def latest(self) -> DetailedRow:
+        """The last of `steps`, or the row itself if there are none."""
+        return self.steps[-1] if self.steps else self
+
+
+_event_values = attrgetter(*(field.name for field in fields(Event)))
+
+
+def as_row(event: Event) -> NewsRow:
+    """Return an event as a row by itself. A row is returned as it is."""
+    if isinstance(event, NewsRow):
+        return event
+    return NewsRow(*_event_values(event))

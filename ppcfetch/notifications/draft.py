@@ -9,7 +9,7 @@ from sqlalchemy import Connection
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.lists.grouping import read_first_list_by_domain
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import Event, NewsRow, as_row
 from ppcfetch.news_kinds import Kind
 from ppcfetch.notifications.brand_news import UnreportedBrandNews, read_brand_news
 from ppcfetch.notifications.followed_domains import FollowedDomains, read_followed
@@ -85,7 +85,7 @@ def read_draft(connection: Connection, subscription: Subscription, *, is_test: b
 def _build_items(
     connection: Connection,
     subscription: Subscription,
-    rows: Sequence[Event],
+    rows: Sequence[NewsRow],
     introductions: Sequence[Event],
 ) -> list[NotificationItem]:
     """Label each event with its domain's list. Items that share a line ("New ads") go last."""
@@ -96,7 +96,7 @@ def _build_items(
         list_names |= {domain: sanitise_text(name) for domain, (_id, name) in lists.items()}
     items = [NotificationItem(event, list_names[event.domain.name]) for event in rows]
     items += [
-        NotificationItem(event, list_names[event.domain.name], is_introduction=True)
+        NotificationItem(as_row(event), list_names[event.domain.name], is_introduction=True)
         for event in introductions
     ]
     return sorted(items, key=lambda item: bool(item.shared_label))

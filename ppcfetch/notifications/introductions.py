@@ -70,7 +70,6 @@ def introduction_event(domain: DomainName, advertiser: PayingAdvertiser, now: da
         advertiser_id=advertiser.advertiser_id,
         ads=advertiser.figures.active,
         verdict=advertiser.verdict,
-        advertiser=advertiser.label,
     )
 
 

@@ -28,7 +28,7 @@ from ppcfetch.formatting import (
     shorten,
     with_one_full_stop,
 )
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import (
     is_minor,
     is_price_feed,
@@ -70,17 +70,13 @@ _KEYWORD_PATTERN = re.compile(r"\{keyword:([^{}]*)\}", re.IGNORECASE)
 
 @dataclass(frozen=True, slots=True)
 class NotificationItem:
-    """An event in a notification."""
+    """A row of news, or an introduction, that a notification may show or only count."""
 
-    event: Event
+    event: NewsRow
     list_name: str = ""
     """Empty for a domain in none of the user's watched lists."""
     is_introduction: bool = False
     """Whether the item introduces an existing advertiser of a domain new to the subscription."""
-    line: EventText = EventText("")  # noqa: RUF009 - it is frozen
-    """The event's text, which `with_item_text` fills in only for the items that are shown."""
-    is_rival: bool = False
-    """Whether the user follows the domain only as a rival, whose advertisers need no review."""
 
     @property
     def shared_label(self) -> str:
@@ -90,15 +86,33 @@ class NotificationItem:
         return _("New ads") if is_routine(self.event) else ""
 
 
-def with_item_text(item: NotificationItem, now: datetime) -> NotificationItem:
-    """Return the item with its `line` of text filled in. The event's details must be loaded."""
-    line = describe_row(item.event, now)
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ShownItem(NotificationItem):
+    """An item that the notification shows, with its details and its text."""
+
+    event: DetailedRow
+    line: EventText
+    is_rival: bool
+    """Whether the user follows the domain only as a rival, whose advertisers need no review."""
+
+
+def with_item_text(
+    item: NotificationItem, row: DetailedRow, now: datetime, *, is_rival: bool = False
+) -> ShownItem:
+    """Write the text of an item. `row` is the item's event with its details."""
+    line = describe_row(row, now)
     if item.is_introduction and (label := item.shared_label):
         suffix = _(" runs {} for {}, and is not reviewed yet").format(
-            count_ads(item.event.ads), isolate_bidi(item.event.title)
+            count_ads(row.ads), isolate_bidi(row.title)
         )
         line = replace(line, event="", rest=suffix, label=label)
-    return replace(item, line=line)
+    return ShownItem(
+        event=row,
+        list_name=item.list_name,
+        is_introduction=item.is_introduction,
+        line=line,
+        is_rival=is_rival,
+    )
 
 
 def select_items(ranked: Iterable[NotificationItem]) -> list[NotificationItem]:
@@ -150,7 +164,7 @@ def _without_lesser_offers(ranked: Iterable[Event]) -> Iterator[Event]:
             with_offer.add(row.domain)
 
 
-def describe_minor_news(left_out: Sequence[Event]) -> str:
+def describe_minor_news(left_out: Sequence[NewsRow]) -> str:
     """Return a sentence that counts the omitted minor changes and new ads, or "" if none."""
     counts = count_rows([event for event in left_out if not is_update(event)])
     return _("Your inbox also has {}.").format(counts) if counts else ""
@@ -187,9 +201,7 @@ def has_lead(items: Sequence[NotificationItem], *, is_digest: bool) -> bool:
     return not (is_digest and all(map(is_routine, events)))
 
 
-def lay_out(
-    items: Sequence[NotificationItem], left_out: int = 0, *, is_digest: bool = False
-) -> Notice:
+def lay_out(items: Sequence[ShownItem], left_out: int = 0, *, is_digest: bool = False) -> Notice:
     """Build a notice from ranked items with their text. `left_out` counts the omitted updates.
 
     The first item is the lead. If it repeats an earlier warning, the first newly reported third
@@ -220,7 +232,7 @@ def lay_out(
     )
 
 
-def _choose_leads(items: Sequence[NotificationItem]) -> list[NotificationItem]:
+def _choose_leads(items: Sequence[ShownItem]) -> list[ShownItem]:
     """Return the first item and, if it only repeats a warning, the top first-time report too."""
     first = items[0]
     is_repeated_warning = is_warning(first.event) and not _is_first_report(first)
@@ -231,9 +243,7 @@ def _choose_leads(items: Sequence[NotificationItem]) -> list[NotificationItem]:
     return [first]
 
 
-def _base_notice(
-    items: Sequence[NotificationItem], leads: Sequence[NotificationItem], left_out: int
-) -> Notice:
+def _base_notice(items: Sequence[ShownItem], leads: Sequence[ShownItem], left_out: int) -> Notice:
     """Return a notice with the items' sections, and a generic subject and opening sentence."""
     names = (name for item in items for name in (item.event.advertiser_id, item.event.domain.name))
     return Notice(
@@ -247,7 +257,7 @@ def _base_notice(
     )
 
 
-def _is_first_report(item: NotificationItem) -> bool:
+def _is_first_report(item: ShownItem) -> bool:
     """Return whether an item reports a third party or a takedown of ads for the first time."""
     event = item.event
     if isinstance(event.finding, BrandNews):
@@ -256,7 +266,7 @@ def _is_first_report(item: NotificationItem) -> bool:
     return (is_third_party or event.kind is Kind.TAKEN_DOWN) and not item.is_introduction
 
 
-def _subject_line(item: NotificationItem) -> str:
+def _subject_line(item: ShownItem) -> str:
     entry = _entry(item)
     subject = _with_domain(item, replace(entry, rest=_subject_suffix(item)))
     if item.list_name:
@@ -281,7 +291,7 @@ def _truncate(text: str, length: int) -> str:
     return f"{prefix}…{closing}"
 
 
-def _subject_suffix(item: NotificationItem) -> str:
+def _subject_suffix(item: ShownItem) -> str:
     """Return the part of a sentence's ending that the subject needs in order to be accurate."""
     event = item.event
     if biggest := change_quoted_in_launch(event):
@@ -299,7 +309,7 @@ def _subject_suffix(item: NotificationItem) -> str:
     return item.line.rest
 
 
-def _lead_sentence(item: NotificationItem, *, in_other_list: bool) -> str:
+def _lead_sentence(item: ShownItem, *, in_other_list: bool) -> str:
     entry = replace(_entry(item), rest=item.line.rest)
     text = with_one_full_stop(f"{_with_domain(item, entry)}.")
     if item.line.is_doubted:
@@ -307,7 +317,7 @@ def _lead_sentence(item: NotificationItem, *, in_other_list: bool) -> str:
     return f"[{isolate_bidi(item.list_name)}] {text}" if in_other_list and item.list_name else text
 
 
-def _with_domain(item: NotificationItem, entry: NoticeEntry) -> str:
+def _with_domain(item: ShownItem, entry: NoticeEntry) -> str:
     """Return an entry's text, adding the domain unless the text already names the company."""
     if is_routine(item.event):
         template = _("{} by {}") if item.event.domain.advertiser_id else _("{} for {}")
@@ -316,7 +326,7 @@ def _with_domain(item: NotificationItem, entry: NoticeEntry) -> str:
     return str(entry) if names_domain else f"{entry} ({entry.place})"
 
 
-def _supporting_text(item: NotificationItem) -> str:
+def _supporting_text(item: ShownItem) -> str:
     """Return the line below a sentence: quoted ad text, related events, ad count and domain."""
     event, line = item.event, item.line
     if not line.is_sentence:
@@ -327,9 +337,7 @@ def _supporting_text(item: NotificationItem) -> str:
     return " · ".join(filter(None, (line.evidence, related, ad_count, domain)))
 
 
-def _lead_links(
-    lead: NotificationItem, items: Sequence[NotificationItem]
-) -> tuple[NoticeLink, ...]:
+def _lead_links(lead: ShownItem, items: Sequence[ShownItem]) -> tuple[NoticeLink, ...]:
     """Return the links below the opening sentence: to its ads, and to any review that it needs."""
     event = lead.event
     if isinstance(event.finding, BrandNews):
@@ -361,11 +369,9 @@ def _finding_link(lead: BrandNews, domain_events: Sequence[Event]) -> NoticeLink
     return NoticeLink(_("Review the findings"), _findings_path(next(unreviewed, lead)))
 
 
-def _sections(
-    items: Sequence[NotificationItem], leads: Sequence[NotificationItem]
-) -> tuple[NoticeSection, ...]:
+def _sections(items: Sequence[ShownItem], leads: Sequence[ShownItem]) -> tuple[NoticeSection, ...]:
     """Group the items into a section per domain list, ordered by each list's top item."""
-    lists: dict[str, list[tuple[int, NotificationItem]]] = {}
+    lists: dict[str, list[tuple[int, ShownItem]]] = {}
     for rank, item in enumerate(items):
         lists.setdefault(item.list_name, []).append((rank, item))
     unlisted = _("Not in a list") if len(lists) > 1 else _("What is new")
@@ -387,14 +393,14 @@ def _sections(
     return tuple(sections)
 
 
-def _shared_link(item: NotificationItem) -> NoticeLink:
+def _shared_link(item: ShownItem) -> NoticeLink:
     event, domain = item.event, isolate_bidi(item.event.title)
     if item.is_introduction:
         return NoticeLink(f"{isolate_bidi(event.advertiser)} ({domain})", item.line.path)
     return NoticeLink(f"{domain} +{number(event.ads)}{item.line.rest}", item.line.path)
 
 
-def _entry(item: NotificationItem) -> NoticeEntry:
+def _entry(item: ShownItem) -> NoticeEntry:
     """Convert an item to its stored entry, with a review link if its advertiser is unclassified.
 
     The text has three parts: `line.event` ("Oak launched"), `line.subject` ("25 ads") and
@@ -436,7 +442,7 @@ def _defang(text: str) -> str:
     return re.sub(r"(?<=\w)\.(?=[^\W\d]{2})", "[.]", text)
 
 
-def _lead_ad(lead: NotificationItem) -> AdText | None:
+def _lead_ad(lead: ShownItem) -> AdText | None:
     """Return an example ad to show below the lead, unless it quotes one or none is suitable."""
     event = lead.event
     if event.copy_change or change_quoted_in_launch(event) or lead.line.evidence:

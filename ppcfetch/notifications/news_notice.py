@@ -13,7 +13,7 @@ from ppcfetch.news.queries.selection import with_details
 from ppcfetch.notifications import layout
 from ppcfetch.notifications.coverage import SubscriptionCoverage
 from ppcfetch.notifications.draft import Draft
-from ppcfetch.notifications.layout import NotificationItem
+from ppcfetch.notifications.layout import NotificationItem, ShownItem
 from ppcfetch.notifications.notice import Notice
 
 
@@ -54,13 +54,12 @@ def _count_omitted(
         yield sentence
 
 
-def _write_sentences(draft: Draft, items: Sequence[NotificationItem]) -> list[NotificationItem]:
+def _write_sentences(draft: Draft, items: Sequence[NotificationItem]) -> list[ShownItem]:
     """Load the names and ads that the items' sentences need, and return the items with them."""
     events = with_details(draft.connection, [item.event for item in items])
     domains = [event.domain for event in events]
     rivals = read_rivals(draft.connection, draft.subscription.user_id, domains)
-    detailed = (
-        replace(item, event=event, is_rival=event.domain in rivals)
+    return [
+        layout.with_item_text(item, event, draft.period.now, is_rival=event.domain in rivals)
         for item, event in zip(items, events, strict=True)
-    )
-    return [layout.with_item_text(item, draft.period.now) for item in detailed]
+    ]

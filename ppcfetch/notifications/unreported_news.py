@@ -1,6 +1,6 @@
 """Select the news that a subscription has not been sent yet, and the events to keep for later.
 
-Related events are merged into one *row*, which is also an `Event`. An event is *deferred* if a
+Related events are merged into one *row*, a `NewsRow`. An event is *deferred* if a
 later notification can report it better: a new slogan may turn out to be part of a launch of 25 ads.
 Nothing is deferred for a test, or for a JSON webhook, whose reader is a program.
 """
@@ -13,7 +13,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.lists.roles import with_roles
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import Event, NewsRow
 from ppcfetch.news.queries.ranked_news import AllEvents, read_ranked_news
 from ppcfetch.news.queries.selection import REPORTED_KINDS
 from ppcfetch.notifications.deferred_events import (
@@ -30,7 +30,7 @@ from ppcfetch.notifications.subscriptions import Subscription
 class UnreportedNews:
     """The news for one notification."""
 
-    rows: Sequence[Event]  # The most important first.
+    rows: Sequence[NewsRow]  # The most important first.
     events: Sequence[Event]  # The stored events, before they were merged.
     after_position: int  # The rows have the events with serial numbers above this one.
     deferred_ids: Sequence[int]  # The events that the next notification must consider again.
@@ -94,8 +94,8 @@ def _unhide_if_no_other_news(events: Sequence[Event]) -> list[Event]:
 
 
 def _defer(
-    connection: Connection, user_id: int, rows: Sequence[Event], events: Sequence[Event]
-) -> tuple[list[Event], list[int]]:
+    connection: Connection, user_id: int, rows: Sequence[NewsRow], events: Sequence[Event]
+) -> tuple[list[NewsRow], list[int]]:
     """Return the rows to report now, and the IDs of the events to defer."""
     # A new advertiser waits if its ads may become a launch. `is_known` makes its row a minor one,
     # which the notification only counts.
@@ -106,7 +106,7 @@ def _defer(
     return rows, select_changes_to_defer(connection, unreported, user_id) + waiting_ids
 
 
-def _reported_ids(rows: Sequence[Event]) -> set[int]:
+def _reported_ids(rows: Sequence[NewsRow]) -> set[int]:
     """Return the IDs of the events in the rows. Text seen on only one day is merely counted."""
     nested_rows = [nested for row in rows for nested in row.under]  # Such as a launch's offers.
     events = (event for row in (*rows, *nested_rows) for event in row.members)

@@ -20,7 +20,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.lists.third_parties import read_advertisers_by_key
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import group_events, is_warning, rank
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.selection import with_details
@@ -179,7 +179,7 @@ def _read_event_fields(
     return result
 
 
-def _event_data(event: Event) -> Mapping[str, Any]:
+def _event_data(event: DetailedRow) -> Mapping[str, Any]:
     return {
         **(volume_change_data(event, event.volume_change) if event.volume_change else {}),
         **({"paid_by": event.advertiser_id} if is_third_party_volume_change(event) else {}),
@@ -206,7 +206,7 @@ def _read_wordings(
     return {name: list(map(_wording_data, changes)) for name, changes in by_domain.items()}
 
 
-def _wording_data(event: Event) -> Mapping[str, Any]:
+def _wording_data(event: DetailedRow) -> Mapping[str, Any]:
     return {
         # `shown` has the event's example ads, and `face` is the one that represents them.
         "text": event.phrase or quote(SameAds(tuple(event.shown)).face),
@@ -217,7 +217,7 @@ def _wording_data(event: Event) -> Mapping[str, Any]:
     }
 
 
-def _replaced_text(event: Event) -> str | None:
+def _replaced_text(event: DetailedRow) -> str | None:
     """Return the ad text before a change, or None if there is none or it is still advertised."""
     if event.copy_change and event.copy_change.kind is CopyChangeKind.ALSO_ADVERTISED:
         return None

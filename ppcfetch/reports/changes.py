@@ -22,7 +22,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, isolate_bidi, number, sanitise_text
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.copy_rows import fold_wordings, without_doubted_parts
 from ppcfetch.news.grouping.impact import impact_of
 from ppcfetch.news.grouping.ranking import (
@@ -173,9 +173,9 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     ranked = _rank_major_rows(news.rows, with_feeds=with_feeds and with_volume_changes)
     events_by_rival = group_events(ranked, lambda row: row.domain)
     # Load the texts of the events that will be shown. Only detailed main rows get an example ad.
-    main_events: list[Event] = []
-    collapsed_events: list[Event] = []
-    short_events: list[Event] = []
+    main_events: list[NewsRow] = []
+    collapsed_events: list[NewsRow] = []
+    short_events: list[NewsRow] = []
     for domain, events in events_by_rival.items():
         if domain in in_detail:
             main_events += events[:listed]
@@ -250,7 +250,7 @@ def unconfirmed_keys(all_changes: Iterable[RivalChanges]) -> set[str]:
     }
 
 
-def _rank_major_rows(merged: Iterable[Event], *, with_feeds: bool) -> Sequence[Event]:
+def _rank_major_rows(merged: Iterable[NewsRow], *, with_feeds: bool) -> Sequence[NewsRow]:
     """Return a row for each major change, the unconfirmed ones last.
 
     New advertisers rank low: they are warnings in brand protection, but matter less to a client.
@@ -276,10 +276,10 @@ def _for_client(events: Sequence[Event]) -> list[Event]:
     return adapted
 
 
-def _legacy_rows(merged: Iterable[Event]) -> Iterator[Event]:
+def _legacy_rows(merged: Iterable[NewsRow]) -> Iterator[NewsRow]:
     """Yield rows as legacy links show them: one per price change or ending, however small."""
     for row in merged:
-        events: Iterable[Event] = (row,)
+        events: Iterable[NewsRow] = (row,)
         if is_price_feed(row):
             events = fold_wordings(row.parts)
         elif row.copy_change and row.away_since and row.parts:
@@ -305,17 +305,17 @@ def _is_reportable(event: Event) -> bool:
     return event.news_kind.is_reported
 
 
-def _without_current_count(row: Event) -> Event:
+def _without_current_count(row: DetailedRow) -> DetailedRow:
     """Drop the "now runs N ads" count from a volume change in a period that is over."""
     return replace(row, running_ads=None) if row.volume_change and row.is_past else row
 
 
-def _with_bare_messages(event: Event) -> Event:
+def _with_bare_messages(event: DetailedRow) -> DetailedRow:
     """Quote a row's new slogans without the surrounding ad text, which may be unticked."""
     return replace(event, message_quote="", opened=[*map(_with_bare_messages, event.opened)])
 
 
-def _renamed(event: Event, names: Mapping[str, str]) -> Event:
+def _renamed(event: DetailedRow, names: Mapping[str, str]) -> DetailedRow:
     """Return an event that uses the report's display name for its domain."""
     name = names.get(event.domain.name)
     return replace(event, brand=name, title=name) if name else event
@@ -332,7 +332,7 @@ def _row_key(event: Event) -> str:
 def _former_keys(event: Event) -> list[str]:
     """Return the keys that an event's row may have had under an earlier topic or kind."""
     kinds = [event.kind] if event.away_since else _OFFER_KEY_KINDS
-    topics = sorted(event.former_topics)
+    topics = sorted(event.former_topics) if isinstance(event, DetailedRow) else []
     keys = [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
     # A launch becomes a cut when the old price ends.
     if event.copy_change and not event.away_since:
@@ -345,14 +345,14 @@ def _former_keys(event: Event) -> list[str]:
     return keys
 
 
-def _can_feature(event: Event, ad: StoredAd) -> bool:
+def _can_feature(event: DetailedRow, ad: StoredAd) -> bool:
     """Return whether a small card of an ad shows an event's phrase, and no raw placeholder."""
     headline = ad.content.words.headline or ""
     parts = event.phrase.split(" - ")
     return "{" not in headline and all(ocr_key(part) in ocr_key(headline) for part in parts)
 
 
-def _build_row(row: Event, period: ReportPeriod, unticked: Collection[str]) -> RivalChange:
+def _build_row(row: DetailedRow, period: ReportPeriod, unticked: Collection[str]) -> RivalChange:
     """Build a row with its nested rows. Its text omits the unconfirmed and unticked ones."""
     # `under` has all copy changes nested under a volume change. `opened` has the first few of them,
     # with their texts loaded.
@@ -377,7 +377,7 @@ def _build_row(row: Event, period: ReportPeriod, unticked: Collection[str]) -> R
     return change
 
 
-def _keys_of_members(row: Event) -> list[str]:
+def _keys_of_members(row: DetailedRow) -> list[str]:
     """Return the current and former keys of every event merged into a row.
 
     Stored drafts, report choices and legacy links may have unticked the row under a former key.
@@ -388,7 +388,7 @@ def _keys_of_members(row: Event) -> list[str]:
     )
 
 
-def _topics(row: Event) -> set[int]:
+def _topics(row: NewsRow) -> set[int]:
     return {
         event.copy_change.topic
         for part in (row, *row.under)
@@ -397,7 +397,7 @@ def _topics(row: Event) -> set[int]:
     }
 
 
-def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> EventText:
+def _with_stop_first(line: EventText, takedown: DetailedRow, period: ReportPeriod) -> EventText:
     """Reword a takedown to lead with the stop that preceded it, if there was one."""
     stop = takedown.members[-1]
     if stop.volume_change is None or not stop.volume_change.before:
@@ -417,7 +417,7 @@ def _with_stop_first(line: EventText, takedown: Event, period: ReportPeriod) -> 
     )
 
 
-def _build_change(event: Event, period: ReportPeriod) -> RivalChange:
+def _build_change(event: DetailedRow, period: ReportPeriod) -> RivalChange:
     if event.copy_change:
         line = describe_copy_change(event, period.last)
     else:

@@ -29,7 +29,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.lists.roles import Roles
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.grouping.ranking import group_events, is_minor
 from ppcfetch.news.queries.selection import EventFilter, read_ads_by_key, read_events, with_details
 from ppcfetch.news.queries.takedowns import read_takedowns
@@ -50,7 +50,7 @@ class Facts:
 
     activity: Activity
     period: ReportPeriod
-    volume_changes: Sequence[Event] = ()
+    volume_changes: Sequence[DetailedRow] = ()
     """Its launches, cutbacks, stops and returns in the year up to the period's end."""
     is_taken_down: bool = False
     ads: Sequence[StoredAd] = ()
@@ -197,7 +197,7 @@ def read_facts(
 
 def read_chart_events(
     connection: Connection, domains: Sequence[DomainName], last: date, viewer: int | None
-) -> Sequence[Event]:
+) -> Sequence[DetailedRow]:
     """Return the major volume changes in the year up to `last`, which charts show as markers."""
     span = EventFilter(first_day=last - timedelta(days=HORIZON), last_day=last)
     events = read_events(connection, domains, span, viewer, kinds=VOLUME_CHANGE_KINDS)

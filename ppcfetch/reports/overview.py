@@ -16,7 +16,7 @@ from ppcfetch.brand_alerts.news import read_brand_events
 from ppcfetch.catalogue.extent import read_extents
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.lists.roles import Roles, read_roles
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import is_minor, is_warning, split_biggest, with_clients
 from ppcfetch.news.queries.history import is_unfinished
 from ppcfetch.news.queries.ranked_news import BiggestEvents, RankedNews, read_ranked_news
@@ -87,7 +87,7 @@ class ListOverview:
     listed: ListOffers
     max_active_ads: int
     """The most active ads that any of the charted domains has at the end of the period."""
-    events: Sequence[Event]
+    events: Sequence[DetailedRow]
     """One page of updates. Warnings and every domain's three biggest come before all others."""
     warnings: int
     """How many of the events on all pages are warnings."""
@@ -95,7 +95,7 @@ class ListOverview:
     pages: int
     is_unfinished: bool
     """Whether ads are still being read, or history is being backfilled."""
-    opening: Event | None = None
+    opening: DetailedRow | None = None
     """The news that opens the page: a rival's biggest change, or else the first eligible row."""
     further: Mapping[DomainName, int] = field(default_factory=dict)
     """For each domain with any change, the number of updates that no page lists; descending."""
@@ -191,8 +191,8 @@ def is_list_unfinished(connection: Connection, list_id: int) -> bool:
 
 
 def _choose_opening(
-    news: RankedNews, ranked: Sequence[Event], rivals: Collection[DomainName]
-) -> Event | None:
+    news: RankedNews, ranked: Sequence[NewsRow], rivals: Collection[DomainName]
+) -> DetailedRow | None:
     """Return the top story, preferably a rival's. A row that `is_only_listed` is not eligible."""
     opening = news.opening(row for row in ranked if row.domain in rivals)
     if opening is not None:
@@ -214,7 +214,7 @@ def _count_unlisted(news: RankedNews, unlisted: Sequence[Event]) -> dict[DomainN
     return {DomainName(name): counts[name] for name in most_first}
 
 
-def _in_fair_order(ranked: Sequence[Event]) -> list[Event]:
+def _in_fair_order(ranked: Sequence[NewsRow]) -> list[NewsRow]:
     """Put each domain's three biggest first, then the rest, with the noisiest domain's last."""
     biggest, smaller = split_biggest(ranked)
     counts = Counter(row.domain for row in smaller)

@@ -15,7 +15,7 @@ from ppcfetch.days import start_of
 from ppcfetch.formatting import _, day_in_words, plural, with_one_full_stop
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Roles
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.grouping.ranking import split_biggest, with_clients
 from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
 from ppcfetch.news.queries.selection import PeriodRule
@@ -106,7 +106,7 @@ def _read_later_domains(
     return run_sql(connection, select_later_domains).scalars().all()
 
 
-def _describe_change(row: Event, last: date) -> str:
+def _describe_change(row: DetailedRow, last: date) -> str:
     """Return a row as one sentence, with what a page shows beside it or folds beneath it."""
     line = describe_row(row)
     sentence = str(line)

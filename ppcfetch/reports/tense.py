@@ -3,11 +3,11 @@
 from dataclasses import replace
 
 from ppcfetch.days import archive_today
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.reports.period import DAY, ReportPeriod
 
 
-def in_tense_of(period: ReportPeriod, row: Event, *, is_over: bool = False) -> Event:
+def in_tense_of(period: ReportPeriod, row: DetailedRow, *, is_over: bool = False) -> DetailedRow:
     """Flag a news row and its nested rows as past tense, if the period ended before yesterday.
 
     `is_over` says that the reader's date has passed the period, as on the 1st of the next month.

@@ -14,7 +14,7 @@ from pydantic import Field, field_validator
 
 from ppcfetch.inbox.news import NewsSelection
 from ppcfetch.inbox.watched import NewsPage, WatchedDomainNews, read_news_page
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.news.sentences.descriptions import describe
@@ -182,7 +182,7 @@ def _summarise_domain(entry: WatchedDomainNews, now: datetime) -> News:
     )
 
 
-def _serialise_event(event: Event) -> NewsEvent:
+def _serialise_event(event: DetailedRow) -> NewsEvent:
     event_text = describe(event)
     return NewsEvent(
         id=event.id or None,

@@ -14,7 +14,7 @@ from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, plural
 from ppcfetch.lists.roles import read_rivals
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import is_update
 from ppcfetch.news.queries.history import first_day_of, start_of_30_days
 from ppcfetch.news.queries.timeline import read_latest
@@ -49,7 +49,7 @@ def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
 
 
 def latest_news_cards(
-    page: DomainPage, past_day: date | None, viewer: int | None, chart_events: Sequence[Event]
+    page: DomainPage, past_day: date | None, viewer: int | None, chart_events: Sequence[DetailedRow]
 ) -> tuple[Sequence[_NewsCard], int]:
     """Return the cards, and the number of events left out.
 
@@ -96,7 +96,7 @@ def _removal_card(
     return _NewsCard(text, _("Removal"), day, day, address="", ad=None, is_major=is_recent)
 
 
-def _event_card(page: DomainPage, event: Event) -> _NewsCard:
+def _event_card(page: DomainPage, event: DetailedRow) -> _NewsCard:
     text = describe(event)
     # An event's text has three parts: `event` ("Oak launched"), `subject` ("25 ads") and `rest`
     # (" on 15 May"). If they form no sentence, the first part serves as the card's label.
@@ -133,7 +133,7 @@ def _reword_new_ads(page: DomainPage, text: EventText, ad_count: int, day_count:
     return replace(text, subject=subject, rest=ending)
 
 
-def _example_ad(page: DomainPage, event: Event) -> StoredAd | None:
+def _example_ad(page: DomainPage, event: DetailedRow) -> StoredAd | None:
     """Pick an ad of the event, or of its newly active advertiser, preferring pictures."""
     latest = event.latest
     # `shown` has the event's example ads. Skip those that no longer show what the event reports.

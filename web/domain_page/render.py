@@ -33,7 +33,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.queries.history import describe_wording_limit
 from ppcfetch.reports.facts import Facts, read_chart_events
 from ppcfetch.reports.period import ReportPeriod
@@ -438,7 +438,7 @@ def _is_quiet(page: DomainPage, last_shown: datetime | None) -> bool:
     return bool(has_ended) or is_quiet(last_shown)
 
 
-def _events_on_chart(page: DomainPage, viewer: int | None) -> Sequence[Event]:
+def _events_on_chart(page: DomainPage, viewer: int | None) -> Sequence[DetailedRow]:
     """Return the events to mark on the chart, which depend on the viewer's advertiser verdicts."""
     if not (page.activity and page.as_of):
         return ()
@@ -446,7 +446,7 @@ def _events_on_chart(page: DomainPage, viewer: int | None) -> Sequence[Event]:
 
 
 def _render_chart(
-    page: DomainPage, past_day: date | None, chart_events: Sequence[Event]
+    page: DomainPage, past_day: date | None, chart_events: Sequence[DetailedRow]
 ) -> tuple[str, str]:
     """Return the cached HTML of the running-ad count with its chart, and of their explanations."""
     if not page.ads:

@@ -32,7 +32,7 @@ from ppcfetch.catalogue.words import FORMAT_LABELS, count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, day_in_words, isolate_bidi, number, plural
 from ppcfetch.formatting import day as format_day
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reports.facts import Facts
@@ -384,7 +384,7 @@ def _removal_markers(activity: Activity, axis: TimeAxis, today: date) -> Iterato
         yield ChartMark(day, Kind.TAKEN_DOWN, _("Removal"), text, ads=ads)
 
 
-def _event_marker(event: Event) -> ChartMark:
+def _event_marker(event: DetailedRow) -> ChartMark:
     line = describe(event)
     # A cutback or stop is dated to the ads' last day, so the chart drops one day later.
     edge = event.day + _DAY if event.kind in FALL_KINDS else event.day

@@ -1,7 +1,7 @@
 """Fold similar copy changes into one news row. These are steps of `ranking.merge`.
 
 One price cut may appear in 42 *wordings* ("Tents in Leeds $60", "Tents in York $60"), and a product
-feed changes many prices a day. Each case should be one row: an `Event` with the merged events as
+feed changes many prices a day. Each case should be one row: a `NewsRow` with the merged events as
 its `parts`.
 """
 
@@ -12,16 +12,16 @@ from datetime import date
 
 from ppcfetch.ad_copy.copy_changes import MANY, CopyChange
 from ppcfetch.days import RECENT_PERIOD
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import Event, NewsRow
 from ppcfetch.news.grouping.impact import has_little_impact, impact_of
 from ppcfetch.news.grouping.stories import assign_change_ids, join_steps
 from ppcfetch.news_kinds import CopyChangeKind, Kind
 
 
-def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
+def fold_wordings(events: Sequence[NewsRow]) -> Iterator[NewsRow]:
     """Yield the events, merging those that make the same change in different wordings."""
     change_ids = assign_change_ids(events)
-    groups = defaultdict[Hashable, list[Event]](list)
+    groups = defaultdict[Hashable, list[NewsRow]](list)
     for event in join_steps(_without_redundant_spreads(events)):
         if event.copy_change is None or event.parts:
             yield event
@@ -32,7 +32,7 @@ def fold_wordings(events: Sequence[Event]) -> Iterator[Event]:
         yield _as_one_row(group) if len(group) > 1 else group[0]
 
 
-def _same_change_key(event: Event, change: CopyChange, change_ids: Mapping[int, int]) -> Hashable:
+def _same_change_key(event: NewsRow, change: CopyChange, change_ids: Mapping[int, int]) -> Hashable:
     """Return a key that is equal for all wordings of one change."""
     for step in event.steps or (event,):
         if step.id in change_ids:  # An amount has changed.
@@ -42,9 +42,9 @@ def _same_change_key(event: Event, change: CopyChange, change_ids: Mapping[int, 
     return change.family or change.topic, change.old_topic, event.latest.away_since
 
 
-def fold_price_feeds(rows: Iterable[Event]) -> Iterator[Event]:
+def fold_price_feeds(rows: Iterable[NewsRow]) -> Iterator[NewsRow]:
     """Yield the rows, summarising a domain's price changes of little impact if there are many."""
-    feeds = defaultdict[tuple[str, bool], list[Event]](list)
+    feeds = defaultdict[tuple[str, bool], list[NewsRow]](list)
     for row in rows:
         if row.copy_change and row.copy_change.changes_price and has_little_impact(row):
             feeds[row.domain.name, row.is_owners].append(row)
@@ -65,9 +65,9 @@ def fold_price_feeds(rows: Iterable[Event]) -> Iterator[Event]:
             yield from group
 
 
-def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
+def fold_earlier_phrases(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
     """Yield the events, summarising a domain's minor backfilled phrases (not offers) if many."""
-    backfilled = defaultdict[tuple[str, bool], list[Event]](list)
+    backfilled = defaultdict[tuple[str, bool], list[NewsRow]](list)
     for event in events:
         if (
             event.copy_change
@@ -94,7 +94,7 @@ def fold_earlier_phrases(events: Iterable[Event]) -> Iterator[Event]:
         )
 
 
-def without_doubted_parts(row: Event) -> Event:
+def without_doubted_parts(row: NewsRow) -> NewsRow:
     """Drop the unconfirmed parts of a confirmed row, for reports that show only certain facts."""
     confirmed = [part for part in row.parts if not part.is_doubted]
     if row.is_doubted or len(confirmed) == len(row.parts):
@@ -102,7 +102,7 @@ def without_doubted_parts(row: Event) -> Event:
     return replace(_as_one_row(confirmed), copy_change=row.copy_change)
 
 
-def biggest_first(events: Iterable[Event]) -> list[Event]:
+def biggest_first[E: Event](events: Iterable[E]) -> list[E]:
     """Sort copy changes with the best to quote first: not minor, confirmed, of the most impact."""
 
     def sort_key(event: Event) -> tuple[bool, bool, float, int, int]:
@@ -112,7 +112,7 @@ def biggest_first(events: Iterable[Event]) -> list[Event]:
     return sorted(events, key=sort_key)
 
 
-def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
+def _without_redundant_spreads(events: Sequence[NewsRow]) -> Sequence[NewsRow]:
     """Drop "offer is in more ads" events within a week of the offer's row, which has those ads."""
     if not any(
         event.copy_change and event.copy_change.kind is CopyChangeKind.OFFER_SPREAD
@@ -129,7 +129,7 @@ def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
         if not has_little_impact(event)
     }
 
-    def is_redundant(event: Event) -> bool:
+    def is_redundant(event: NewsRow) -> bool:
         if event.copy_change is None or event.copy_change.kind is not CopyChangeKind.OFFER_SPREAD:
             return False
         start_day = start_days.get((event.domain, event.copy_change.topic), date.min)
@@ -138,7 +138,7 @@ def _without_redundant_spreads(events: Sequence[Event]) -> Sequence[Event]:
     return [event for event in events if not is_redundant(event)]
 
 
-def _as_one_row(members: Sequence[Event]) -> Event:
+def _as_one_row(members: Sequence[NewsRow]) -> NewsRow:
     """Merge copy changes into a row that is led by the biggest, counting each ad once."""
     parts = biggest_first(members)
     ad_keys = {key for part in parts for key in part.ad_keys}

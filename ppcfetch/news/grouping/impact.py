@@ -9,7 +9,7 @@ going from 2 to 7.
 from ppcfetch.ad_copy.copy_changes import MIN_IMPACT, copy_change_impact
 from ppcfetch.ad_volume.thresholds import MIN_LAUNCH_ADS
 from ppcfetch.ad_volume.volume_changes import VolumeChange
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import Event, NewsRow, as_row
 from ppcfetch.news_kinds import CopyChangeKind
 
 _TYPICAL_CHANGE_ADS = 20
@@ -20,16 +20,18 @@ _ENDED_STOP_FACTOR = 0.2
 
 def impact_of(row: Event) -> float:
     """Return the impact of an event or a row; 0 if it is neither a copy nor a volume change."""
-    if row.volume_change:
-        return max([_volume_change_impact(row, row.volume_change), *map(impact_of, row.under)])
+    if change := row.volume_change:
+        row = as_row(row)
+        return max([_volume_change_impact(row, change), *map(impact_of, row.under)])
     if row.copy_change is None:
         return 0
-    if row.copy_change.kind is CopyChangeKind.SMALL_CHANGES:
-        return row.news_kind.size * abs(sum(map(_signed_impact, row.parts)))
-    if row.parts:
-        return sum(map(impact_of, row.parts))
-    if row.steps:
-        return max(map(impact_of, row.steps))
+    if isinstance(row, NewsRow):
+        if row.copy_change.kind is CopyChangeKind.SMALL_CHANGES:
+            return row.news_kind.size * abs(sum(map(_signed_impact, row.parts)))
+        if row.parts:
+            return sum(map(impact_of, row.parts))
+        if row.steps:
+            return max(map(impact_of, row.steps))
     return copy_change_impact(row.copy_change, row.ads, row.read_ads)
 
 
@@ -38,7 +40,7 @@ def has_little_impact(row: Event) -> bool:
     return row.copy_change is not None and impact_of(row) < MIN_IMPACT
 
 
-def _volume_change_impact(event: Event, change: VolumeChange) -> float:
+def _volume_change_impact(event: NewsRow, change: VolumeChange) -> float:
     fraction = min(1, event.ads / max(change.before, change.after, MIN_LAUNCH_ADS))
     size = event.news_kind.size * 2 * event.ads / (event.ads + _TYPICAL_CHANGE_ADS)
     return size * fraction * (_ENDED_STOP_FACTOR if event.resumed_on else 1)

@@ -16,7 +16,7 @@ from itertools import filterfalse
 
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import Event, NewsRow, as_row
 from ppcfetch.news.grouping.copy_rows import (
     fold_earlier_phrases,
     fold_price_feeds,
@@ -47,7 +47,7 @@ def weigh(event: Event) -> Weight:
     if event.verdict is WARNING_VERDICT and event.kind in _ADVERTISING_KINDS:
         return Weight.SOMEBODY_ELSE
     # A row that has absorbed a brand alert's finding is as urgent as that finding.
-    if event.parts and event.parts[-1].finding:
+    if isinstance(event, NewsRow) and event.parts and event.parts[-1].finding:
         return weigh(event.parts[-1])
     if is_minor(event):
         return max(Weight.OTHER, event.news_kind.weight)
@@ -56,15 +56,19 @@ def weigh(event: Event) -> Weight:
     if event.is_offer and event.kind is Kind.WORDING_NEW and event.copy_change is None:
         return Weight.NEW_OFFER
     # Of an offer's successive `steps`, the most urgent one counts.
-    return min(step.news_kind.weight for step in event.steps or (event,))
+    if isinstance(event, NewsRow) and event.steps:
+        return min(step.news_kind.weight for step in event.steps)
+    return event.news_kind.weight
 
 
 def is_minor(event: Event) -> bool:
     """Return whether a row is unimportant: small, uncertain, a reseller's or already known."""
     if event.finding:
         return False
-    if event.is_known and all(member.is_known for member in (*event.members, *event.under)):
-        return True
+    if event.is_known:
+        merged = (*event.members, *event.under) if isinstance(event, NewsRow) else ()
+        if all(member.is_known for member in merged):
+            return True
     if event.copy_change is None:
         return _is_account_reshuffle(event)
     return event.copy_change.is_minor or not event.is_owners or has_little_impact(event)
@@ -126,7 +130,7 @@ def is_routine(event: Event) -> bool:
     return weigh(event) is Weight.ROUTINE
 
 
-def rank(events: Iterable[Event]) -> list[Event]:
+def rank[E: Event](events: Iterable[E]) -> list[E]:
     """Return the events, warnings and new advertisers first, then changes by their impact.
 
     Of the advertisers that are somebody else, the newcomers lead, the latest first.
@@ -155,7 +159,7 @@ def _rank_key(event: Event) -> tuple[object, ...]:
     )
 
 
-def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[Event]:
+def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[NewsRow]:
     """Fold related events into rows, and return the rows ranked.
 
     - New ads join their advertiser's arrival, or get a row per advertiser that is somebody else.
@@ -168,10 +172,10 @@ def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[Event]
 
     Call this only once, and before `selection.with_details`, as `read_ranked_news` does.
     """
-    events = fold_returns(fold_corrections(list(events)))
+    rows = fold_returns(fold_corrections([as_row(event) for event in events]))
     if folds_changes:
-        events = without_launching_accounts(events)
-    new_ad_rows, rows = _fold_new_ads(_fold_takedown_ends(events))
+        rows = without_launching_accounts(rows)
+    new_ad_rows, rows = _fold_new_ads(_fold_takedown_ends(rows))
     rows = list(fold_earlier_phrases(rows))
     if not folds_changes:
         rows = [row for row in rows if row.copy_change or not _is_hidden(row)]
@@ -182,7 +186,7 @@ def merge(events: Iterable[Event], *, folds_changes: bool = True) -> list[Event]
     return rank(_fold_findings(fold_third_party_launches(rows + new_ad_rows)))
 
 
-def split_minor(ranked: Sequence[Event]) -> tuple[list[Event], list[Event]]:
+def split_minor(ranked: Sequence[NewsRow]) -> tuple[list[NewsRow], list[NewsRow]]:
     """Split rows into (rows to show, minor changes that are only counted)."""
     return list(filterfalse(is_minor, ranked)), list(filter(is_minor, ranked))
 
@@ -196,13 +200,13 @@ def is_update(row: Event) -> bool:
 
 
 def split_biggest(
-    ranked: Iterable[Event], limit: int = MAX_RIVAL_ROWS
-) -> tuple[list[Event], list[Event]]:
+    ranked: Iterable[NewsRow], limit: int = MAX_RIVAL_ROWS
+) -> tuple[list[NewsRow], list[NewsRow]]:
     """Split updates into (each domain's `limit` biggest, all others).
 
     Warnings and a client's new advertisers are always in the first list, on top of the limit.
     """
-    top, overflow, counts = list[Event](), list[Event](), Counter[str]()
+    top, overflow, counts = list[NewsRow](), list[NewsRow](), Counter[str]()
     for row in filter(is_update, ranked):
         weight_class, _ranks_last = _tier(row, weigh(row))
         if weight_class < Weight.CHANGED:
@@ -215,16 +219,16 @@ def split_biggest(
     return top, overflow
 
 
-def biggest_change(events: Iterable[Event]) -> Event | None:
+def biggest_change(events: Iterable[NewsRow]) -> NewsRow | None:
     """Return the top copy or volume change that is not minor, for a page's opening sentence."""
     return next(iter(rank(filter(_is_major, events))), None)
 
 
-def group_events[Key: Hashable](
-    ranked: Iterable[Event], key: Callable[[Event], Key]
-) -> dict[Key, list[Event]]:
+def group_events[E: Event, Key: Hashable](
+    ranked: Iterable[E], key: Callable[[E], Key]
+) -> dict[Key, list[E]]:
     """Group ranked events by `key`, keeping their order, so that the most urgent group is first."""
-    groups: dict[Key, list[Event]] = {}
+    groups: dict[Key, list[E]] = {}
     for event in ranked:
         groups.setdefault(key(event), []).append(event)
     return groups
@@ -236,7 +240,7 @@ def _is_major(event: Event) -> bool:
     )
 
 
-def _is_hidden(row: Event) -> bool:
+def _is_hidden(row: NewsRow) -> bool:
     """Return whether the whole row is hidden, such as an offer's end that a stop implies."""
     return not row.steps and all(part.is_hidden for part in row.parts or (row,))
 
@@ -244,7 +248,7 @@ def _is_hidden(row: Event) -> bool:
 def _is_account_reshuffle(event: Event) -> bool:
     """Return whether a domain only spreads its ads differently over its accounts."""
     if event.is_at_rival and is_pause_or_return(event):
-        return not any(part.finding for part in event.parts)
+        return not (isinstance(event, NewsRow) and any(part.finding for part in event.parts))
     if event.kind is Kind.ADVERTISER_QUIET:
         return bool(event.running_ads) and event.verdict is Verdict.OWN
     is_arrival = event.is_at_rival and event.kind is Kind.ADVERTISER_ACTIVE
@@ -264,7 +268,7 @@ def _tier(event: Event, weight: Weight) -> tuple[Weight, bool]:
     return weight, False
 
 
-def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
+def _fold_findings(rows: Sequence[NewsRow]) -> Sequence[NewsRow]:
     """Merge the two rows of a third party that both advertises a domain and uses its brand."""
     finding_indexes = {
         (row.domain, row.finding.target.name): index
@@ -284,7 +288,7 @@ def _fold_findings(rows: Sequence[Event]) -> Sequence[Event]:
     return list(merged.values())
 
 
-def _fold_takedown_ends(events: Iterable[Event]) -> Iterator[Event]:
+def _fold_takedown_ends(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
     """Yield the events, folding advertisers that return after a takedown into its end event."""
     by_check = group_events(events, lambda event: (event.domain.name, event.check_id))
     for check_events in by_check.values():
@@ -309,10 +313,10 @@ def _has_returned_with(takedown_end: Event, event: Event) -> bool:
     return last_shown > taken_down_on - ACTIVE_PERIOD
 
 
-def _fold_new_ads(events: Iterable[Event]) -> tuple[list[Event], list[Event]]:
+def _fold_new_ads(events: Iterable[NewsRow]) -> tuple[list[NewsRow], list[NewsRow]]:
     """Return (the rows of new ads and of each advertiser's latest arrival, the other events)."""
     latest_first = sorted(events, key=lambda event: (event.day, event.id), reverse=True)
-    arrivals: dict[tuple[str, str | None], list[Event]] = {}
+    arrivals: dict[tuple[str, str | None], list[NewsRow]] = {}
     new_ads, others = [], []
     for event in latest_first:
         key = event.domain.name, event.advertiser_id
@@ -323,7 +327,7 @@ def _fold_new_ads(events: Iterable[Event]) -> tuple[list[Event], list[Event]]:
         else:
             others.append(event)
 
-    groups = defaultdict[tuple[str, str | None], list[Event]](list)
+    groups = defaultdict[tuple[str, str | None], list[NewsRow]](list)
     for event in new_ads:
         key = event.domain.name, event.advertiser_id
         if key in arrivals and _shares_row(arrivals[key][0], event):
@@ -355,7 +359,7 @@ def _shares_row(arrival: Event, new_ads: Event) -> bool:
     return _is_counted_in(arrival, new_ads) or (is_outsider and is_later)
 
 
-def _merge_new_ads(parts: Sequence[Event]) -> Event:
+def _merge_new_ads(parts: Sequence[NewsRow]) -> NewsRow:
     """Merge an arrival or new-ads event with the new-ads events that follow it in `parts`."""
     first, *others = parts
     if not others:

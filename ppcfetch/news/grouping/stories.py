@@ -11,7 +11,7 @@ from itertools import pairwise
 
 from ppcfetch.ad_copy.copy_changes import REPLACING_KINDS, CopyChange
 from ppcfetch.days import RECENT_PERIOD
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import Event, NewsRow
 from ppcfetch.news_kinds import CopyChangeKind
 
 CUTS = frozenset({CopyChangeKind.PRICE_CUT, CopyChangeKind.LOWER_PRICE})
@@ -43,7 +43,7 @@ def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
     return change_ids
 
 
-def join_steps(events: Iterable[Event]) -> Iterator[Event]:
+def join_steps(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
     """Yield the events, with the copy changes that continue each other as the `steps` of one.
 
     A cut in 42 towns that is undone in five is two stories, so that the cut stays one row.
@@ -58,7 +58,7 @@ def join_steps(events: Iterable[Event]) -> Iterator[Event]:
         yield _build_story(story) if len(story) > 1 else story[0]
 
 
-def _split_into_stories(steps: list[Event]) -> list[list[Event]]:
+def _split_into_stories(steps: list[NewsRow]) -> list[list[NewsRow]]:
     """Chain the steps, cutting between two changes that affect different sets of wordings."""
     change_ids = assign_change_ids(steps)
     wordings_by_change = defaultdict[int, set[int]](set)
@@ -79,13 +79,13 @@ def _split_into_stories(steps: list[Event]) -> list[list[Event]]:
     return stories
 
 
-def chain_copy_changes(events: Iterable[Event]) -> list[list[Event]]:
+def chain_copy_changes[E: Event](events: Iterable[E]) -> list[list[E]]:
     """Group copy changes into chains, in which each starts from the last one's amount and wording.
 
     "Tents $80" to "Tents $60" is continued by "Tents $60" to "Tents $80", but not by "Maps $60".
     """
-    chains: list[list[Event]] = []
-    open_chains: dict[tuple[str, str | None, int, int | None], list[Event]] = {}
+    chains: list[list[E]] = []
+    open_chains: dict[tuple[str, str | None, int, int | None], list[E]] = {}
     for event in sorted(events, key=lambda event: (event.day, event.id)):
         change = event.copy_change
         if change is None:
@@ -109,7 +109,7 @@ def _may_be_step(event: Event, change: CopyChange) -> bool:
     return not (change.is_minor or is_unclear or change.kind is CopyChangeKind.OFFER_SPREAD)
 
 
-def _build_story(steps: list[Event]) -> Event:
+def _build_story(steps: list[NewsRow]) -> NewsRow:
     """Return a story's row, led by its first step, or by the change that follows a new offer."""
     first, second, *_later = steps
     is_new_offer = first.copy_change and not (

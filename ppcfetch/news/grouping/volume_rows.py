@@ -15,7 +15,7 @@ from datetime import date, timedelta
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS, volume_change_dates
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import Event, NewsRow
 from ppcfetch.news.grouping.copy_rows import biggest_first
 from ppcfetch.news_kinds import CopyChangeKind, Kind
 from ppcfetch.verdicts import Verdict
@@ -75,7 +75,7 @@ def nesting_window(event: Event) -> NestingWindow | None:
     )
 
 
-def without_launching_accounts(events: list[Event]) -> list[Event]:
+def without_launching_accounts(events: list[NewsRow]) -> list[NewsRow]:
     """Drop the "new advertiser" event of an account that launched a rival's first ads."""
     launchers = {
         (event.domain, event.advertiser_id)
@@ -83,7 +83,7 @@ def without_launching_accounts(events: list[Event]) -> list[Event]:
         if event.volume_change and event.is_owners and not event.volume_change.before
     }
 
-    def has_launched(event: Event) -> bool:
+    def has_launched(event: NewsRow) -> bool:
         is_unreviewed = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
         is_launcher = (event.domain, event.advertiser_id) in launchers
         return is_unreviewed and event.is_at_rival and is_launcher
@@ -91,7 +91,7 @@ def without_launching_accounts(events: list[Event]) -> list[Event]:
     return [event for event in events if not has_launched(event)] if launchers else events
 
 
-def fold_third_party_launches(rows: Sequence[Event]) -> list[Event]:
+def fold_third_party_launches(rows: Sequence[NewsRow]) -> list[NewsRow]:
     """Merge a third party's earliest launch or return with the row of its arrival or warning."""
     launch_indexes = {}
     for index, row in sorted(enumerate(rows), key=lambda pair: pair[1].day, reverse=True):
@@ -118,7 +118,7 @@ def _is_warning(row: Event) -> bool:
     return row.verdict is Verdict.OTHER
 
 
-def _reports_same_ads(launch: Event, row: Event) -> bool:
+def _reports_same_ads(launch: NewsRow, row: NewsRow) -> bool:
     """Return whether a row is an arrival or a warning within a week of its advertiser's launch."""
     warns_of_new_ads = row.kind is Kind.NEW_ADS and _is_warning(row)
     if not (row.kind is Kind.ADVERTISER_ACTIVE or warns_of_new_ads):
@@ -126,7 +126,7 @@ def _reports_same_ads(launch: Event, row: Event) -> bool:
     return any(abs(event.day - launch.day) <= RECENT_PERIOD for event in row.members)
 
 
-def fold_stops(rows: Sequence[Event]) -> list[Event]:
+def fold_stops(rows: Sequence[NewsRow]) -> list[NewsRow]:
     """Merge an ongoing stop into a takedown that followed within 30 days."""
     stops = {row.domain: row for row in rows if row.kind is Kind.ADS_STOPPED and not row.resumed_on}
     merged, absorbed_ids = [], set()
@@ -140,7 +140,7 @@ def fold_stops(rows: Sequence[Event]) -> list[Event]:
     return [row for row in merged if row.id not in absorbed_ids]
 
 
-def nest_copy_changes(rows: Sequence[Event]) -> list[Event]:
+def nest_copy_changes(rows: Sequence[NewsRow]) -> list[NewsRow]:
     """List new offers and phrases beneath their launch, and ended ones beneath their stop."""
     windows = defaultdict[str, list[NestingWindow]](list)
     for row in rows:
@@ -148,7 +148,7 @@ def nest_copy_changes(rows: Sequence[Event]) -> list[Event]:
             for window in filter(None, map(nesting_window, row.parts or (row,))):
                 windows[row.domain.name].append(replace(window, parent_id=row.id))
 
-    top_level, children = [], defaultdict[int, list[Event]](list)
+    top_level, children = [], defaultdict[int, list[NewsRow]](list)
     for row in rows:
         parent_id = _find_parent_id(row, windows[row.domain.name])
         if parent_id is None:
@@ -158,14 +158,14 @@ def nest_copy_changes(rows: Sequence[Event]) -> list[Event]:
     return [_with_children(row, children[row.id]) for row in top_level]
 
 
-def _with_children(parent: Event, children: Sequence[Event]) -> Event:
+def _with_children(parent: NewsRow, children: Sequence[NewsRow]) -> NewsRow:
     if not children:
         return parent
     unloaded = sum(part.more_under for part in parent.parts or (parent,))
     return replace(parent, under=biggest_first(children), more_under=unloaded)
 
 
-def _find_parent_id(row: Event, windows: Sequence[NestingWindow]) -> int | None:
+def _find_parent_id(row: NewsRow, windows: Sequence[NestingWindow]) -> int | None:
     """Return the ID of the row to list a row of copy changes beneath, or None."""
     if not windows or row.copy_change is None or row.copy_change.is_minor or not row.is_owners:
         return None
@@ -176,7 +176,7 @@ def _find_parent_id(row: Event, windows: Sequence[NestingWindow]) -> int | None:
     return max(parent_ids, default=None)
 
 
-def fold_corrections(events: list[Event]) -> list[Event]:
+def fold_corrections(events: list[NewsRow]) -> list[NewsRow]:
     """If one check finds that a reported stop was really a cutback, keep only the cutback's row."""
     corrected = {(event.domain, event.check_id) for event in events if event.is_correction}
     if not corrected:
@@ -194,7 +194,7 @@ def fold_corrections(events: list[Event]) -> list[Event]:
     ]
 
 
-def fold_returns(events: list[Event]) -> list[Event]:
+def fold_returns(events: list[NewsRow]) -> list[NewsRow]:
     """Merge the events around a domain's return to advertising.
 
     The return replaces the events of own accounts that came back with it. A launch in its first
@@ -203,7 +203,7 @@ def fold_returns(events: list[Event]) -> list[Event]:
     returns = [event for event in events if event.kind is Kind.ADS_RESUMED]
     if not returns:
         return events
-    returns_by_domain = defaultdict[str, list[Event]](list)
+    returns_by_domain = defaultdict[str, list[NewsRow]](list)
     for event in sorted(returns, key=lambda event: event.day):
         returns_by_domain[event.domain.name].append(event)
 
@@ -222,7 +222,7 @@ def fold_returns(events: list[Event]) -> list[Event]:
     return [row for row in rows if row.id not in absorbed_ids]
 
 
-def _return_in_week_up_to(day: date, returns: Sequence[Event]) -> Event | None:
+def _return_in_week_up_to(day: date, returns: Sequence[NewsRow]) -> NewsRow | None:
     return next((event for event in returns if event.day <= day < event.day + RECENT_PERIOD), None)
 
 

@@ -9,7 +9,7 @@ from datetime import datetime
 
 from sqlalchemy import Connection, text
 
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import group_events, is_warning, merge, rank, weigh
 from ppcfetch.news.queries.selection import with_details
 from ppcfetch.news_kinds import Weight
@@ -28,7 +28,7 @@ SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
 class FeedEntry:
     """What became known of one domain at one moment."""
 
-    events: Sequence[Event]
+    events: Sequence[DetailedRow]
     """The news rows: merged events with their details."""
     more: int
     """How many further events did not fit."""

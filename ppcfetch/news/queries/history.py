@@ -16,7 +16,7 @@ from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.days import ACTIVE_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, day, number
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import Event, NewsRow, as_row
 from ppcfetch.news.grouping.ranking import is_warning, merge, weigh
 from ppcfetch.news.queries.selection import with_details
 from ppcfetch.news.sentences.descriptions import describe
@@ -70,13 +70,13 @@ def start_of_30_days(last: date) -> date:
     return last - min(ACTIVE_PERIOD - timedelta(days=1), last - date.min)
 
 
-def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> Event | None:
+def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> NewsRow | None:
     """Return a domain's ongoing takedown, or else its top important event as of the day `on`.
 
     Once a takedown has ended, events that were found before its end qualify only as warnings.
     """
     if takedowns:
-        return takedowns[0]
+        return as_row(takedowns[0])
     recent = _recent_events(list(events), on)
     major = [event for event in recent if not (event.copy_change and event.copy_change.is_minor)]
     # Merge related events, the most important first, and drop unconfirmed amounts.
@@ -89,7 +89,7 @@ def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date
     return next((event for event in eligible if weigh(event) <= Weight.CHANGED), None)
 
 
-def sort_for_history(ranked: Iterable[Event]) -> list[Event]:
+def sort_for_history(ranked: Iterable[NewsRow]) -> list[NewsRow]:
     """Sort ranked events: warnings first, in their given order, then the others newest first."""
     # The sort is stable. The distance to `date.max` is smallest for the newest event.
     return sorted(
@@ -97,14 +97,14 @@ def sort_for_history(ranked: Iterable[Event]) -> list[Event]:
     )
 
 
-def first_day_of(event: Event) -> date:
+def first_day_of(event: NewsRow) -> date:
     """Return when an event began. Merged new ads may have started on many days."""
     if event.kind is not Kind.NEW_ADS:
         return event.day
     return min(part.day for part in event.parts or (event,))
 
 
-def read_entries(connection: Connection, events: Sequence[Event]) -> list[HistoryRow]:
+def read_entries(connection: Connection, events: Sequence[NewsRow]) -> list[HistoryRow]:
     """Load the events' details, and return a history row for each."""
     return [
         HistoryRow(_format_days(event), describe(event))
@@ -154,7 +154,7 @@ def _news_day(event: Event) -> date:
     return archive_day(event.known_at) if is_reported_warning else event.day
 
 
-def _format_days(event: Event) -> str:
+def _format_days(event: NewsRow) -> str:
     first, last = first_day_of(event), event.latest.day
     if first == last:
         return day(last)

@@ -17,7 +17,7 @@ from ppcfetch.ad_volume.volume_changes import effective_date
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import biggest_change, merge
 from ppcfetch.news.queries.biggest_changes import read_biggest_changes
 from ppcfetch.news.queries.follow_ups import with_follow_ups
@@ -80,7 +80,7 @@ class RankedNews:
     """News rows, the most important first. Call `detailed` to add names, ad text and ads."""
 
     _connection: Connection
-    rows: Sequence[Event]
+    rows: Sequence[NewsRow]
     began: Sequence[Event]
     """The "tracking began" events, which are not among the rows."""
     stored: Sequence[Event]
@@ -90,15 +90,17 @@ class RankedNews:
     changed: frozenset[str]
     """For `BiggestEvents`: the domains with any copy change, even a minor one."""
 
-    def detailed(self, *sections: Sequence[Event], ads: int = 1) -> list[list[Event]]:
+    def detailed(self, *sections: Sequence[NewsRow], ads: int = 1) -> list[list[DetailedRow]]:
         """Load the details for several lists of rows in one batch, with `ads` examples per row."""
         rows = iter(with_details(self._connection, list(chain(*sections)), ads))
         return [list(islice(rows, len(section))) for section in sections]
 
-    def opening(self, among: Iterable[Event]) -> Event | None:
+    def opening(self, among: Iterable[NewsRow]) -> DetailedRow | None:
         """Return the rows' biggest copy or volume change, with details, to open a page with."""
         biggest = biggest_change(among)
-        return biggest and with_details(self._connection, [biggest])[0]
+        if biggest is None:
+            return None
+        return with_details(self._connection, [biggest])[0]
 
 
 def read_ranked_news(

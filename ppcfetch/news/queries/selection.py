@@ -30,7 +30,7 @@ from ppcfetch.days import start_of, start_of_sql
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS, MAX_EXPANDED, VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.sql import join_sql, run_sql
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow, as_row
 from ppcfetch.news.queries.message_quotes import read_message_quotes
 from ppcfetch.news.queries.owner_advertisers import OwnerAdvertiser, read_change_advertisers
 from ppcfetch.news.queries.rough_days import AdKey, with_rough_days
@@ -260,14 +260,17 @@ def read_tracking_began(
     return {row.domain: row.day for row in run_sql(connection, query)}
 
 
-def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) -> list[Event]:
-    """Return the events with their names, phrases and up to `ads` example ads each.
+def with_details(
+    connection: Connection, events: Sequence[Event], ads: int = 1
+) -> list[DetailedRow]:
+    """Return rows or single events with their names, phrases and up to `ads` example ads each.
 
     Unless `ads` is 0, a volume change gets up to three distinct examples.
     """
     # Load the events and their steps (an offer's successive changes) together, then nest them.
-    steps = [step for event in events for step in event.steps]
-    named = _with_names_and_ads(connection, [*events, *steps], ads)
+    blank_rows = [DetailedRow.blank(as_row(event)) for event in events]
+    steps = [step for row in blank_rows for step in row.steps]
+    named = _with_names_and_ads(connection, [*blank_rows, *steps], ads)
     detailed = with_volume_change_details(connection, named)
     detailed_steps = iter(detailed[len(events) :])
     rows = [
@@ -277,18 +280,19 @@ def with_details(connection: Connection, events: Sequence[Event], ads: int = 1) 
     return _with_opened(connection, rows)
 
 
-def _with_opened(connection: Connection, rows: Sequence[Event]) -> list[Event]:
+def _with_opened(connection: Connection, rows: Sequence[DetailedRow]) -> list[DetailedRow]:
     """Set `opened`, the events that an expanded row lists. These need only their phrases."""
     events_by_row = [(row.parts if row.copy_change else row.under)[:MAX_EXPANDED] for row in rows]
     keys = {key for events in events_by_row for event in events for key in _phrase_keys(event)}
     phrases = read_phrases_by_key(connection, keys) if keys else {}
-    return [
-        replace(row, opened=[_with_phrases(event, phrases) for event in events]) if events else row
-        for row, events in zip(rows, events_by_row, strict=True)
-    ]
+    expandable = []
+    for row, events in zip(rows, events_by_row, strict=True):
+        opened = [_with_phrases(DetailedRow.blank(event), phrases) for event in events]
+        expandable.append(replace(row, opened=opened) if opened else row)
+    return expandable
 
 
-def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Event:
+def _with_phrases(event: DetailedRow, phrases: Mapping[tuple[str, int], Phrase]) -> DetailedRow:
     if event.copy_change is None:
         return event
     current = [phrases[key] for key in _phrase_keys(event)]
@@ -304,7 +308,9 @@ def _with_phrases(event: Event, phrases: Mapping[tuple[str, int], Phrase]) -> Ev
     )
 
 
-def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: int) -> list[Event]:
+def _with_names_and_ads(
+    connection: Connection, events: Sequence[DetailedRow], ads: int
+) -> list[DetailedRow]:
     keys_by_event = [_example_ad_keys(event, ads) for event in events]
     old_keys = {key for key in map(_old_ad_key, events) if key}
     ads_by_key = read_ads_by_key(connection, old_keys.union(*keys_by_event))
@@ -330,7 +336,7 @@ def _with_names_and_ads(connection: Connection, events: Sequence[Event], ads: in
     ]
 
 
-def _example_ad_keys(event: Event, max_ads: int) -> list[AdKey]:
+def _example_ad_keys(event: NewsRow, max_ads: int) -> list[AdKey]:
     """Return the keys of the ads to load. A volume change needs all, to choose distinct ones."""
     limit = MAX_AD_IDS if event.volume_change and max_ads else max_ads
     distinct_keys = dict.fromkeys(event.ad_keys)
@@ -461,14 +467,13 @@ def _build_event(
 ) -> Event:
     kind, domain, *fields = row[:_PAYLOAD]
     key = domain, row[_ADVERTISER]
-    fields.append(verdicts.get(key))
+    extra_fields: dict[str, Any] = {"verdict": verdicts.get(key)}
     if row[_PAYLOAD] is None:
-        return Event(_KINDS_BY_VALUE[kind], names[domain], *fields)
-    extra_fields: dict[str, Any]
+        return Event(_KINDS_BY_VALUE[kind], names[domain], *fields, **extra_fields)
     if kind in VOLUME_CHANGE_KINDS:
-        extra_fields = {"volume_change": _VOLUME_CHANGE_DECODER.decode(row[_PAYLOAD])}
+        extra_fields["volume_change"] = _VOLUME_CHANGE_DECODER.decode(row[_PAYLOAD])
     else:
-        extra_fields = {"copy_change": _COPY_CHANGE_DECODER.decode(row[_PAYLOAD])}
+        extra_fields["copy_change"] = _COPY_CHANGE_DECODER.decode(row[_PAYLOAD])
         owner = owners.get(key)
         if owner and owner.is_shown_on(row[_AWAY_SINCE] or row[_DAY]):
             extra_fields |= {"payer": owner.name, "may_be_reseller": owner.may_be_reseller}
@@ -477,7 +482,7 @@ def _build_event(
     return Event(_KINDS_BY_VALUE[kind], names[domain], *fields, **extra_fields)
 
 
-def _phrase_keys(event: Event) -> list[tuple[str, int]]:
+def _phrase_keys(event: NewsRow) -> list[tuple[str, int]]:
     """Return the keys of an event's phrase, of its first variants, and of its old phrase."""
     if event.copy_change is None:
         return []

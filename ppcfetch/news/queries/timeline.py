@@ -18,7 +18,7 @@ from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_AD_IDS
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow, as_row
 from ppcfetch.news.grouping.ranking import (
     is_minor,
     is_pause_or_return,
@@ -76,9 +76,9 @@ def read_latest(
     on: date | None,
     viewer: int | None,
     *,
-    marks: Sequence[Event] = (),
+    marks: Sequence[NewsRow] = (),
     is_rival: bool = False,
-) -> tuple[Sequence[Event], int]:
+) -> tuple[Sequence[DetailedRow], int]:
     """Return the rows for *Latest*, and how many other rows the same 30 days have.
 
     The days end with the last check, or `on` a past day. A takedown stays until its ads are back.
@@ -130,7 +130,7 @@ def _read_events_and_takedowns(
     return {event.id: event for event in events}
 
 
-def _top_rows_with_newest(ranked: Sequence[Event]) -> list[Event]:
+def _top_rows_with_newest(ranked: Sequence[NewsRow]) -> list[NewsRow]:
     """Return the top rows. The newest non-minor row replaces the last, unless that is a warning."""
     top = list(ranked[:_LATEST_ROWS])
     major = (row for row in ranked if not is_minor(row))
@@ -177,14 +177,14 @@ def read_timeline(
     )
 
 
-def _history_rows(events: Sequence[Event]) -> list[Event]:
+def _history_rows(events: Sequence[Event]) -> list[NewsRow]:
     """Give each change its own row, except that the offers that a stop has ended go beneath it."""
-    endings, others = list[Event](), list[Event]()
+    endings, others = list[NewsRow](), list[Event]()
     # The stop may be unconfirmed, or lie before the period. Its endings then keep their rows.
     stops = [nesting_window(event) for event in events if event.kind is Kind.ADS_STOPPED]
     for event in events:
         if event.is_explained and any(stop and stop.includes(event) for stop in stops):
-            endings.append(event)
+            endings.append(as_row(event))
         else:
             others.append(event)
     rows = [

@@ -24,7 +24,7 @@ from ppcfetch.ad_volume.thresholds import (
 from ppcfetch.catalogue.extent import IS_LOWER_BOUND_SQL
 from ppcfetch.days import ARCHIVE_LAG
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
 from ppcfetch.news.queries.launch_examples import distinct_ads, shared_words
 from ppcfetch.news_kinds import CopyChangeKind, Kind
@@ -65,7 +65,7 @@ def attribute_volume_changes(
     return [attribute(event) for event in events]
 
 
-def without_third_parties(events: Iterable[Event]) -> list[Event]:
+def without_third_parties[E: Event](events: Iterable[E]) -> list[E]:
     """Drop third parties' volume changes, for a report that must not show them.
 
     Stops and returns stay, but lose their advertiser and example ads.
@@ -171,13 +171,15 @@ def with_explained_messages(connection: Connection, events: list[Event]) -> list
     ]
 
 
-def with_volume_change_details(connection: Connection, events: Sequence[Event]) -> list[Event]:
+def with_volume_change_details(
+    connection: Connection, events: Sequence[DetailedRow]
+) -> list[DetailedRow]:
     """Add what the sentence about each volume change needs. The `shown` ads must be loaded."""
     domains = list({event.domain.name for event in events if event.volume_change})
     rows = _read_statuses(connection, domains) if domains else ()
     status_by_domain: dict[str, Sequence[Any]] = {row.domain: row[1:] for row in rows}
 
-    def add_details(event: Event) -> Event:
+    def add_details(event: DetailedRow) -> DetailedRow:
         status = status_by_domain.get(event.domain.name, (None, False, ()))
         running_ads, is_lower_bound, return_days = status
         later_returns = (day for day in return_days if day > event.day)

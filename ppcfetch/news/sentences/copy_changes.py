@@ -1,7 +1,7 @@
 """Write the news sentence for a *copy change*, a change to a phrase or offer in a domain's ads.
 
 `descriptions.describe` calls this to get, for example, "Quillbase cut a price from $83 to $67". One
-news row, which is an `Event` too, may stand for several events:
+news row, a `DetailedRow`, may stand for several events:
 
 - `parts`: one change in several *wordings*, such as "Tents in Leeds $60" and "Tents in York $60".
   The first few parts are loaded as `opened`, and `variants` has the phrases after the first.
@@ -33,7 +33,7 @@ from ppcfetch.formatting import (
     sanitise_text,
     with_one_full_stop,
 )
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import is_minor, is_price_feed, is_summary
 from ppcfetch.news.grouping.stories import CUTS
 from ppcfetch.news.sentences.clause import (
@@ -69,7 +69,7 @@ _MAX_STEPS = 3
 """The maximum number of later steps to describe. With more, all but the last are only counted."""
 
 
-def describe_copy_change(event: Event, today: date) -> EventText:
+def describe_copy_change(event: DetailedRow, today: date) -> EventText:
     """Describe a copy change whose details are loaded. The caller adds the link.
 
     Dates include their year if it differs from that of `today`.
@@ -108,7 +108,7 @@ def describe_copy_change(event: Event, today: date) -> EventText:
     )
 
 
-def _root_clause(row: Event, others: Clause) -> Clause:
+def _root_clause(row: DetailedRow, others: Clause) -> Clause:
     """Return an empty clause with the events on which a row's whole sentence depends.
 
     That is the row's first wording. If the sentence is also true of the `others`, their events
@@ -121,7 +121,7 @@ def _root_clause(row: Event, others: Clause) -> Clause:
     return Clause((), dependencies_of(row))
 
 
-def _fits_all_wordings(row: Event) -> bool:
+def _fits_all_wordings(row: DetailedRow) -> bool:
     """Return whether the sentence about an offer's first wording is true of the others too."""
     template = row.news_kind.sentence
     quotes_old_wording = "{old}" in template
@@ -134,7 +134,7 @@ def _fits_all_wordings(row: Event) -> bool:
     return len({change.kind for change in changes}) == 1
 
 
-def _choose_template(event: Event) -> str:
+def _choose_template(event: DetailedRow) -> str:
     """Return the template of the change's kind, unless "now advertises" would overstate it."""
     if _has_begun_and_ended(event):
         return _("{who} advertised {what}")
@@ -158,16 +158,16 @@ def _may_be_older(event: Event) -> bool:
     return change.is_earliest or (change.is_inferred and event.day - ARCHIVE_LAG < read_from)
 
 
-def _in_tense(kind: NewsKind, event: Event) -> str:
+def _in_tense(kind: NewsKind, event: DetailedRow) -> str:
     return kind.past if event.is_past and kind.past else kind.sentence
 
 
-def _has_begun_and_ended(event: Event) -> bool:
+def _has_begun_and_ended(event: DetailedRow) -> bool:
     is_new = event.copy_change is not None and event.copy_change.kind is CopyChangeKind.NEW_OFFER
     return is_new and bool(event.steps and event.latest.away_since)
 
 
-def with_folded(line: EventText, row: Event) -> EventText:
+def with_folded(line: EventText, row: DetailedRow) -> EventText:
     """Add to a line the list of merged events that appears when its row is expanded."""
     if not row.opened:
         return line
@@ -192,7 +192,7 @@ def with_folded(line: EventText, row: Event) -> EventText:
     )
 
 
-def _count_quoted(row: Event) -> int:
+def _count_quoted(row: DetailedRow) -> int:
     """Return how many of a row's first members its sentence quotes, so that none comes twice."""
     if row.copy_change is None:
         return 1 if change_quoted_in_launch(row) else 0
@@ -204,7 +204,7 @@ def _count_quoted(row: Event) -> int:
     return 1 + _MAX_QUOTES
 
 
-def _unquoted_members(row: Event) -> Sequence[Event]:
+def _unquoted_members(row: DetailedRow) -> Sequence[DetailedRow]:
     """Return the members that a row's sentence leaves out. One headline may hold several."""
     count = _count_quoted(row)
     quoted = () if is_price_feed(row) else [member.phrase for member in row.opened[:count]]
@@ -217,7 +217,7 @@ def _is_quoted_in(quotation: str, others: Iterable[str]) -> bool:
     return any(phrases.issubset(other.split(QUOTE_JOINER)) for other in others)
 
 
-def _describe_member(member: Event, row: Event) -> Clause:
+def _describe_member(member: DetailedRow, row: DetailedRow) -> Clause:
     parts: list[str | Clause] = [replace(quote_claim(member, member.phrase), role="subject")]
     if is_price_feed(row) and (amounts := _changed_amounts(member)):
         parts.append(_(" (before: {})").format(isolate_bidi(amounts["was"])))
@@ -228,7 +228,7 @@ def _describe_member(member: Event, row: Event) -> Clause:
     return replace(_root_clause(member, others), parts=(claim(member, *parts), others, doubt))
 
 
-def change_sentence(event: Event) -> str:
+def change_sentence(event: DetailedRow) -> str:
     """Return a copy or volume change as a page's opening sentence; "" for a minor copy change."""
     if event.volume_change:
         return with_one_full_stop(
@@ -240,14 +240,14 @@ def change_sentence(event: Event) -> str:
     return with_one_full_stop(f"{line.sentence}.") + (DOUBT_MARK if line.is_doubted else "")
 
 
-def opening_sentence(biggest: Event | None, rows: Sequence[Event]) -> str:
+def opening_sentence(biggest: DetailedRow | None, rows: Sequence[NewsRow]) -> str:
     """Return a page's opening sentence about `biggest`; "" if its first rows already show that."""
     if biggest is None or any(row.id == biggest.id for row in rows[:_VISIBLE_ROWS]):
         return ""
     return change_sentence(biggest)
 
 
-def quote_copy_change(event: Event) -> str:
+def quote_copy_change(event: DetailedRow) -> str:
     """Return a copy change's phrase or, for a summary row, a count such as "12 price changes"."""
     if is_price_feed(event):
         return plural(event.count, "{} price change", "{} price changes")
@@ -265,7 +265,7 @@ def format_price_change(event: Event) -> str:
     return f"{_MINUS if change.kind in CUTS else '+'}{number(percent)}%" if percent else ""
 
 
-def _actor_name(event: Event) -> str:
+def _actor_name(event: DetailedRow) -> str:
     brand = event.brand or event.title
     account = _possible_reseller(event) if event.is_owners else event.advertiser
     if not account:
@@ -273,12 +273,12 @@ def _actor_name(event: Event) -> str:
     return _("{}, which advertises {},").format(isolate_bidi(account), isolate_bidi(brand))
 
 
-def _possible_reseller(row: Event) -> str:
+def _possible_reseller(row: DetailedRow) -> str:
     """Return a row's `payer`, unless the owner is known to be behind one of its changes."""
     return row.payer if all(member.may_be_reseller for member in row.members) else ""
 
 
-def _paid_for(row: Event) -> str:
+def _paid_for(row: DetailedRow) -> str:
     """Return ", paid for by X" if one account, not named like the owner, made all the changes."""
     if _possible_reseller(row):
         return ""  # The sentence begins with its name.
@@ -290,7 +290,7 @@ def _quoted(phrase: str) -> str:
     return f"“{isolate_bidi(phrase)}”"
 
 
-def _changed_amounts(event: Event) -> Mapping[str, str]:
+def _changed_amounts(event: DetailedRow) -> Mapping[str, str]:
     """Return the old and the new amount as `was` and `now`; nothing if no amount has changed."""
     # `phrases` has the new phrase and then the old one. Their `terms` are the parsed offers.
     terms = [phrase.terms for phrase in event.phrases if phrase.terms]
@@ -316,7 +316,7 @@ def _up_to(amount: str, *, is_up_to: bool) -> str:
     return _("up to {}").format(amount) if is_up_to else amount
 
 
-def _split_quotation(event: Event) -> tuple[str, str]:
+def _split_quotation(event: DetailedRow) -> tuple[str, str]:
     """Split quoted ad text into (what the row is about, other text that could be mistaken for it).
 
     If only the delivery is new, "20% Off Tents - Free Delivery" is split between its two phrases.
@@ -330,14 +330,14 @@ def _split_quotation(event: Event) -> tuple[str, str]:
     return QUOTE_JOINER.join(relevant) or event.phrase, QUOTE_JOINER.join(dict.fromkeys(aside))
 
 
-def _text_around_message(event: Event, parts: Sequence[str]) -> list[str]:
+def _text_around_message(event: DetailedRow, parts: Sequence[str]) -> list[str]:
     """Return the text quoted around a new non-offer phrase, unless it only continues the phrase."""
     if parts[0] == event.phrase and not any(map(read_terms, parts[1:])):
         return []
     return [part for part in parts if not event.phrase.startswith(part.removesuffix("…"))]
 
 
-def _unrelated_offers(event: Event, parts: Sequence[str]) -> list[str]:
+def _unrelated_offers(event: DetailedRow, parts: Sequence[str]) -> list[str]:
     """Return the other offers in the quoted headline, except those that the row is about too."""
     if not event.phrases or event.old_phrase or is_summary(event):
         return []
@@ -347,7 +347,7 @@ def _unrelated_offers(event: Event, parts: Sequence[str]) -> list[str]:
     return [part for part, terms in parsed if terms and terms.kind is not OfferKind.SALE]
 
 
-def _older_ad_suffix(event: Event, today: date) -> str:
+def _older_ad_suffix(event: DetailedRow, today: date) -> str:
     """Quote the older ad and date both ads, if an amount differs without a proven cut or rise."""
     change = event.copy_change
     if not (change and change.kind in UNDIRECTED and event.old_phrase):
@@ -367,7 +367,7 @@ def _older_ad_suffix(event: Event, today: date) -> str:
     return new_days + _(", and earlier said {}").format(old) + old_days
 
 
-def _describe_timing(event: Event, today: date) -> str | Clause:
+def _describe_timing(event: DetailedRow, today: date) -> str | Clause:
     """Return when an offer was last seen, what became of it, or when an edit was noticed."""
     if event.away_since and not event.has_rough_day:
         return _(", last seen on {}").format(_format_day(event.away_since, today))
@@ -379,7 +379,7 @@ def _describe_timing(event: Event, today: date) -> str | Clause:
     return ""
 
 
-def _describe_story(event: Event, today: date) -> str | Clause:
+def _describe_story(event: DetailedRow, today: date) -> str | Clause:
     """Describe the `steps` of a row other than the one with which its sentence begins."""
     first, *later = event.steps
     if first.id == event.id:
@@ -395,7 +395,7 @@ def _describe_story(event: Event, today: date) -> str | Clause:
     return Clause((_describe_steps(event, later[1:], today), claim(first, beginning)))
 
 
-def _describe_steps(event: Event, later: Sequence[Event], today: date) -> str | Clause:
+def _describe_steps(event: DetailedRow, later: Sequence[DetailedRow], today: date) -> str | Clause:
     """Describe how long an offer lasted, or list its later changes: ", then cut it to $60 on…"."""
     began = "" if _older_ad_suffix(event, today) else _on_day(event, today)
     if not later:
@@ -427,7 +427,7 @@ def _shared_clause(words: str, events: Sequence[Event]) -> Clause:
     return Clause((words,), dependencies_of(*events), is_shared=True)
 
 
-def _describe_step(event: Event, today: date) -> str:
+def _describe_step(event: DetailedRow, today: date) -> str:
     amounts = _changed_amounts(event)
     template = (
         event.news_kind.step
@@ -463,7 +463,7 @@ def _format_day(when: date, today: date) -> str:
     return str(format_date(when, pattern, locale=LOCALE))
 
 
-def _describe_others(event: Event) -> Clause:
+def _describe_others(event: DetailedRow) -> Clause:
     """Describe a row's other events: an example for a summary, or else the phrase's variants."""
     if is_price_feed(event):
         return _feed_example(event)
@@ -478,16 +478,16 @@ def _describe_others(event: Event) -> Clause:
     return _further_quotes(event) if event.is_offer else _named_variants(event)
 
 
-def _after_first(row: Event, template: str, others: Clause) -> Clause:
+def _after_first(row: DetailedRow, template: str, others: Clause) -> Clause:
     """Put `others` into a template whose own text is dropped if the first wording is withdrawn."""
     clause = wrap_clause(template, others)
     before, _others, after = clause.parts
     return replace(clause, parts=(claim(row, before), others, claim(row, after)))
 
 
-def _named_variants(row: Event) -> Clause:
+def _named_variants(row: DetailedRow) -> Clause:
     """Name the products or places of a phrase's variants: "; the same goes for York and Leeds"."""
-    parts_by_name = dict[str, list[Event]]()
+    parts_by_name = dict[str, list[NewsRow]]()
     for part, name in zip(row.parts[1:], _differing_words(row.phrase, row.variants), strict=False):
         # A longer difference is a rewording or a misreading.
         if len(name.split()) <= _MAX_DIFFERING_WORDS:
@@ -503,7 +503,7 @@ def _named_variants(row: Event) -> Clause:
     return wrap_clause(_("; the same goes for {}"), series_of(items))
 
 
-def _feed_example(feed: Event) -> Clause:
+def _feed_example(feed: DetailedRow) -> Clause:
     if not (feed.opened and _count_quoted(feed)):
         return Clause((_(", each small or in few of its ads"),))
     first = replace(feed.opened[0], brand=_("it"))
@@ -512,13 +512,13 @@ def _feed_example(feed: Event) -> Clause:
     )
 
 
-def _also_in_template(change: Event) -> str:
+def _also_in_template(change: DetailedRow) -> str:
     """Return the template for a change's other wordings: "the same" if all are of its kind."""
     is_same = all(part.news_kind is change.news_kind for part in change.parts)
     return _("; the same change is in {}") if is_same else _("; that amount is also new in {}")
 
 
-def _further_quotes(event: Event) -> Clause:
+def _further_quotes(event: DetailedRow) -> Clause:
     """Quote a row's next few wordings without their common prefix, and count the remainder."""
     variants = event.variants[:_MAX_QUOTES]
     quotes, earlier_phrases = [], [event.phrase]
@@ -536,7 +536,7 @@ def _further_quotes(event: Event) -> Clause:
     return _after_first(event, template, series_of(quotes)) if quotes else Clause()
 
 
-def _without_common_prefix(variant: str, row: Event) -> str:
+def _without_common_prefix(variant: str, row: DetailedRow) -> str:
     """Remove what precedes the offer in the row's first quotation, or else that ad's headline."""
     first = row.phrases[0]
     opening = row.phrase.removesuffix(sanitise_text(first.text))
@@ -553,20 +553,20 @@ def _differing_words(phrase: str, variants: Iterable[str]) -> Sequence[str]:
     ]
 
 
-def _quote_old_phrase(event: Event) -> str:
+def _quote_old_phrase(event: DetailedRow) -> str:
     """Return the old ad's words, if they differ from the quoted ones in more than the amount."""
     old = _NUMBER.sub("", event.old_phrase).casefold()
     new = _NUMBER.sub("", event.phrase).casefold()
     return "" if old == new else _("Before: {}").format(_quoted(event.old_phrase))
 
 
-def format_change_ads(event: Event) -> str:
+def format_change_ads(event: DetailedRow) -> str:
     """Return a row's number of ads. Those of an offer share its terms, but not always a product."""
     is_by_terms = event.is_offer and not event.old_phrase and event.ads > 1
     return (_("{} with such an offer") if is_by_terms else "{}").format(count_ads(event.ads))
 
 
-def _footnote(event: Event) -> str:
+def _footnote(event: DetailedRow) -> str:
     if is_summary(event):
         return ""
     notes = [format_change_ads(event)]

@@ -17,7 +17,7 @@ from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import RECENT_PERIOD, archive_day, archive_today
 from ppcfetch.formatting import LOCALE, _, day, number, plural, sanitise_text
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import is_price_feed, is_summary, is_warning
 from ppcfetch.news.sentences.copy_changes import describe_copy_change, with_folded
 from ppcfetch.news.sentences.line import EventText, fill_template
@@ -30,8 +30,8 @@ MAX_WEEKDAY_AGE = timedelta(days=6)
 """A day up to this long ago is named by its weekday."""
 
 
-def describe(event: Event, now: datetime | None = None) -> EventText:
-    """Return the text of an event that `selection.with_details` has completed.
+def describe(event: DetailedRow, now: datetime | None = None) -> EventText:
+    """Return the text of a news row.
 
     Without `now`, the text stays true at any later time, and the caller shows the event's date.
     """
@@ -84,7 +84,7 @@ def quote_words(headline: str | None, description: str | None) -> str:
     return sanitise_text(" ".join((headline or description or "").split()))
 
 
-def still_shows(event: Event, ad: StoredAd) -> bool:
+def still_shows(event: DetailedRow, ad: StoredAd) -> bool:
     """Return whether an ad's headline or description has an event's phrase, despite any edit."""
     ad_text = ad.content.words
     normalised_text = ocr_key(f"{ad_text.headline or ''} {ad_text.description or ''}")
@@ -97,7 +97,7 @@ def path_of(event: Event) -> str:
     return f"/{section}/{event.domain.name}"
 
 
-def _advertiser_line(event: Event, prefix: str, suffix: str, label: str = "") -> EventText:
+def _advertiser_line(event: DetailedRow, prefix: str, suffix: str, label: str = "") -> EventText:
     query = "" if event.domain.advertiser_id else f"?advertiser={event.advertiser_id}"
     return EventText(
         prefix,
@@ -109,7 +109,7 @@ def _advertiser_line(event: Event, prefix: str, suffix: str, label: str = "") ->
     )
 
 
-def _arrival_line(event: Event, today: date | None) -> EventText:
+def _arrival_line(event: DetailedRow, today: date | None) -> EventText:
     ads = count_ads(event.ads)
     is_other = event.verdict is Verdict.OTHER
     if event.away_since:
@@ -124,13 +124,13 @@ def _arrival_line(event: Event, today: date | None) -> EventText:
     return _advertiser_line(event, prefix, _verdict_suffix(event) + suffix)
 
 
-def describe_later_ads(arrival: Event) -> str:
+def describe_later_ads(arrival: DetailedRow) -> str:
     """Return a suffix such as "; 3 more ads followed" for a new advertiser's row, or ""."""
     more = plural(arrival.later_ads, "; {} more ad followed", "; {} more ads followed")
     return more if arrival.later_ads else ""
 
 
-def _gone_quiet_line(event: Event, _today: date | None) -> EventText:
+def _gone_quiet_line(event: DetailedRow, _today: date | None) -> EventText:
     others = _(", while other accounts run ads") if event.running_ads else ""
     line = _advertiser_line(event, _default_prefix(event), _verdict_suffix(event) + others)
     # A quiet advertiser has no active ads, so link to all of its ads.
@@ -141,7 +141,7 @@ def _verdict_suffix(event: Event) -> str:
     return f" ({VERDICT_LABELS[event.verdict].lower()})" if event.verdict else ""
 
 
-def _new_ads_line(event: Event, today: date | None) -> EventText:
+def _new_ads_line(event: DetailedRow, today: date | None) -> EventText:
     ads = plural(event.ads, "{} new ad", "{} new ads")
     if event.verdict is Verdict.OTHER:
         suffix = _(" has {}").format(ads) + date_if_late(event, today)
@@ -163,7 +163,7 @@ def date_if_late(event: Event, today: date | None) -> str:
     return template.format(name_day(event.day, today))
 
 
-def _wording_line(event: Event, prefix: str, suffix: str) -> EventText:
+def _wording_line(event: DetailedRow, prefix: str, suffix: str) -> EventText:
     """Describe a stored event that is about an ad's whole headline, and has no `copy_change`."""
     suffix += f" ({_coverage_caveat(event)})" if event.read_ads is not None else ""
     quotation = quote(next(iter(event.shown), None)) or _("(its words are not stored)")
@@ -174,12 +174,12 @@ def _coverage_caveat(event: Event) -> str:
     return _("only about {} of the recent ads are read").format(number(event.read_ads))
 
 
-def _path_of_ad(event: Event) -> str:
+def _path_of_ad(event: DetailedRow) -> str:
     ad = next((stored.ad for stored in event.shown), None)
     return f"/ads/{ad.advertiser_id}/{ad.creative_id}" if ad else ""
 
 
-def _copy_change_line(event: Event, today: date | None) -> EventText:
+def _copy_change_line(event: DetailedRow, today: date | None) -> EventText:
     line = describe_copy_change(event, today or archive_today())
     # If only some ads were read, a seemingly new phrase may have run unnoticed in the others.
     if event.read_ads is not None and not event.old_phrase:
@@ -192,14 +192,14 @@ def _copy_change_line(event: Event, today: date | None) -> EventText:
     return replace(line, path=path)
 
 
-def _new_wording_line(event: Event, _today: date | None) -> EventText:
+def _new_wording_line(event: DetailedRow, _today: date | None) -> EventText:
     prefix = _("Now advertises:") if event.is_offer else _default_prefix(event)
     if event.old:
         prefix = _("Reworded:")
     return replace(_wording_line(event, prefix, f", {count_ads(event.ads)}"), was=quote(event.old))
 
 
-def _changed_wording_line(event: Event, _today: date | None) -> EventText:
+def _changed_wording_line(event: DetailedRow, _today: date | None) -> EventText:
     prefix, suffix = _default_prefix(event), f", {count_ads(event.ads)}"
     if event.is_doubted:
         prefix = _("Perhaps changed:")
@@ -207,14 +207,14 @@ def _changed_wording_line(event: Event, _today: date | None) -> EventText:
     return replace(_wording_line(event, prefix, suffix), was=quote(event.old))
 
 
-def _ended_wording_line(event: Event, today: date | None) -> EventText:
+def _ended_wording_line(event: DetailedRow, today: date | None) -> EventText:
     last = event.away_since
     suffix = _(", last shown {}").format(name_day(last, today)) if last else ""
     prefix = _("No longer advertises:") if event.is_offer else _default_prefix(event)
     return _wording_line(event, prefix, suffix)
 
 
-def _ad_count_line(event: Event, _today: date | None) -> EventText:
+def _ad_count_line(event: DetailedRow, _today: date | None) -> EventText:
     line = fill_template(
         event.news_kind.sentence, count_ads(event.ads), who=event.brand or event.title
     )
@@ -227,7 +227,7 @@ def _default_prefix(event: Event) -> str:
     return fill_template(event.news_kind.sentence, "").event
 
 
-def _brand_finding_line(event: Event, _today: date | None) -> EventText:
+def _brand_finding_line(event: DetailedRow, _today: date | None) -> EventText:
     finding, path = event.finding, f"/brands/{event.domain.name}"
     if finding is None:
         return EventText(_default_prefix(event), event.title, path=path)
@@ -237,7 +237,7 @@ def _brand_finding_line(event: Event, _today: date | None) -> EventText:
     )
 
 
-_LINE_BUILDERS: Mapping[Kind, Callable[[Event, date | None], EventText]] = {
+_LINE_BUILDERS: Mapping[Kind, Callable[[DetailedRow, date | None], EventText]] = {
     Kind.ADVERTISER_ACTIVE: _arrival_line,
     Kind.ADVERTISER_QUIET: _gone_quiet_line,
     Kind.NEW_ADS: _new_ads_line,

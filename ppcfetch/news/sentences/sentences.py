@@ -14,7 +14,7 @@ from babel.lists import format_list
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import archive_day
 from ppcfetch.formatting import LOCALE, _, isolate_bidi, plural
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, NewsRow
 from ppcfetch.news.grouping.ranking import is_minor, is_routine, is_update
 from ppcfetch.news.sentences.descriptions import (
     date_if_late,
@@ -33,7 +33,7 @@ _SUBJECTS_BY_VERDICT = {
 }
 
 
-def describe_row(event: Event, now: datetime | None = None) -> EventText:
+def describe_row(event: DetailedRow, now: datetime | None = None) -> EventText:
     """Describe a row whose details are loaded. With `now`, dates may be relative ("Thursday")."""
     line = describe(event, now)
     if line.is_sentence or event.kind not in _TEMPLATE_BUILDERS or is_routine(event):
@@ -49,7 +49,7 @@ def describe_row(event: Event, now: datetime | None = None) -> EventText:
     return replace(line, event=sentence.event, rest=suffix, is_sentence=True, has_days=has_days)
 
 
-def count_rows(rows: Sequence[Event]) -> str:
+def count_rows(rows: Sequence[NewsRow]) -> str:
     """Summarise rows as, for example, "2 updates and 5 minor changes"; "" for no rows."""
     updates, minor = sum(map(is_update, rows)), sum(map(is_minor, rows))
     ads = sum(row.new_ads for row in rows if is_routine(row))
@@ -61,7 +61,7 @@ def count_rows(rows: Sequence[Event]) -> str:
     return str(format_list(list(filter(None, counts)), locale=LOCALE))
 
 
-def _arrival_template(event: Event, today: date | None) -> str:
+def _arrival_template(event: DetailedRow, today: date | None) -> str:
     unreviewed = _("The advertiser {what}") if event.away_since else _("A new advertiser, {what},")
     who = _SUBJECTS_BY_VERDICT[event.verdict] if event.verdict else unreviewed
     where = "" if event.domain.advertiser_id else _(" for {domain}")
@@ -75,13 +75,13 @@ def _arrival_template(event: Event, today: date | None) -> str:
     return who + _(" has run {ads}") + where + _(" since {}").format(name_day(event.day, today))
 
 
-def _new_ads_template(event: Event, today: date | None) -> str:
+def _new_ads_template(event: DetailedRow, today: date | None) -> str:
     ads = plural(event.ads, "{} new ad", "{} new ads")
     predicate = _(" has {} for {{domain}}").format(ads)
     return _SUBJECTS_BY_VERDICT[Verdict.OTHER] + predicate + date_if_late(event, today)
 
 
-def _quiet_template(event: Event, today: date | None) -> str:
+def _quiet_template(event: DetailedRow, today: date | None) -> str:
     """Say only "last seen": ads may have run on, and left the archive before the next check."""
     who = _SUBJECTS_BY_VERDICT[event.verdict] if event.verdict else _("The account {what}")
     where = "" if event.domain.advertiser_id else _(" for {domain}")
@@ -90,13 +90,13 @@ def _quiet_template(event: Event, today: date | None) -> str:
     return who + _(" was last seen with an ad") + where + when + others
 
 
-def _takedown_template(event: Event, today: date | None) -> str:
+def _takedown_template(event: DetailedRow, today: date | None) -> str:
     stops = (_(", last shown on {}").format(name_day(stop.day, today)) for stop in event.parts[1:])
     suffix = "".join(stops) or (_(", running or past") if event.ads > 1 else "")
     return _("{domain} had ads removed: Google’s archive no longer lists {what}") + suffix
 
 
-_TEMPLATE_BUILDERS: Mapping[Kind, Callable[[Event, date | None], str]] = {
+_TEMPLATE_BUILDERS: Mapping[Kind, Callable[[DetailedRow, date | None], str]] = {
     Kind.ADVERTISER_ACTIVE: _arrival_template,
     Kind.NEW_ADS: _new_ads_template,
     Kind.ADVERTISER_QUIET: _quiet_template,

@@ -31,7 +31,7 @@ from ppcfetch.formatting import (
     plural,
     sanitise_text,
 )
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.sentences.clause import Clause, claim, dependencies_of, quote_claim, wrap_clause
 from ppcfetch.news.sentences.line import EventText, fill_template
 from ppcfetch.news_kinds import CopyChangeKind, Kind
@@ -41,7 +41,7 @@ _DAYS_PER_MONTH = 30
 
 
 def describe_volume_change(
-    event: Event, change: VolumeChange, today: date, page: str = ""
+    event: DetailedRow, change: VolumeChange, today: date, page: str = ""
 ) -> EventText:
     """Describe a volume change whose details are loaded. `page` is the domain page's URL path."""
     template, link_text, suffix = _DESCRIBERS[event.kind](event, change, today)
@@ -60,7 +60,7 @@ def describe_volume_change(
     )
 
 
-def change_quoted_in_launch(event: Event) -> Event | None:
+def change_quoted_in_launch(event: DetailedRow) -> DetailedRow | None:
     """Return the launch's biggest new offer or phrase, if it is reliable enough to quote."""
     # `opened` lists the launch's offers, the biggest first. `away_since` marks an offer's end.
     first = next(iter(event.opened), None) if event.volume_change else None
@@ -69,7 +69,7 @@ def change_quoted_in_launch(event: Event) -> Event | None:
     return first
 
 
-def _new_offer_clause(event: Event) -> Clause:
+def _new_offer_clause(event: DetailedRow) -> Clause:
     biggest = change_quoted_in_launch(event)
     if biggest is None:
         return Clause()
@@ -83,7 +83,7 @@ def _new_offer_clause(event: Event) -> Clause:
     return claim(biggest, *quoted.parts, claim(biggest.latest, end))
 
 
-def volume_change_data(event: Event, change: VolumeChange) -> dict[str, Any]:
+def volume_change_data(event: DetailedRow, change: VolumeChange) -> dict[str, Any]:
     """Return the facts behind a volume change's sentence, for webhooks and the API."""
     return {
         "running_before": change.before,
@@ -93,7 +93,7 @@ def volume_change_data(event: Event, change: VolumeChange) -> dict[str, Any]:
     }
 
 
-def _describe_launch(event: Event, change: VolumeChange, today: date) -> tuple[str, str, str]:
+def _describe_launch(event: DetailedRow, change: VolumeChange, today: date) -> tuple[str, str, str]:
     """Return (template, link text, suffix): "{who} launched {what}", "25 ads", " on 15 May"."""
     suffix = _format_days(event, change, today) + _describe_growth(event, change, today)
     if not event.is_owners:
@@ -103,7 +103,7 @@ def _describe_launch(event: Event, change: VolumeChange, today: date) -> tuple[s
     return template, _format_started(change), suffix
 
 
-def _third_party_template(event: Event, change: VolumeChange, verb: str) -> str:
+def _third_party_template(event: DetailedRow, change: VolumeChange, verb: str) -> str:
     """Return a template like "A new advertiser, {payer}, started 40 of {what} for {domain}"."""
     arrivals = (part for part in event.parts if part.kind is Kind.ADVERTISER_ACTIVE)
     is_new = any(arrival.away_since is None for arrival in arrivals)
@@ -118,7 +118,9 @@ def _advertiser_ads(event: Event, change: VolumeChange) -> int:
     return sum(share.ads for share in change.shares if share.advertiser_id == event.advertiser_id)
 
 
-def _describe_new_format(event: Event, change: VolumeChange, today: date) -> tuple[str, str, str]:
+def _describe_new_format(
+    event: DetailedRow, change: VolumeChange, today: date
+) -> tuple[str, str, str]:
     template, link_text, suffix = _describe_launch(event, change, today)
     format_names = [_FORMAT_NAMES[name] for name in change.new_formats or change.started]
     formats = format_list(format_names, locale=LOCALE)
@@ -132,7 +134,9 @@ def _describe_new_format(event: Event, change: VolumeChange, today: date) -> tup
     return template, link_text, suffix + remark.format(formats, months)
 
 
-def _describe_cutback(event: Event, change: VolumeChange, today: date) -> tuple[str, str, str]:
+def _describe_cutback(
+    event: DetailedRow, change: VolumeChange, today: date
+) -> tuple[str, str, str]:
     if change.after < change.before:
         link_text = _("from {} to {}").format(number(change.before), _format_running(change.after))
     else:  # Short-lived ads inflate the later count, so omit it.
@@ -149,7 +153,7 @@ def _describe_cutback(event: Event, change: VolumeChange, today: date) -> tuple[
     return _("The ads for {domain} fell {what}"), link_text, suffix
 
 
-def _describe_stop(event: Event, change: VolumeChange, today: date) -> tuple[str, str, str]:
+def _describe_stop(event: DetailedRow, change: VolumeChange, today: date) -> tuple[str, str, str]:
     day = day_in_words(event.day, today)
     template, link_text = event.news_kind.sentence, _("no ad since {}").format(day)
     if event.resumed_on:
@@ -165,7 +169,7 @@ def _describe_stop(event: Event, change: VolumeChange, today: date) -> tuple[str
     return template, link_text, suffix
 
 
-def _describe_return(event: Event, change: VolumeChange, today: date) -> tuple[str, str, str]:
+def _describe_return(event: DetailedRow, change: VolumeChange, today: date) -> tuple[str, str, str]:
     ads, when = count_ads(event.ads), _format_days(event, change, today)
     if event.is_correction:
         return _("{who} had not stopped: the archive was late in listing {what}"), ads, ""
@@ -179,7 +183,7 @@ def _describe_return(event: Event, change: VolumeChange, today: date) -> tuple[s
     return template, ads, when + pause.format(number(change.absent_days))
 
 
-_DESCRIBERS: Mapping[Kind, Callable[[Event, VolumeChange, date], tuple[str, str, str]]] = {
+_DESCRIBERS: Mapping[Kind, Callable[[DetailedRow, VolumeChange, date], tuple[str, str, str]]] = {
     Kind.ADS_LAUNCHED: _describe_launch,
     Kind.FORMAT_NEW: _describe_new_format,
     Kind.ADS_CUT_BACK: _describe_cutback,
@@ -208,7 +212,7 @@ def _format_running(ads: int) -> str:
     return plural(ads, "{} running ad", "{} running ads")
 
 
-def _describe_growth(event: Event, change: VolumeChange, today: date) -> str:
+def _describe_growth(event: DetailedRow, change: VolumeChange, today: date) -> str:
     """Describe the counts before and after a launch, unless as many other ads ended meanwhile."""
     if change.after <= change.before or event.is_lower_bound:  # Minimums make a poor comparison.
         return ""
@@ -228,7 +232,7 @@ def _format_days(event: Event, change: VolumeChange, today: date) -> str:
     return " " + days_in_words(*volume_change_dates(event.kind, event.day, change), today)
 
 
-def _quote_examples(event: Event) -> str:
+def _quote_examples(event: DetailedRow) -> str:
     """Quote the text that most ads share, or else example headlines, avoiding repetition."""
     phrases = [member.phrase for member in event.opened] if change_quoted_in_launch(event) else []
     is_already_quoted = any(event.shared_words.strip("…") in phrase for phrase in phrases)
@@ -245,7 +249,7 @@ def _quote_examples(event: Event) -> str:
     return _("Among them: {}").format(", ".join(quoted)) if quoted else ""
 
 
-def filters_for_volume_change(event: Event, change: VolumeChange) -> dict[str, str]:
+def filters_for_volume_change(event: DetailedRow, change: VolumeChange) -> dict[str, str]:
     """Return the query parameters with which a domain's list of ads shows a volume change's ads."""
     first, last = volume_change_dates(event.kind, event.day, change)
     if event.kind in FALL_KINDS and not event.resumed_on:
@@ -259,5 +263,5 @@ def filters_for_volume_change(event: Event, change: VolumeChange) -> dict[str, s
     return query
 
 
-def _path_of_ads(event: Event, change: VolumeChange, page: str) -> str:
+def _path_of_ads(event: DetailedRow, change: VolumeChange, page: str) -> str:
     return f"{page}/ads?{urlencode(filters_for_volume_change(event, change))}"

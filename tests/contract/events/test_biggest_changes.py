@@ -12,6 +12,7 @@ import pytest
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import MAX_EXPANDED
+from ppcfetch.news.event import as_row
 from ppcfetch.news.grouping.impact import impact_of
 from ppcfetch.news.grouping.ranking import group_events, is_minor, is_price_feed, merge
 from ppcfetch.news.queries.biggest_changes import read_biggest_changes
@@ -128,7 +129,7 @@ def test_the_runs_of_offers_give_a_move_the_same_reach_as_the_news(shop, read_ad
     ).values()
     assert {one["is_minor"] for one in stored.values()} == {False, True}
     for wordings in same_change:
-        row = replace(wordings[0], parts=wordings)
+        row = replace(as_row(wordings[0]), parts=[as_row(one) for one in wordings])
         in_runs = stored[row.id]["points"], stored[row.id]["is_minor"]
         assert in_runs == (pytest.approx(impact_of(row)), is_minor(row))
 

@@ -36,7 +36,10 @@ def test_rows_are_folded_and_ranked_and_get_details_only_when_they_are_shown(con
     repairs, tents = cuts(news)
     sections = news.detailed([tents], [], [repairs])
 
-    assert [(one.count, one.phrase) for one in (repairs, tents)] == [(3, ""), (1, "")]
+    assert [(one.count, getattr(one, "phrase", "")) for one in (repairs, tents)] == [
+        (3, ""),
+        (1, ""),
+    ]
     assert [[one.phrase[-4:] for one in own] for own in sections] == [["£200"], [], [" £45"]]
     assert news.opening(news.rows) == sections[-1][0]
     assert [one.kind for one in news.began] == [Kind.TRACKING_BEGAN]

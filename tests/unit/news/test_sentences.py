@@ -9,7 +9,7 @@ from ppcfetch.ad_copy.copy_changes import CONFIRMED_KINDS, CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.splitting import Place
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.sentences.copy_changes import describe_copy_change
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
@@ -24,7 +24,7 @@ def phrase(text):
 def change(was, now, **more):
     old, new = phrase(was), phrase(now)
     kind, size = classify_change(old.terms, new.terms)
-    return Event(
+    return DetailedRow(
         Kind.WORDING_CHANGED,
         DomainName("quillbase.example"),
         date(2027, 1, 12),

@@ -8,7 +8,7 @@ import pytest
 from ppcfetch.brand_alerts.findings import Review
 from ppcfetch.brand_alerts.news import BrandNews
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news.event import Event
+from ppcfetch.news.event import DetailedRow
 from ppcfetch.news_kinds import Kind
 from ppcfetch.notifications.coverage import SubscriptionCoverage
 from ppcfetch.notifications.frequency import Frequency
@@ -25,11 +25,11 @@ PLACES = NoticeUrls("https://ads.example", "https://ads.example/messages/stop/x"
 
 def event(kind, name="", **values):
     who = {"advertiser_id": name or None, "advertiser": name}
-    return Event(kind, SHOP, date(2026, 12, 9), NOW, ads=2, title=SHOP.name, **who, **values)
+    return DetailedRow(kind, SHOP, date(2026, 12, 9), NOW, ads=2, title=SHOP.name, **who, **values)
 
 
 def said(*events):
-    return lay_out([with_item_text(NotificationItem(one), NOW) for one in events])
+    return lay_out([with_item_text(NotificationItem(one), one, NOW) for one in events])
 
 
 def text_of(notice):
