@@ -8,7 +8,7 @@ If an invitation has not been accepted yet, the old address may belong to somebo
 address is then not notified, and the invitation is sent again to the new address.
 """
 
-from sqlalchemy import Connection, Engine, exc, text
+from sqlalchemy import Connection, Engine, exc
 
 from ppcfetch.accounts.administration import user_target
 from ppcfetch.accounts.links import LINK_TTL, LinkExpired
@@ -18,6 +18,7 @@ from ppcfetch.accounts.users import AddressTaken, EmailAddress, User
 from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.postgres.restart import restart_jobs
 
 _CONFIRM_SUBJECT = _("Confirm your new address for ppcfetch")
@@ -33,49 +34,6 @@ _NOTICE_TEXT = _("""\
 Your account at {site} now has the address {new}, and {old} gets no more mail from it.
 
 If you did not want this, tell the operators of the site at once.
-""")
-
-_LOCK_USER = text("SELECT email FROM users WHERE id = :user FOR UPDATE")
-_CANCEL_PENDING_CHANGE = text("DELETE FROM address_changes WHERE user_id = :user AND NOT is_done")
-_INSERT_CHANGE_AND_MAIL = text("""
-WITH change AS (
-    INSERT INTO address_changes (user_id, old_email, new_email, is_done)
-    VALUES (:user, :old, :new, :is_done) RETURNING id
-)
-INSERT INTO account_mail (change_id, is_new) SELECT id, false FROM change
-""")
-_SELECT_CHANGE = text("SELECT * FROM address_changes WHERE id = :id")
-_IS_TAKEN = text("""
-SELECT EXISTS (SELECT FROM users WHERE email = ANY(CAST(:spellings AS text[])) AND id <> :user)
-""")
-_SET_LINK = text("""
-UPDATE address_changes
-SET token_hash = :token_hash, expires_at = clock_timestamp() + CAST(:ttl AS interval)
-WHERE id = :id
-""").bindparams(ttl=LINK_TTL)
-_SELECT_NEW_EMAIL = text("""
-SELECT new_email FROM address_changes
-WHERE token_hash = :token_hash AND user_id = :user AND expires_at > clock_timestamp()
-""")
-_SET_EMAIL = text("""
-WITH links AS (DELETE FROM password_links WHERE user_id = :user)
-UPDATE users SET email = :new WHERE id = :user
-""")
-# Redirects an open invitation: drops the e-mail queued for the old address, and queues one for the
-# new. Affects no row if the account has a password.
-_INVITE_AGAIN = text("""
-WITH invited AS (
-    UPDATE users SET invitation_error = NULL
-    WHERE id = :user AND password_hash = ANY(:no_password) RETURNING email
-), unsent AS (
-    DELETE FROM account_mail WHERE email IN (SELECT email FROM invited) AND email <> :new
-)
-INSERT INTO account_mail (email, is_new, is_invitation) SELECT :new, false, true FROM invited
-ON CONFLICT (email) DO UPDATE SET is_invitation = true, created_at = now(), due_at = now()
-""").bindparams(no_password=[*NO_PASSWORD])
-_DELETE_EXPIRED_CHANGES = text("""
-DELETE FROM address_changes WHERE expires_at <= now()
-    AND NOT EXISTS (SELECT FROM account_mail WHERE change_id = address_changes.id)
 """)
 
 
@@ -99,7 +57,7 @@ class AddressChanges:
         """Use up a link and change the address. Raises: LinkExpired, AddressTaken."""
         action = OperatorAction(user_target(user_id), AuditAction.CHANGE_ADDRESS)
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_LOCK_USER, {"user": user_id})
+            _lock_current_email(connection, user_id)
             new_email = _address_for_token(connection, user_id, token)
             _apply_change(connection, user_id, new_email, action)
 
@@ -115,7 +73,8 @@ class AddressChanges:
         confirmation link under the base URL `site`, unless the new address is taken.
         """
         with translate_db_errors(), self._engine.begin() as connection:
-            change = connection.execute(_SELECT_CHANGE, {"id": change_id}).one_or_none()
+            query = t"SELECT * FROM address_changes WHERE id = {change_id}"
+            change = run_sql(connection, query).one_or_none()
             if change is None:
                 return None
             old, new = change.old_email, change.new_email
@@ -124,7 +83,13 @@ class AddressChanges:
             # Store a link even if the address is taken. Users can download their own data, so the
             # row must not reveal who has an account.
             token = new_token()
-            connection.execute(_SET_LINK, {"id": change_id, "token_hash": token_hash(token)})
+            store_link = t"""
+                UPDATE address_changes
+                SET token_hash = {token_hash(token)},
+                    expires_at = clock_timestamp() + CAST({LINK_TTL} AS interval)
+                WHERE id = {change_id}
+            """
+            run_sql(connection, store_link)
             if _is_taken(connection, change.user_id, EmailAddress(new)):
                 return None
         link = f"{site}/account/address/{token}"
@@ -132,30 +97,78 @@ class AddressChanges:
 
     def delete_expired(self) -> None:
         """Delete the changes that have neither a working link nor a waiting mail."""
+        statement = t"""
+            DELETE FROM address_changes
+            WHERE expires_at <= now()
+                AND NOT EXISTS (SELECT FROM account_mail WHERE change_id = address_changes.id)
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_DELETE_EXPIRED_CHANGES)
+            run_sql(connection, statement)
+
+
+def _lock_current_email(connection: Connection, user_id: int) -> str | None:
+    query = t"SELECT email FROM users WHERE id = {user_id} FOR UPDATE"
+    email: str | None = run_sql(connection, query).scalar()
+    return email
 
 
 def _address_for_token(connection: Connection, user_id: int, token: str) -> EmailAddress:
-    parameters = {"token_hash": token_hash(token), "user": user_id}
-    new_email = connection.scalar(_SELECT_NEW_EMAIL, parameters)
+    query = t"""
+        SELECT new_email FROM address_changes
+        WHERE token_hash = {token_hash(token)}
+            AND user_id = {user_id}
+            AND expires_at > clock_timestamp()
+    """
+    new_email = run_sql(connection, query).scalar()
     if new_email is None:
         raise LinkExpired(_("This link has expired, was used already, or is for another account."))
     return EmailAddress(new_email)
 
 
 def _is_taken(connection: Connection, user_id: int, email: EmailAddress) -> bool:
-    return bool(connection.scalar(_IS_TAKEN, {"spellings": email.spellings, "user": user_id}))
+    query = t"""
+        SELECT EXISTS (
+            SELECT FROM users
+            WHERE email = ANY(CAST({email.spellings} AS text[])) AND id <> {user_id}
+        )
+    """
+    return bool(run_sql(connection, query).scalar())
 
 
 def _replace_change(
     connection: Connection, user_id: int, new: EmailAddress, *, is_done: bool
 ) -> None:
     """Cancel a user's pending change, store the new change, and queue its e-mail."""
-    old = connection.scalar(_LOCK_USER, {"user": user_id})
-    connection.execute(_CANCEL_PENDING_CHANGE, {"user": user_id})
-    change = {"user": user_id, "old": old, "new": new.text, "is_done": is_done}
-    connection.execute(_INSERT_CHANGE_AND_MAIL, change)
+    old_email = _lock_current_email(connection, user_id)
+    run_sql(connection, t"DELETE FROM address_changes WHERE user_id = {user_id} AND NOT is_done")
+    insert_change_and_mail = t"""
+        WITH change AS (
+            INSERT INTO address_changes (user_id, old_email, new_email, is_done)
+            VALUES ({user_id}, {old_email}, {new.text}, {is_done})
+            RETURNING id
+        )
+        INSERT INTO account_mail (change_id, is_new) SELECT id, false FROM change
+    """
+    run_sql(connection, insert_change_and_mail)
+
+
+def _redirect_invitation(connection: Connection, user_id: int, new_email: EmailAddress) -> bool:
+    """Queue an open invitation for the new address. Return False if the account has a password."""
+    statement = t"""
+        WITH invited AS (
+            UPDATE users SET invitation_error = NULL
+            WHERE id = {user_id} AND password_hash = ANY({list(NO_PASSWORD)})
+            RETURNING email
+        ), unsent AS (
+            -- Drop the e-mail that is queued for the old address.
+            DELETE FROM account_mail
+            WHERE email IN (SELECT email FROM invited) AND email <> {new_email.text}
+        )
+        INSERT INTO account_mail (email, is_new, is_invitation)
+        SELECT {new_email.text}, false, true FROM invited
+        ON CONFLICT (email) DO UPDATE SET is_invitation = true, created_at = now(), due_at = now()
+    """
+    return bool(run_sql(connection, statement).rowcount)
 
 
 def _apply_change(
@@ -165,12 +178,15 @@ def _apply_change(
     taken_error = AddressTaken(_("{} already has an account.").format(new_email.text))
     if _is_taken(connection, user_id, new_email):
         raise taken_error
-    parameters = {"user": user_id, "new": new_email.text}
-    was_only_invited = connection.execute(_INVITE_AGAIN, parameters).rowcount
+    was_only_invited = _redirect_invitation(connection, user_id, new_email)
     if not was_only_invited:
         _replace_change(connection, user_id, new_email, is_done=True)  # Notifies the old address.
+    set_email = t"""
+        WITH links AS (DELETE FROM password_links WHERE user_id = {user_id})
+        UPDATE users SET email = {new_email.text} WHERE id = {user_id}
+    """
     try:
-        connection.execute(_SET_EMAIL, parameters)
+        run_sql(connection, set_email)
     except exc.IntegrityError:  # somebody registered it at this very moment
         raise taken_error from None
     # A notification that is being retried must not wait out the old address's delay.

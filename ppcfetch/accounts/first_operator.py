@@ -2,26 +2,25 @@
 
 from dataclasses import replace
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.accounts.administration import change_user, create_account, user_target
 from ppcfetch.accounts.passwords import Passwords
 from ppcfetch.accounts.users import EmailAddress, Users, store_password
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-
-_SELECT_FIRST_OPERATOR = text("""
-SELECT email FROM users WHERE operator AND disabled_at IS NULL AND email <> :other_than
-ORDER BY id LIMIT 1
-""")
-
-_TAKE_OVER_ACCOUNT = text("UPDATE users SET email = :email, operator = true WHERE id = :id")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def first_operator(engine: Engine, *, other_than: str = "") -> str | None:
     """Return the e-mail address of the oldest enabled operator account, or None."""
+    query = t"""
+        SELECT email FROM users
+        WHERE operator AND disabled_at IS NULL AND email <> {other_than}
+        ORDER BY id LIMIT 1
+    """
     with translate_db_errors(), engine.connect() as connection:
-        email: str | None = connection.scalar(_SELECT_FIRST_OPERATOR, {"other_than": other_than})
+        email: str | None = run_sql(connection, query).scalar()
     return email
 
 
@@ -36,11 +35,16 @@ def set_up_operator(
     """
     users, passwords = Users(engine), Passwords()
     demo_account = users.by_email(EmailAddress(demo))
-    demo_id = demo_account.user.id if demo_account and not demo_account.is_disabled else None
+    demo_id = None
+    if demo_account and not demo_account.is_disabled:
+        demo_id = demo_account.user.id
     if password is not None and demo_id is not None:
         password_hash = passwords.hash(password)
         with translate_db_errors(), engine.begin() as connection:
-            connection.execute(_TAKE_OVER_ACCOUNT, {"id": demo_id, "email": email.text})
+            take_over_account = t"""
+                UPDATE users SET email = {email.text}, operator = true WHERE id = {demo_id}
+            """
+            run_sql(connection, take_over_account)
             revoked = store_password(connection, demo_id, password_hash)
             record_audit(
                 connection, replace(action, action=AuditAction.SET_PASSWORD), user_target(demo_id)

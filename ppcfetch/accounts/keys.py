@@ -8,13 +8,14 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.accounts.tokens import new_token, token_hash
 from ppcfetch.accounts.users import User
 from ppcfetch.errors import DatabaseUnavailable, NotAllowedNow
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 
 API_KEY_PREFIX = "ppcfetch_"
@@ -23,30 +24,6 @@ PREFIX_LENGTH = len(API_KEY_PREFIX) + 4
 MAX_KEYS = 20
 """The maximum number of keys per user."""
 MAX_NAME_LENGTH = 60
-
-_INSERT_KEY = text("""
-INSERT INTO api_keys (user_id, name, prefix, key_hash, may_request)
-SELECT :user, :name, :prefix, :key_hash, :may_request
-WHERE (SELECT count(*) FROM api_keys WHERE user_id = :user) < :max_keys
-""")
-
-_SELECT_KEYS = text("""
-SELECT id, name, prefix, may_request, created_at, used_at FROM api_keys
-WHERE user_id = :user ORDER BY id DESC
-""")
-
-# `is_outdated` means that `used_at` needs an update, which happens at most once a minute.
-_SELECT_OWNER = text("""
-SELECT api_keys.id, api_keys.may_request, users.id AS user_id, users.email, users.operator,
-    users.colleague,
-    used_at IS NULL OR used_at < clock_timestamp() - interval '1 minute' AS is_outdated
-FROM api_keys JOIN users ON users.id = api_keys.user_id
-WHERE key_hash = :key_hash AND disabled_at IS NULL
-""")
-
-_SET_USED_AT = text("UPDATE api_keys SET used_at = clock_timestamp() WHERE id = :id")
-
-_DELETE_KEY = text("DELETE FROM api_keys WHERE id = :id AND user_id = :user")
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,30 +63,40 @@ class ApiKeys:
             message = _("Give the key a name with at most {} characters.")
             raise NotAllowedNow(message.format(MAX_NAME_LENGTH))
         key = API_KEY_PREFIX + new_token()
-        parameters = {
-            "user": user_id,
-            "name": name,
-            "prefix": key[:PREFIX_LENGTH],
-            "key_hash": token_hash(key),
-            "may_request": may_request,
-            "max_keys": MAX_KEYS,
-        }
+        insert_key = t"""
+            INSERT INTO api_keys (user_id, name, prefix, key_hash, may_request)
+            SELECT {user_id}, {name}, {key[:PREFIX_LENGTH]}, {token_hash(key)}, {may_request}
+            WHERE (SELECT count(*) FROM api_keys WHERE user_id = {user_id}) < {MAX_KEYS}
+        """
         with translate_db_errors(), self._writing.begin() as connection:
             lock_user_limits(connection, user_id)
-            if not connection.execute(_INSERT_KEY, parameters).rowcount:
+            if not run_sql(connection, insert_key).rowcount:
                 message = _("You have {} keys, the maximum. Delete one that you no longer use.")
                 raise NotAllowedNow(message.format(MAX_KEYS))
         return key
 
     def of(self, user_id: int) -> Sequence[KeyInfo]:
         """Return a user's keys, newest first."""
+        query = t"""
+            SELECT id, name, prefix, may_request, created_at, used_at FROM api_keys
+            WHERE user_id = {user_id}
+            ORDER BY id DESC
+        """
         with translate_db_errors(), self._reading.begin() as connection:
-            return [KeyInfo(*row) for row in connection.execute(_SELECT_KEYS, {"user": user_id})]
+            return [KeyInfo(*row) for row in run_sql(connection, query)]
 
     def owner(self, key: str) -> KeyOwner | None:
         """Authenticate a key and record its use. Return None if the key is not valid."""
+        query = t"""
+            SELECT api_keys.id, api_keys.may_request,
+                users.id AS user_id, users.email, users.operator, users.colleague,
+                -- The time of use is updated at most once a minute.
+                used_at IS NULL OR used_at < clock_timestamp() - interval '1 minute' AS is_outdated
+            FROM api_keys JOIN users ON users.id = api_keys.user_id
+            WHERE key_hash = {token_hash(key)} AND disabled_at IS NULL
+        """
         with translate_db_errors(), self._reading.begin() as connection:
-            row = connection.execute(_SELECT_OWNER, {"key_hash": token_hash(key)}).one_or_none()
+            row = run_sql(connection, query).one_or_none()
         if row is None:
             return None
         if row.is_outdated:
@@ -120,7 +107,7 @@ class ApiKeys:
     def remove(self, key_id: int, user_id: int) -> None:
         """Delete a user's key, if it exists."""
         with translate_db_errors(), self._writing.begin() as connection:
-            connection.execute(_DELETE_KEY, {"id": key_id, "user": user_id})
+            run_sql(connection, t"DELETE FROM api_keys WHERE id = {key_id} AND user_id = {user_id}")
 
     def _record_use(self, key_id: int) -> None:
         """Update `used_at`, ignoring failure so that keys work while writes are refused."""
@@ -129,4 +116,5 @@ class ApiKeys:
             translate_db_errors(),
             self._writing.begin() as connection,
         ):
-            connection.execute(_SET_USED_AT, {"id": key_id})
+            statement = t"UPDATE api_keys SET used_at = clock_timestamp() WHERE id = {key_id}"
+            run_sql(connection, statement)

@@ -2,7 +2,7 @@
 
 from datetime import timedelta
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.accounts.administration import audit_own_action
 from ppcfetch.accounts.revocation import RevokedSecrets
@@ -12,30 +12,10 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.audit import AuditAction
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 
 LINK_TTL = timedelta(hours=1)
 INVITATION_TTL = timedelta(days=7)
-
-# Also deletes all users' expired links, so that no separate clean-up is needed.
-_DELETE_OLD_LINKS = text("""
-DELETE FROM password_links WHERE (user_id = :user AND :replace) OR expires_at <= clock_timestamp()
-""")
-
-_INSERT_LINK = text("""
-INSERT INTO password_links (token_hash, user_id, expires_at)
-VALUES (:token_hash, :user, clock_timestamp() + CAST(:life AS interval))
-""")
-
-_SELECT_OWNER = text("""
-SELECT users.id, users.email, users.operator, users.colleague
-FROM password_links JOIN users ON users.id = password_links.user_id
-WHERE token_hash = :token_hash AND expires_at > clock_timestamp() AND disabled_at IS NULL
-""")
-
-_CONSUME_LINK = text("""
-DELETE FROM password_links WHERE token_hash = :token_hash AND expires_at > clock_timestamp()
-RETURNING user_id
-""")
 
 
 class LinkExpired(NotAllowedNow):
@@ -56,16 +36,32 @@ class PasswordLinks:
     def create(self, user_id: int, *, replace: bool = True, life: timedelta = LINK_TTL) -> str:
         """Create a link and return its token. `replace` revokes the user's earlier links."""
         token = new_token()
-        parameters = {"user": user_id, "token_hash": token_hash(token), "life": life}
+        delete_old_links = t"""
+            DELETE FROM password_links
+            WHERE (user_id = {user_id} AND {replace})
+                -- All users' expired links go too, so that no separate clean-up is needed.
+                OR expires_at <= clock_timestamp()
+        """
+        insert_link = t"""
+            INSERT INTO password_links (token_hash, user_id, expires_at)
+            VALUES ({token_hash(token)}, {user_id}, clock_timestamp() + CAST({life} AS interval))
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_DELETE_OLD_LINKS, {**parameters, "replace": replace})
-            connection.execute(_INSERT_LINK, parameters)
+            run_sql(connection, delete_old_links)
+            run_sql(connection, insert_link)
         return token
 
     def owner(self, token: str) -> User:
         """Return the user whose password a link sets. Raises: LinkExpired."""
+        query = t"""
+            SELECT users.id, users.email, users.operator, users.colleague
+            FROM password_links JOIN users ON users.id = password_links.user_id
+            WHERE token_hash = {token_hash(token)}
+                AND expires_at > clock_timestamp()
+                AND disabled_at IS NULL
+        """
         with translate_db_errors(), self._engine.connect() as connection:
-            row = connection.execute(_SELECT_OWNER, {"token_hash": token_hash(token)}).one_or_none()
+            row = run_sql(connection, query).one_or_none()
         if row is None:
             raise LinkExpired(_("This link has expired or was used already."))
         return User(row.id, row.email, row.operator, row.colleague)
@@ -75,7 +71,12 @@ class PasswordLinks:
     ) -> RevokedSecrets:
         """Use up a link, and set the password as `store_password` does. Raises: LinkExpired."""
         with translate_db_errors(), self._engine.begin() as connection:
-            user_id = connection.scalar(_CONSUME_LINK, {"token_hash": token_hash(token)})
+            consume_link = t"""
+                DELETE FROM password_links
+                WHERE token_hash = {token_hash(token)} AND expires_at > clock_timestamp()
+                RETURNING user_id
+            """
+            user_id = run_sql(connection, consume_link).scalar()
             if user_id is None:
                 raise LinkExpired(_("This link has expired or was used already."))
             audit_own_action(connection, user_id, AuditAction.CHANGE_PASSWORD, "password link")

@@ -3,25 +3,13 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.accounts.passwords import NO_PASSWORD
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import delete_fact, write_fact
 from ppcfetch.infrastructure.database.restored import RestoreNotice
-
-_ADD_NOTICES = text("""
-UPDATE users SET restored_at = :restored_at,
-    -- A notice that is still unread is merged with the new one, and then names no backup.
-    restored_to = CASE WHEN restored_at IS NULL THEN CAST(:restored_to AS timestamptz) END,
-    has_revoked_secrets = has_revoked_secrets OR :has_revoked_secrets
-WHERE password_hash <> ALL(:no_password)  -- Whoever has never signed in has nothing to repeat.
-""").bindparams(no_password=[*NO_PASSWORD])
-
-_DISMISS_NOTICE = text("""
-UPDATE users SET restored_at = NULL, restored_to = NULL, has_revoked_secrets = false
-WHERE id = :user AND restored_at IS NOT NULL
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,12 +27,17 @@ class UserRestoreNotice:
 
 def tell_users(connection: Connection, notice: RestoreNotice, *, has_revoked_secrets: bool) -> None:
     """Give every user a notice of this restore."""
-    parameters = {
-        "restored_at": notice.restored_at,
-        "restored_to": notice.made_at if notice.is_age_known else None,
-        "has_revoked_secrets": has_revoked_secrets,
-    }
-    connection.execute(_ADD_NOTICES, parameters)
+    restored_to = notice.made_at if notice.is_age_known else None
+    add_notices = t"""
+        UPDATE users
+        SET restored_at = {notice.restored_at},
+            -- A notice that is still unread is merged with the new one, and then names no backup.
+            restored_to = CASE WHEN restored_at IS NULL THEN CAST({restored_to} AS timestamptz) END,
+            has_revoked_secrets = has_revoked_secrets OR {has_revoked_secrets}
+        -- Whoever has never signed in has nothing to repeat.
+        WHERE password_hash <> ALL({list(NO_PASSWORD)})
+    """
+    run_sql(connection, add_notices)
     if has_revoked_secrets:
         delete_fact(connection, "restore kept secrets")
     else:
@@ -53,5 +46,9 @@ def tell_users(connection: Connection, notice: RestoreNotice, *, has_revoked_sec
 
 def dismiss_user_notice(engine: Engine, user_id: int) -> None:
     """Remove one user's notice, if there is one."""
+    statement = t"""
+        UPDATE users SET restored_at = NULL, restored_to = NULL, has_revoked_secrets = false
+        WHERE id = {user_id} AND restored_at IS NOT NULL
+    """
     with translate_db_errors(), engine.begin() as connection:
-        connection.execute(_DISMISS_NOTICE, {"user": user_id})
+        run_sql(connection, statement)

@@ -8,24 +8,11 @@ Secret links to reports stay. They open frozen copies, which the user's clients 
 from dataclasses import dataclass
 
 from babel.lists import format_list
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.formatting import LOCALE, _, plural
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.visits import count_feeds, renew_feed_secret
-
-_DELETE_API_KEYS = text("DELETE FROM api_keys WHERE user_id = :user")
-_DELETE_CSV_LINKS = text("DELETE FROM offer_links WHERE user_id = :user")
-# Notifications by e-mail go on, because they always go to the account's own address.
-_PAUSE_WEBHOOKS = text("""
-UPDATE subscriptions SET next_at = NULL
-WHERE user_id = :user AND channel = 'webhook' AND next_at IS NOT NULL
-""")
-_COUNT_ALL_SECRETS = text("""
-SELECT (SELECT count(*) FROM api_keys) AS api_keys, (SELECT count(*) FROM offer_links) AS csv_links,
-    (SELECT count(*) FROM subscriptions WHERE channel = 'webhook' AND next_at IS NOT NULL)
-        AS webhooks
-""")
-_SELECT_USER_IDS = text("SELECT id FROM users ORDER BY id")
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,24 +62,36 @@ class RevokedSecrets:
 
 def revoke_secrets(connection: Connection, user_id: int) -> RevokedSecrets:
     """Delete a user's API keys and CSV links, replace the feed's URL, and pause the webhooks."""
-    user = {"user": user_id}
+    delete_api_keys = t"DELETE FROM api_keys WHERE user_id = {user_id}"
+    delete_csv_links = t"DELETE FROM offer_links WHERE user_id = {user_id}"
+    # Notifications by e-mail go on, because they always go to the account's own address.
+    pause_webhooks = t"""
+        UPDATE subscriptions SET next_at = NULL
+        WHERE user_id = {user_id} AND channel = 'webhook' AND next_at IS NOT NULL
+    """
     return RevokedSecrets(
-        api_keys=connection.execute(_DELETE_API_KEYS, user).rowcount,
-        csv_links=connection.execute(_DELETE_CSV_LINKS, user).rowcount,
+        api_keys=run_sql(connection, delete_api_keys).rowcount,
+        csv_links=run_sql(connection, delete_csv_links).rowcount,
         feeds=int(renew_feed_secret(connection, user_id)),
-        webhooks=connection.execute(_PAUSE_WEBHOOKS, user).rowcount,
+        webhooks=run_sql(connection, pause_webhooks).rowcount,
     )
 
 
 def count_all_secrets(connection: Connection) -> RevokedSecrets:
     """Return what `revoke_all_secrets` would end."""
-    counts = connection.execute(_COUNT_ALL_SECRETS).mappings().one()
+    query = t"""
+        SELECT (SELECT count(*) FROM api_keys) AS api_keys,
+            (SELECT count(*) FROM offer_links) AS csv_links,
+            (SELECT count(*) FROM subscriptions WHERE channel = 'webhook' AND next_at IS NOT NULL)
+                AS webhooks
+    """
+    counts = run_sql(connection, query).mappings().one()
     return RevokedSecrets(**counts, feeds=count_feeds(connection))
 
 
 def revoke_all_secrets(connection: Connection) -> RevokedSecrets:
     """Apply `revoke_secrets` to every user, and return the totals."""
     totals = count_all_secrets(connection)
-    for user_id in connection.scalars(_SELECT_USER_IDS).all():
+    for user_id in run_sql(connection, t"SELECT id FROM users ORDER BY id").scalars().all():
         revoke_secrets(connection, user_id)
     return totals

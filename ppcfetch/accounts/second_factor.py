@@ -18,7 +18,7 @@ from typing import Any
 
 from pyotp import TOTP
 from pyotp.exceptions import OTPVerificationError
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.accounts.administration import audit_own_action
 from ppcfetch.accounts.tokens import token_hash
@@ -27,6 +27,7 @@ from ppcfetch.formatting import _, duration
 from ppcfetch.infrastructure.audit import AuditAction, OperatorAction, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact_if_missing
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _RECOVERY_CODE_COUNT = 10
 _LOCKOUT_THRESHOLD = 5
@@ -38,31 +39,6 @@ _WRONG_SETUP_CODE = _(
     " right time, and try the next code."
 )
 _LOCKED_OUT = _("Too many wrong codes. Try again in {}, or use a recovery code.")
-
-_SELECT_NOW = text("SELECT clock_timestamp()")
-_INSERT_FACTOR = text("""
-INSERT INTO second_factors (user_id, secret, last_step, recovery_hashes)
-VALUES (:user, :secret, :step, :hashes) ON CONFLICT DO NOTHING
-""")
-_LOCK_FACTOR = text("""
-SELECT *, clock_timestamp() AS now FROM second_factors WHERE user_id = :user FOR UPDATE
-""")
-_RECORD_SUCCESS = text("""
-UPDATE second_factors
-SET last_step = :step, recovery_hashes = array_remove(recovery_hashes, :hash),
-    failures = 0, locked_until = NULL
-WHERE user_id = :user
-""")
-_RECORD_FAILURE = text("""
-UPDATE second_factors SET failures = failures + 1, locked_until = :until WHERE user_id = :user
-""")
-_RENEW_CODES = text("UPDATE second_factors SET recovery_hashes = :hashes WHERE user_id = :user")
-# Also ends password-only sessions, which would count as signed in once the factor is gone.
-_DELETE_FACTOR = text("""
-WITH waiting AS (DELETE FROM sessions WHERE user_id = :user AND NOT with_code)
-DELETE FROM second_factors WHERE user_id = :user
-""")
-_COUNT_CODES = text("SELECT cardinality(recovery_hashes) FROM second_factors WHERE user_id = :user")
 
 
 class CodeKind(StrEnum):
@@ -82,12 +58,16 @@ class SecondFactors:
         """Store a TOTP secret if `code` matches; return recovery codes. Raises: NotAllowedNow."""
         codes, hashes = _new_recovery_codes()
         with translate_db_errors(), self._engine.begin() as connection:
-            now = connection.execute(_SELECT_NOW).scalar_one()
+            now = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
             step = _time_step(secret, _normalise(code), now)
             if step is None:
                 raise NotAllowedNow(_WRONG_SETUP_CODE)
-            parameters = {"user": user_id, "secret": secret, "step": step, "hashes": hashes}
-            if not connection.execute(_INSERT_FACTOR, parameters).rowcount:
+            insert_factor = t"""
+                INSERT INTO second_factors (user_id, secret, last_step, recovery_hashes)
+                VALUES ({user_id}, {secret}, {step}, {hashes})
+                ON CONFLICT DO NOTHING
+            """
+            if not run_sql(connection, insert_factor).rowcount:
                 raise NotAllowedNow(_("You already have a second factor."))
             audit_own_action(connection, user_id, AuditAction.ADD_SECOND_FACTOR)
         return codes
@@ -96,18 +76,23 @@ class SecondFactors:
         """Verify and consume an app or recovery code. Raises: NotAllowedNow if rejected."""
         normalised = _normalise(code)
         with translate_db_errors(), self._engine.begin() as connection:
-            factor = connection.execute(_LOCK_FACTOR, {"user": user_id}).one_or_none()
+            lock_factor = t"""
+                SELECT *, clock_timestamp() AS now FROM second_factors
+                WHERE user_id = {user_id}
+                FOR UPDATE
+            """
+            factor = run_sql(connection, lock_factor).one_or_none()
             if factor is None:
                 raise NotAllowedNow(_("This account has no second factor."))
-            parameters = {"user": user_id, "hash": token_hash(normalised)}
-            if parameters["hash"] in factor.recovery_hashes:
-                connection.execute(_RECORD_SUCCESS, parameters | {"step": factor.last_step})
+            code_hash = token_hash(normalised)
+            if code_hash in factor.recovery_hashes:
+                _record_success(connection, user_id, code_hash, factor.last_step)
                 return CodeKind.RECOVERY
             if factor.locked_until and factor.locked_until > factor.now:
                 raise NotAllowedNow(_LOCKED_OUT.format(duration(factor.locked_until - factor.now)))
             step = _time_step(factor.secret, normalised, factor.now)
             if step is not None and step > factor.last_step:
-                connection.execute(_RECORD_SUCCESS, parameters | {"step": step})
+                _record_success(connection, user_id, code_hash, step)
                 return CodeKind.APP
             reason = _record_failure(connection, factor)
         raise NotAllowedNow(reason)  # after the commit, so that the failure counts
@@ -116,20 +101,29 @@ class SecondFactors:
         """Replace all recovery codes, and return the new ones."""
         codes, hashes = _new_recovery_codes()
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_RENEW_CODES, {"user": user_id, "hashes": hashes})
+            statement = t"""
+                UPDATE second_factors SET recovery_hashes = {hashes} WHERE user_id = {user_id}
+            """
+            run_sql(connection, statement)
             audit_own_action(connection, user_id, AuditAction.RENEW_RECOVERY_CODES)
         return codes
 
     def remove(self, user_id: int) -> None:
         """Turn a second factor off at its owner's request, and end the sessions that lack it."""
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_DELETE_FACTOR, {"user": user_id})
+            statement = t"""
+                -- Password-only sessions would count as signed in once the factor is gone.
+                WITH waiting AS (DELETE FROM sessions WHERE user_id = {user_id} AND NOT with_code)
+                DELETE FROM second_factors WHERE user_id = {user_id}
+            """
+            run_sql(connection, statement)
             audit_own_action(connection, user_id, AuditAction.REMOVE_SECOND_FACTOR)
 
     def recovery_codes_left(self, user_id: int) -> int | None:
         """Return the number of unused recovery codes; None without a second factor."""
+        query = t"SELECT cardinality(recovery_hashes) FROM second_factors WHERE user_id = {user_id}"
         with translate_db_errors(), self._engine.connect() as connection:
-            code_count: int | None = connection.scalar(_COUNT_CODES, {"user": user_id})
+            code_count: int | None = run_sql(connection, query).scalar()
         return code_count
 
     def is_required(self) -> bool:
@@ -147,6 +141,19 @@ class SecondFactors:
             record_audit(connection, action, "everybody")
 
 
+def _record_success(connection: Connection, user_id: int, code_hash: bytes, step: int) -> None:
+    """Use up an accepted code, and end any lockout."""
+    statement = t"""
+        UPDATE second_factors
+        SET last_step = {step},
+            recovery_hashes = array_remove(recovery_hashes, {code_hash}),
+            failures = 0,
+            locked_until = NULL
+        WHERE user_id = {user_id}
+    """
+    run_sql(connection, statement)
+
+
 def _record_failure(connection: Connection, factor: Row[Any]) -> str:
     """Count a wrong code and return the error message. Each lockout is twice the previous one."""
     # The fifth wrong code locks for a minute, the sixth for two.
@@ -155,7 +162,11 @@ def _record_failure(connection: Connection, factor: Row[Any]) -> str:
     if doublings >= 0:
         lockout = min(_MIN_LOCKOUT * 2**doublings, _MAX_LOCKOUT)
         locked_until, message = factor.now + lockout, _LOCKED_OUT.format(duration(lockout))
-    connection.execute(_RECORD_FAILURE, {"user": factor.user_id, "until": locked_until})
+    statement = t"""
+        UPDATE second_factors SET failures = failures + 1, locked_until = {locked_until}
+        WHERE user_id = {factor.user_id}
+    """
+    run_sql(connection, statement)
     audit_own_action(connection, factor.user_id, AuditAction.FAILED_SIGN_IN, "wrong code")
     return message
 

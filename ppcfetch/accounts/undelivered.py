@@ -3,23 +3,17 @@
 from collections.abc import Sequence
 from typing import Any
 
-from sqlalchemy import Engine, Row, text
+from sqlalchemy import Engine, Row
 
 from ppcfetch.accounts.passwords import NO_PASSWORD
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-
-_SET_INVITATION_ERROR = text("UPDATE users SET invitation_error = :error WHERE id = :user")
-_SELECT_UNDELIVERED = text("""
-SELECT id AS user_id, email, invitation_error AS error FROM users
-WHERE invitation_error IS NOT NULL AND password_hash = ANY(:unused) AND disabled_at IS NULL
-ORDER BY id DESC
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def set_invitation_error(engine: Engine, user_id: int, error: str | None) -> None:
     """Store why an invitation could not be e-mailed. None clears the error after delivery."""
     with translate_db_errors(), engine.begin() as connection:
-        connection.execute(_SET_INVITATION_ERROR, {"user": user_id, "error": error})
+        run_sql(connection, t"UPDATE users SET invitation_error = {error} WHERE id = {user_id}")
 
 
 def read_undelivered(engine: Engine) -> Sequence[Row[Any]]:
@@ -27,5 +21,12 @@ def read_undelivered(engine: Engine) -> Sequence[Row[Any]]:
 
     The engine needs the website's database privileges.
     """
+    query = t"""
+        SELECT id AS user_id, email, invitation_error AS error FROM users
+        WHERE invitation_error IS NOT NULL
+            AND password_hash = ANY({list(NO_PASSWORD)})
+            AND disabled_at IS NULL
+        ORDER BY id DESC
+    """
     with translate_db_errors(), engine.connect() as connection:
-        return connection.execute(_SELECT_UNDELIVERED, {"unused": [*NO_PASSWORD]}).all()
+        return run_sql(connection, query).all()

@@ -1,7 +1,10 @@
 """Reports how fast requests may currently be sent to the ad archive, for web pages and alarms.
 
-Each kind of request, such as searches or pictures, has its own rate limit. Its *pace* is
-the rate currently allowed, and any wait before requests resume. The pace depends on:
+A user who waits for 30 pages of ads wants to know how long they will take, and why nothing moves.
+`read_pace` has the answer: for example, "one search every two seconds, after a wait of an hour".
+
+Each kind of request, such as searches or pictures, has its own rate limit. Its *pace* is the rate
+currently allowed, and any wait before requests resume. The pace depends on:
 
 - the limits that workers store when they start, including a daily budget of requests;
 - cooldowns of egresses (proxies, or the direct connection) that the archive has blocked;
@@ -18,7 +21,7 @@ from enum import StrEnum
 from math import ceil
 
 import msgspec
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.postgres.blocks import BlockStatus, read_block_statuses
@@ -27,6 +30,7 @@ from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
 from ppcfetch.archive.postgres.request_count import next_midnight, requests_today
 from ppcfetch.formatting import _, format_moment
 from ppcfetch.infrastructure.database.facts import read_fact, write_fact
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 
 RATE_LIMITED_PREFIX = "the archive may be asked again in"
@@ -35,11 +39,6 @@ RATE_LIMITED_PREFIX = "the archive may be asked again in"
 DEFAULT_SEARCH_CEILING = 20
 """The default number of paid searches that a job may use without a user's agreement."""
 
-_SELECT_LIMITS_AND_OUTAGE = text("""
-SELECT value, clock_timestamp() AS now,
-    (SELECT cause FROM outages WHERE lane = :lane AND expires_at > now()) AS outage
-FROM facts WHERE name = 'pace'
-""")
 
 _SEARCH_BUDGET_PERCENT = {Pool.BULK: 80, Pool.INTERACTIVE: 100}
 _PREVIEW_BUDGET_PERCENT = {Pool.BULK: 60, Pool.INTERACTIVE: 90}
@@ -65,7 +64,7 @@ class RequestKind(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class PaceLimits:
-    """The limits that the workers were started with."""
+    """The limits that the workers were started with. The field names are stored JSON keys."""
 
     egresses: tuple[str, ...]
     rates: Mapping[RequestKind, float | None]
@@ -102,35 +101,48 @@ class PaceLimits:
         """
         if self.per_day is None or (self.is_billed and request_kind.is_preview):
             return None
-        percentages = _PREVIEW_BUDGET_PERCENT if request_kind.is_preview else _SEARCH_BUDGET_PERCENT
-        return max(self.per_day * percentages[pool] // 100, 1)
+        if request_kind.is_preview:
+            percent = _PREVIEW_BUDGET_PERCENT[pool]
+        else:
+            percent = _SEARCH_BUDGET_PERCENT[pool]
+        return max(self.per_day * percent // 100, 1)
 
 
 @dataclass(frozen=True, slots=True)
 class Pace:
     """The current request rate and waiting time for one kind of request and worker pool."""
 
+    # How fast requests go.
     per_second: float | None = None
     """The combined rate of all usable egresses, after slowdowns; None for no limit."""
-    continues_at: datetime | None = None
-    """When requests resume, if a block, the daily budget or the quota has stopped them."""
-    wait: timedelta = timedelta(0)
-    block: str = ""
-    """The error message of the block, if a block causes the wait."""
     is_slowed: bool = False
     """Whether blocks keep the combined rate below its maximum."""
+    outage: str = ""
+    """A user-facing explanation if all requests are failing, which makes estimates unreliable."""
+
+    # Whether they must wait first, for a block, the daily budget or the provider's quota.
+    continues_at: datetime | None = None
+    """When requests resume; None if they need not wait."""
+    wait: timedelta = timedelta(0)
+    """The time until `continues_at`."""
+
+    # Blocks.
+    block: str = ""
+    """The error message of the block, if every egress is cooling down after one."""
+    provider_would_help: bool = False
+    """Whether these requests go to Google although a provider could send them."""
+
+    # The daily budget.
     per_day: int | None = None
     """The daily request budget for this work, of which `left_today` remain; None if unlimited."""
     left_today: int = 0
     until_midnight: timedelta = timedelta(0)
+
+    # The provider's quota.
     quota: Quota | None = None
     """The provider's quota, if these requests are billed."""
     hold: QuotaPause | None = None
     """Why the quota allows no requests at the moment, if that is the case."""
-    provider_would_help: bool = False
-    """Whether these requests go to Google although a provider could send them."""
-    outage: str = ""
-    """A user-facing explanation if all requests are failing, which makes estimates unreliable."""
 
     def time_for(self, requests: int) -> timedelta:
         """Return how long this many requests take from now, if no other work competes."""
@@ -150,6 +162,7 @@ class Pace:
         """What an operator can do, if a block or the provider makes work wait."""
         if self.hold:
             return _ADVICE_BY_PAUSE.get(self.hold)
+        # A provider cannot download previews, so the advice for previews does not suggest one.
         return advice_for(self.block, of_previews=not self.provider_would_help)
 
     @property
@@ -157,17 +170,24 @@ class Pace:
         """A user-facing explanation of why work is waiting or slow; empty if it is neither."""
         if self.quota and self.hold:
             return self.quota.explain(self.hold)
-        if self.continues_at is None:
-            if self.outage or not self.is_slowed:
-                return self.outage
-            return _("The archive is read more slowly, because it recently refused our requests.")
-        if not self.block:
+
+        if self.continues_at and self.block:
+            template = _(
+                "The archive has blocked our requests. We leave it alone and try again on {}."
+            )
+            if self.provider_would_help:
+                template += " " + _("The operator can wait for that, or switch to a provider.")
+            return template.format(format_moment(self.continues_at))
+
+        if self.continues_at:
             template = _("Today’s budget of requests for this work is used up. It continues on {}.")
             return template.format(format_moment(self.continues_at))
-        template = _("The archive has blocked our requests. We leave it alone and try again on {}.")
-        if self.provider_would_help:
-            template += " " + _("The operator can wait for that, or switch to a provider.")
-        return template.format(format_moment(self.continues_at))
+
+        if self.outage:
+            return self.outage
+        if self.is_slowed:
+            return _("The archive is read more slowly, because it recently refused our requests.")
+        return ""
 
 
 def record_pace_limits(connection: Connection, limits: PaceLimits) -> None:
@@ -178,7 +198,9 @@ def record_pace_limits(connection: Connection, limits: PaceLimits) -> None:
 def read_pace_limits(connection: Connection) -> PaceLimits | None:
     """Return the workers' limits, or None if no worker has started yet."""
     encoded = read_fact(connection, "pace")
-    return msgspec.json.decode(encoded, type=PaceLimits) if encoded else None
+    if not encoded:
+        return None
+    return msgspec.json.decode(encoded, type=PaceLimits)
 
 
 def read_default_ceiling(connection: Connection) -> int:
@@ -198,12 +220,22 @@ def read_pace(
 
     Set `is_automatic` for scheduled work (watches, lists, alerts), which gets only part of a quota.
     """
-    row = connection.execute(_SELECT_LIMITS_AND_OUTAGE, {"lane": request_kind}).one_or_none()
+    limits_and_outage = t"""
+        SELECT value AS limits, clock_timestamp() AS now,
+            (SELECT cause FROM outages WHERE lane = {request_kind} AND expires_at > now()) AS outage
+        FROM facts
+        WHERE name = 'pace'
+    """
+    row = run_sql(connection, limits_and_outage).one_or_none()
     if row is None:
         return Pace()
     now = row.now
-    limits = msgspec.json.decode(row.value, type=PaceLimits)
-    quota = read_quota(connection) if limits.is_billed and not request_kind.is_preview else None
+    limits = msgspec.json.decode(row.limits, type=PaceLimits)
+
+    quota = None
+    if limits.is_billed and not request_kind.is_preview:
+        quota = read_quota(connection)
+
     blocks: Mapping[str, BlockStatus] = {}
     if limits.first_rest:
         blocks = read_block_statuses(connection, now, of_previews=request_kind.is_preview)
@@ -213,21 +245,28 @@ def read_pace(
     soonest = min(statuses, key=lambda status: status.cooldown)
     usable = [status for status in statuses if status.cooldown == soonest.cooldown]
     rate_multiple = sum(status.rate_fraction for status in usable)
-    rate = limits.rates.get(request_kind)
+    per_second = limits.rates.get(request_kind)
+    if per_second is not None:
+        per_second *= rate_multiple
 
     daily_limit = limits.allowance(request_kind, pool)
-    left_today = max(daily_limit - requests_today(connection, now), 0) if daily_limit else 0
+    left_today = 0
+    if daily_limit:
+        left_today = max(daily_limit - requests_today(connection, now), 0)
     until_midnight = next_midnight(now) - now
 
     # Requests wait for whichever ends last: the cooldown, a used-up budget or a pause of the quota.
     wait = soonest.cooldown
     if daily_limit and not left_today:
         wait = max(wait, until_midnight)
-    hold = quota.hold(is_automatic=is_automatic) if quota else None
-    if quota and hold:
-        wait = max(wait, quota.end_of(hold) - now)
+    hold = None
+    if quota:
+        hold = quota.hold(is_automatic=is_automatic)
+        if hold:
+            wait = max(wait, quota.end_of(hold) - now)
+
     return Pace(
-        per_second=None if rate is None else rate * rate_multiple,
+        per_second=per_second,
         continues_at=now + wait if wait else None,
         wait=wait,
         block=soonest.reason if soonest.cooldown else "",

@@ -6,24 +6,14 @@ from dataclasses import asdict
 from functools import partial
 from typing import Protocol
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.suggestions import Suggestions
 from ppcfetch.checks.paging.fetch_page import ArchiveAccess, ask_archive
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.worker_ports import JobRun
-
-_SELECT_SEARCH = text("""
-SELECT text, advertisers <> '[]' OR cardinality(domains) > 0 AS had_results FROM suggestions
-WHERE id = :id AND job_id = :job
-""")
-
-_STORE_SUGGESTIONS = text("""
-UPDATE suggestions SET read_at = clock_timestamp(), truncated = :truncated,
-    domains = CAST(:domains AS text[]), advertisers = CAST(:advertisers AS jsonb)
-WHERE id = :id
-""")
 
 
 class NameSearchPort(Protocol):
@@ -49,9 +39,13 @@ def fetch_suggestions(
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     row_id = run.lease.job.task["id"]
-    parameters = {"id": row_id, "job": run.lease.job.id}
+    query = t"""
+        SELECT text, advertisers <> '[]' OR cardinality(domains) > 0 AS had_results
+        FROM suggestions
+        WHERE id = {row_id} AND job_id = {run.lease.job.id}
+    """
     with translate_db_errors(), database.connect() as connection:
-        search = connection.execute(_SELECT_SEARCH, parameters).one_or_none()
+        search = run_sql(connection, query).one_or_none()
     if search is None:
         steps.save(run, {}, ended=True)
         return
@@ -61,10 +55,13 @@ def fetch_suggestions(
 
 
 def _store(connection: Connection, row_id: int, result: Suggestions) -> None:
-    parameters = {
-        "id": row_id,
-        "advertisers": json.dumps([asdict(advertiser) for advertiser in result.advertisers]),
-        "domains": list(result.domains),
-        "truncated": result.truncated,
-    }
-    connection.execute(_STORE_SUGGESTIONS, parameters)
+    advertisers = json.dumps([asdict(advertiser) for advertiser in result.advertisers])
+    statement = t"""
+        UPDATE suggestions
+        SET read_at = clock_timestamp(),
+            truncated = {result.truncated},
+            domains = CAST({list(result.domains)} AS text[]),
+            advertisers = CAST({advertisers} AS jsonb)
+        WHERE id = {row_id}
+    """
+    run_sql(connection, statement)

@@ -1,17 +1,22 @@
-"""Queue jobs that search Google's ad archive for advertisers and domains with a given name.
+"""Queue the jobs that search Google's ad archive for a name.
 
-Results are cached for all users. Each search text has at most one active job, charged to the user
-who caused it. Brand alerts search in the bulk (background) pool. A user who is waiting gets the
-interactive pool, and a matching bulk job is *promoted* to that pool.
+A user types "oak tents", and the archive *suggests* advertisers and domains with such a name. The
+table `suggestions` caches the answer to each text for all users. A text has at most one active
+job, which is charged to the user who caused it.
+
+Brand alerts search in the bulk (background) pool. A user who is waiting gets the interactive pool,
+and a bulk job that is queued for the same text is *promoted* to that pool.
 """
 
+from collections.abc import Sequence
+
 from sqlalchemy import Connection, Engine
-from sqlalchemy import text as sql
 
 from ppcfetch.checks.billing.user_limits import require_allowance
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.name_search.results import (
     FRESH_SECONDS,
     search_text,
@@ -30,47 +35,6 @@ SUGGESTIONS = "suggestions"
 MAX_WAITING_SEARCHES = 5
 """With this many interactive requests waiting, a user's next search is refused."""
 
-_LOCK_TEXT = sql("""
-INSERT INTO suggestions (text) VALUES (:text)
-ON CONFLICT (text) DO UPDATE SET wanted_at = clock_timestamp()
-RETURNING id
-""")
-
-_SELECT_NEEDS_JOB = sql("""
-SELECT NOT coalesce(
-    jobs.state IN ('queued', 'running')
-    -- A fresh result needs no job. Only the bulk pool also waits after a failed search.
-    OR greatest(read_at, CASE WHEN :is_bulk AND jobs.state <> 'done' THEN jobs.created_at END)
-        > clock_timestamp() - :max_age * interval '1 second',
-    false
-)
-FROM suggestions LEFT JOIN jobs ON jobs.id = job_id WHERE text = :text
-""")
-
-_SET_JOB = sql("UPDATE suggestions SET job_id = :job WHERE id = :id")
-
-# A request that caused a job is always recorded; a free one at most once a day.
-_RECORD_REQUEST = sql("""
-INSERT INTO suggestion_requests (user_id, text, charged)
-SELECT :user, CAST(:text AS text), :charged
-WHERE :charged OR NOT EXISTS (
-    SELECT FROM suggestion_requests WHERE user_id = :user AND text = CAST(:text AS text)
-        AND asked_at > statement_timestamp() - interval '1 day'
-)
-""")
-
-_LOCK_USER = sql("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.suggestions', :user))")
-
-_SELECT_BULK_JOBS = sql("""
-SELECT jobs.id FROM suggestions JOIN jobs ON jobs.id = job_id
-WHERE text = ANY(CAST(:texts AS text[])) AND pool = 'bulk' AND state = 'queued' ORDER BY jobs.id
-""")
-
-_COUNT_ACTIVE_JOBS = sql("""
-SELECT count(*) FROM jobs
-WHERE pool = :pool AND requester = :requester AND state IN ('queued', 'running')
-""")
-
 
 def request_suggestions(
     connection: Connection,
@@ -87,22 +51,62 @@ def request_suggestions(
     publishes it. The text stays locked until the commit, so request several texts in sorted order.
     Raises: BudgetUsed, only if `pages_per_day` is given.
     """
-    parameters = {"text": search_text(text), "user": user_id}
-    row_id = connection.execute(_LOCK_TEXT, parameters).scalar_one()
-    limits = {"is_bulk": pool is Pool.BULK, "max_age": max_age_s}
-    needs_job = bool(connection.scalar(_SELECT_NEEDS_JOB, parameters | limits))
+    text = search_text(text)
+    lock_text = t"""
+        INSERT INTO suggestions (text) VALUES ({text})
+        ON CONFLICT (text) DO UPDATE SET wanted_at = clock_timestamp()
+        RETURNING id
+    """
+    row_id = run_sql(connection, lock_text).scalar_one()
+
+    needs_job = _needs_job(connection, text, pool, max_age_s)
     if needs_job:
         require_allowance(connection, user_id, pages_per_day)
         job = NewJob(SUGGESTIONS, {"id": row_id}, f"name {row_id}", _requester(user_id), pool)
-        connection.execute(_SET_JOB, {"id": row_id, "job": enqueue_jobs(connection, [job])[0]})
-    connection.execute(_RECORD_REQUEST, parameters | {"charged": needs_job})
+        job_id = enqueue_jobs(connection, [job])[0]
+        run_sql(connection, t"UPDATE suggestions SET job_id = {job_id} WHERE id = {row_id}")
+
+    record_request = t"""
+        INSERT INTO suggestion_requests (user_id, text, charged)
+        SELECT {user_id}, CAST({text} AS text), {needs_job}
+        -- A request that caused a job is always recorded; a free request at most once a day.
+        WHERE {needs_job} OR NOT EXISTS (
+            SELECT FROM suggestion_requests
+            WHERE user_id = {user_id}
+                AND text = CAST({text} AS text)
+                AND asked_at > statement_timestamp() - interval '1 day'
+        )
+    """
+    run_sql(connection, record_request)
     return needs_job
+
+
+def _needs_job(connection: Connection, text: str, pool: Pool, max_age_s: float) -> bool:
+    """Return whether the archive must be asked for a text that has a row in `suggestions`."""
+    fresh_since = t"clock_timestamp() - {max_age_s} * interval '1 second'"
+    query = t"""
+        SELECT jobs.state IN ('queued', 'running') AS has_active_job,
+            suggestions.read_at > {fresh_since} AS is_fresh,
+            jobs.state <> 'done' AND jobs.created_at > {fresh_since} AS has_failed_recently
+        FROM suggestions LEFT JOIN jobs ON jobs.id = suggestions.job_id
+        WHERE suggestions.text = {text}
+    """
+    search = run_sql(connection, query).one()
+    if search.has_active_job or search.is_fresh:
+        return False
+    # Background work waits after a failed search, whereas a user may try again at once.
+    return not (pool is Pool.BULK and search.has_failed_recently)
 
 
 def count_waiting(connection: Connection, user_id: int, pool: Pool) -> int:
     """Return how many of a user's searches are queued or running in a pool."""
-    parameters = {"pool": pool.value, "requester": _requester(user_id)}
-    return int(connection.execute(_COUNT_ACTIVE_JOBS, parameters).scalar_one())
+    query = t"""
+        SELECT count(*) FROM jobs
+        WHERE pool = {pool.value}
+            AND requester = {_requester(user_id)}
+            AND state IN ('queued', 'running')
+    """
+    return int(run_sql(connection, query).scalar_one())
 
 
 class SuggestionRequests:
@@ -121,35 +125,64 @@ class SuggestionRequests:
         texts = sorted(spellings(validate_search_text(typed)))
         requester = _requester(user_id)
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_LOCK_USER, {"user": user_id})
+            lock_key = t"hashtextextended('ppcfetch.suggestions', {user_id})"
+            run_sql(connection, t"SELECT pg_advisory_xact_lock({lock_key})")
             waiting_count = count_waiting(connection, user_id, Pool.INTERACTIVE)
+
             # Promote under the user's lock, so that their next request counts these jobs.
-            promoted = connection.scalars(_SELECT_BULK_JOBS, {"texts": texts}).all()
-            for job_id in promoted:
+            promoted_jobs = _queued_bulk_jobs(connection, texts)
+            for job_id in promoted_jobs:
                 promote(connection, job_id, requester)
-            # Only the first new job tests the allowance, so that all spellings run or none does.
-            has_new_job = False
-            for text in texts:
-                has_new_job |= request_suggestions(
-                    connection,
-                    text,
-                    user_id=user_id,
-                    pool=Pool.INTERACTIVE,
-                    pages_per_day=None if has_new_job else pages_per_day,
-                )
-            # Jobs queued in the meantime are promoted after the commit, to keep the lock order.
-            late_jobs = connection.scalars(_SELECT_BULK_JOBS, {"texts": texts}).all()
-            if not (has_new_job or promoted or late_jobs):
+
+            has_new_job = _request_spellings(connection, texts, user_id, pages_per_day)
+
+            # Another process may have queued a bulk job before we locked its text. Locking that
+            # job now would reverse the order of locks, so it is promoted after the commit.
+            jobs_to_promote = _queued_bulk_jobs(connection, texts)
+
+            # A search that adds no interactive work is never refused, so the limit comes last.
+            if not (has_new_job or promoted_jobs or jobs_to_promote):
                 return
             if waiting_count >= MAX_WAITING_SEARCHES:
+                # The error rolls back the promotions and the new jobs.
                 sentence = _("{} of your searches are waiting for the archive. Please try later.")
                 raise NotAllowedNow(sentence.format(waiting_count))
-        for job_id in late_jobs:
+
+        for job_id in jobs_to_promote:
             with translate_db_errors(), self._engine.begin() as connection:
                 promote(connection, job_id, requester)
+
         # Let the next queued jobs start, and publish them to the workers.
-        admitted = admit_committed(self._engine, self._admission_window, [*promoted, *late_jobs])
+        all_promoted = [*promoted_jobs, *jobs_to_promote]
+        admitted = admit_committed(self._engine, self._admission_window, all_promoted)
         publish_committed(self._publisher, admitted)
+
+
+def _request_spellings(
+    connection: Connection, texts: Sequence[str], user_id: int, pages_per_day: int | None
+) -> bool:
+    """Request each text in the interactive pool; return whether any job was queued."""
+    has_new_job = False
+    for text in texts:
+        is_queued = request_suggestions(
+            connection, text, user_id=user_id, pool=Pool.INTERACTIVE, pages_per_day=pages_per_day
+        )
+        if is_queued:
+            has_new_job = True
+            # Only the first new job tests the allowance, so that all spellings run or none does.
+            pages_per_day = None
+    return has_new_job
+
+
+def _queued_bulk_jobs(connection: Connection, texts: list[str]) -> Sequence[int]:
+    query = t"""
+        SELECT jobs.id FROM suggestions JOIN jobs ON jobs.id = suggestions.job_id
+        WHERE suggestions.text = ANY(CAST({texts} AS text[]))
+            AND jobs.pool = 'bulk'
+            AND jobs.state = 'queued'
+        ORDER BY jobs.id
+    """
+    return run_sql(connection, query).scalars().all()
 
 
 def _requester(user_id: int) -> str:

@@ -13,7 +13,6 @@ from enum import StrEnum
 from typing import Any
 
 from sqlalchemy import Connection, Row
-from sqlalchemy import text as sql
 
 from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.suggestions import SuggestedAdvertiser
@@ -22,6 +21,7 @@ from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.checks.permits.forecast import read_forecast
 from ppcfetch.errors import InvalidDomain, WaitReason
 from ppcfetch.formatting import _, rough_duration
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 
 MIN_LENGTH, MAX_LENGTH = 2, 100
@@ -67,25 +67,6 @@ class NameSearch:
     """Why the search is waiting longer than usual, or why it failed."""
 
 
-_SELECT_CACHED = sql("""
-SELECT text, read_at, domains, truncated, advertisers
-FROM suggestions WHERE text = ANY(CAST(:texts AS text[])) AND read_at IS NOT NULL
-""")
-
-_SELECT_SEARCH_STATUS = sql("""
-SELECT jobs.id, jobs.state, jobs.error, jobs.wait_reason, jobs.pool, jobs.needs_permit,
-    read_at > clock_timestamp() - :fresh * interval '1 second' AS is_fresh
-FROM suggestions LEFT JOIN jobs ON jobs.id = job_id
-WHERE text = :text
-    AND EXISTS (SELECT FROM suggestion_requests WHERE user_id = :user AND text = :text)
-""")
-
-_SELECT_AD_COUNTS = sql("""
-SELECT domain, ads FROM domains
-WHERE domain = ANY(CAST(:targets AS text[])) AND checked_at IS NOT NULL
-""")
-
-
 def search_text(typed: str) -> str:
     """Normalise a name for searching and caching: lower case, with single spaces."""
     visible = "".join(char for char in typed if char.isprintable() or char.isspace())
@@ -95,7 +76,9 @@ def search_text(typed: str) -> str:
 def validate_search_text(typed: str) -> str:
     """Normalise a name and validate its length. Raises: InvalidName."""
     # Input that is far too long is refused without being normalised.
-    text = search_text(typed) if len(typed) <= 10 * MAX_LENGTH else typed
+    text = typed
+    if len(typed) <= 10 * MAX_LENGTH:
+        text = search_text(typed)
     if not MIN_LENGTH <= len(text) <= MAX_LENGTH:
         raise InvalidName(_("Enter a name of {} to {} characters.").format(MIN_LENGTH, MAX_LENGTH))
     return text
@@ -110,7 +93,9 @@ def spellings(text: str) -> Sequence[str]:
     words = re.findall(r"[^\W_]+", re.sub("['\u2019]", "", text))
     if " " not in text or len(words) <= 1:
         return [text]
-    broad = words[0] if len(words[0]) >= MIN_DISTINCTIVE_LENGTH else "".join(words)
+    broad = words[0]
+    if len(broad) < MIN_DISTINCTIVE_LENGTH:
+        broad = "".join(words)
     return [text, "-".join(words), broad]
 
 
@@ -118,6 +103,11 @@ def read_cached_suggestions(
     connection: Connection, texts: Iterable[str]
 ) -> dict[str, CachedSuggestions]:
     """Return the cached results by their `search_text`, whoever requested them."""
+    normalised_texts = [search_text(text) for text in texts]
+    query = t"""
+        SELECT text, read_at, domains, truncated, advertisers FROM suggestions
+        WHERE text = ANY(CAST({normalised_texts} AS text[])) AND read_at IS NOT NULL
+    """
     return {
         row.text: CachedSuggestions(
             text=row.text,
@@ -126,7 +116,7 @@ def read_cached_suggestions(
             domains=tuple(row.domains),
             truncated=row.truncated,
         )
-        for row in connection.execute(_SELECT_CACHED, {"texts": list(map(search_text, texts))})
+        for row in run_sql(connection, query)
     }
 
 
@@ -163,8 +153,14 @@ def _merge_results(text: str, results: Sequence[CachedSuggestions]) -> CachedSug
 
 
 def _read_spelling(connection: Connection, text: str, user_id: int) -> NameSearch:
-    parameters = {"text": text, "user": user_id, "fresh": FRESH_SECONDS}
-    row = connection.execute(_SELECT_SEARCH_STATUS, parameters).one_or_none()
+    query = t"""
+        SELECT jobs.id, jobs.state, jobs.error, jobs.wait_reason, jobs.pool, jobs.needs_permit,
+            read_at > clock_timestamp() - {FRESH_SECONDS} * interval '1 second' AS is_fresh
+        FROM suggestions LEFT JOIN jobs ON jobs.id = job_id
+        WHERE text = {text}
+            AND EXISTS (SELECT FROM suggestion_requests WHERE user_id = {user_id} AND text = {text})
+    """
+    row = run_sql(connection, query).one_or_none()
     if row is None:
         return NameSearch(text)
     answer = read_cached_suggestions(connection, [text]).get(text)
@@ -181,10 +177,11 @@ def _read_spelling(connection: Connection, text: str, user_id: int) -> NameSearc
 
 def read_checked_ad_counts(connection: Connection, targets: Collection[str]) -> dict[str, int]:
     """Return the number of stored ads for those domains and advertisers that have been checked."""
-    return {
-        row.domain: row.ads
-        for row in connection.execute(_SELECT_AD_COUNTS, {"targets": list(targets)})
-    }
+    query = t"""
+        SELECT domain, ads FROM domains
+        WHERE domain = ANY(CAST({list(targets)} AS text[])) AND checked_at IS NOT NULL
+    """
+    return {row.domain: row.ads for row in run_sql(connection, query)}
 
 
 def _why_waiting(connection: Connection, job: Row[Any]) -> str:
@@ -193,7 +190,9 @@ def _why_waiting(connection: Connection, job: Row[Any]) -> str:
         return _("An operator has paused this work. The search continues afterwards.")
     pace = read_pace(connection, RequestKind.SEARCHES, pool, is_automatic=pool is Pool.BULK)
     # A job that `needs_permit` queues for the rate limit. `continues_at` is set if all must wait.
-    forecast = read_forecast(connection, job.id) if job.needs_permit else None
+    forecast = None
+    if job.needs_permit:
+        forecast = read_forecast(connection, job.id)
     if forecast and forecast.waits_for_plan:
         return _("The search waits until the provider’s plan has more searches.")
     if forecast and (forecast.ahead or forecast.pause) and not pace.continues_at:

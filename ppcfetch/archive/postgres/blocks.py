@@ -1,10 +1,13 @@
 """Stores blocks for the rate limiter, and computes the cooldown and slowdown that follow.
 
 A *block* is the ad archive's refusal, such as a captcha, to serve an egress (a proxy, or the direct
-connection). The egress cools down, then sends one trial request. If that succeeds, the block is
-lifted and the egress resumes at a reduced rate. `strikes` counts its consecutive blocks.
+connection). Suppose that a proxy gets a captcha and the first cooldown is 15 minutes. The proxy
+sends nothing for that time, and then one *trial* request. If the trial succeeds, the block is
+*lifted*, and the proxy resumes at half its rate. If it is refused, the next cooldown is 30 minutes.
 
-Searches and downloads of ad previews are tracked separately; `of_previews` selects which.
+The table `blocks` has one row for an egress's searches and another for its downloads of ad previews
+(`of_previews`). `strikes` counts consecutive blocks, `rest_until` is the end of the cooldown, and
+`tried_at` is the start of the trial.
 """
 
 from collections.abc import Mapping
@@ -12,7 +15,9 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
+
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_BLOCK_COOLDOWN = timedelta(hours=12)
 TRIAL_TIMEOUT = timedelta(seconds=30)
@@ -25,42 +30,8 @@ MAX_HALVINGS = 2
 EXTRA_PREVIEW_DELAY = timedelta(minutes=5)
 """Previews wait this much longer than blocked searches, so that one trial request serves both."""
 
-_SELECT_BLOCKS = text("SELECT * FROM blocks")
-
-# Adds a strike and starts a cooldown, which ends at `rest_until`.
-_RECORD_BLOCK = text("""
-INSERT INTO blocks (egress, of_previews, strikes, rest_until, reason)
-VALUES (:egress, :of_previews, 1, now() + greatest(:first_cooldown, :retry_after), :reason)
-ON CONFLICT (egress, of_previews) DO UPDATE SET
-    tried_at = NULL, lifted_at = NULL, reason = excluded.reason,
-    (strikes, rest_until) = (
-        -- Each earlier strike doubles the cooldown. Counting at most 20 avoids an overflow.
-        SELECT earlier.strikes + 1, greatest(
-            excluded.rest_until,
-            now() + least(:first_cooldown * 2 ^ least(earlier.strikes, 20), :max_cooldown)
-        )
-        FROM (
-            -- Earlier strikes no longer count once the probation has passed.
-            SELECT CASE WHEN blocks.lifted_at < now() - :probation THEN 0 ELSE blocks.strikes END
-        ) earlier (strikes)
-    )
--- Do nothing during a cooldown. Requests that were already in flight belong to the same block.
-WHERE blocks.rest_until <= now()
-""")
-
-# Succeeds after the cooldown, if there has been no trial (`tried_at` is null) or it has timed out.
-_START_TRIAL = text("""
-UPDATE blocks SET tried_at = now()
-WHERE egress = :egress AND of_previews = :of_previews AND rest_until <= now()
-    AND (tried_at > now() - :timeout) IS NOT TRUE
-""")
-
-_LIFT_BLOCK = text("""
-UPDATE blocks SET lifted_at = now()
-WHERE egress = :egress AND of_previews = :of_previews AND tried_at IS NOT NULL AND lifted_at IS NULL
-""")
-
-_DELETE_SEARCH_BLOCKS = text("DELETE FROM blocks WHERE NOT of_previews")
+_MAX_DOUBLINGS = 20
+"""Doubling a cooldown more often than this could overflow PostgreSQL's intervals."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +54,7 @@ def read_block_statuses(
 
     Blocked searches stop previews as well. Blocked previews do not stop searches.
     """
-    rows = connection.execute(_SELECT_BLOCKS).all()
+    rows = run_sql(connection, t"SELECT * FROM blocks").all()
     statuses = {row.egress: _status_of(row, now) for row in rows if row.of_previews == of_previews}
     if not of_previews:
         return statuses
@@ -98,9 +69,12 @@ def read_block_statuses(
 
 
 def _status_of(block: Row[Any], now: datetime) -> BlockStatus:
-    # Two strikes give a quarter of the rate. It doubles daily once the block is lifted.
-    days_since_lifted = max((now - (block.lifted_at or now)) // PROBATION, 0)
-    halvings = max(min(block.strikes, MAX_HALVINGS) - days_since_lifted, 0)
+    # Two strikes give a quarter of the rate. A day after the block is lifted that becomes a half,
+    # and after another day the full rate.
+    halvings = min(block.strikes, MAX_HALVINGS)
+    if block.lifted_at is not None and block.lifted_at < now:
+        days_since_lifted = (now - block.lifted_at) // PROBATION
+        halvings = max(halvings - days_since_lifted, 0)
     return BlockStatus(
         cooldown=max(block.rest_until - now, timedelta(0)),
         rate_fraction=0.5**halvings,
@@ -123,30 +97,55 @@ def record_block(
     The cooldown is `first_cooldown`, doubled for each earlier strike up to `MAX_BLOCK_COOLDOWN`. It
     is never shorter than `retry_after`, the delay that the archive requested.
     """
-    durations = {
-        "first_cooldown": first_cooldown,
-        "retry_after": retry_after,
-        "max_cooldown": MAX_BLOCK_COOLDOWN,
-        "probation": PROBATION,
-    }
-    connection.execute(
-        _RECORD_BLOCK, {"egress": egress, "of_previews": of_previews, "reason": reason, **durations}
-    )
+    # Earlier strikes no longer count once the probation has passed.
+    earlier_strikes = t"""
+        CASE WHEN blocks.lifted_at < now() - {PROBATION} THEN 0 ELSE blocks.strikes END
+    """
+    doubled_cooldown = t"{first_cooldown} * 2 ^ least({earlier_strikes}, {_MAX_DOUBLINGS:literal})"
+    statement = t"""
+        INSERT INTO blocks (egress, of_previews, strikes, rest_until, reason)
+        VALUES (
+            {egress}, {of_previews}, 1, now() + greatest({first_cooldown}, {retry_after}), {reason}
+        )
+        ON CONFLICT (egress, of_previews) DO UPDATE
+        SET strikes = {earlier_strikes} + 1,
+            rest_until = greatest(
+                excluded.rest_until, now() + least({doubled_cooldown}, {MAX_BLOCK_COOLDOWN})
+            ),
+            tried_at = NULL,
+            lifted_at = NULL,
+            reason = excluded.reason
+        -- Do nothing during a cooldown: requests that were in flight belong to the same block.
+        WHERE blocks.rest_until <= now()
+    """
+    run_sql(connection, statement)
 
 
 def claim_trial(
     connection: Connection, egress: str, *, of_previews: bool, timeout: timedelta = TRIAL_TIMEOUT
 ) -> bool:
     """Try to reserve the single trial request after a cooldown; return whether that succeeded."""
-    parameters = {"egress": egress, "of_previews": of_previews, "timeout": timeout}
-    return bool(connection.execute(_START_TRIAL, parameters).rowcount)
+    statement = t"""
+        UPDATE blocks SET tried_at = now()
+        WHERE egress = {egress} AND of_previews = {of_previews}
+            AND rest_until <= now()
+            -- There has been no trial yet, or the last trial has timed out.
+            AND (tried_at IS NULL OR tried_at <= now() - {timeout})
+    """
+    return bool(run_sql(connection, statement).rowcount)
 
 
 def forget_search_blocks(connection: Connection) -> None:
     """Delete all blocks of searches, after a switch to another source such as a paid provider."""
-    connection.execute(_DELETE_SEARCH_BLOCKS)
+    run_sql(connection, t"DELETE FROM blocks WHERE NOT of_previews")
 
 
 def lift_block(connection: Connection, egress: str, *, of_previews: bool) -> None:
     """End a block because its trial request succeeded."""
-    connection.execute(_LIFT_BLOCK, {"egress": egress, "of_previews": of_previews})
+    statement = t"""
+        UPDATE blocks SET lifted_at = now()
+        WHERE egress = {egress} AND of_previews = {of_previews}
+            AND tried_at IS NOT NULL
+            AND lifted_at IS NULL
+    """
+    run_sql(connection, statement)

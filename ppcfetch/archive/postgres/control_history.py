@@ -7,16 +7,13 @@ one check after another, at up to four searches each, instead of cooling down.
 
 from contextlib import suppress
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import write_fact_if_changed
-
-_PAIR_EXISTS = text("""
-SELECT EXISTS (SELECT FROM facts WHERE name = 'control domain with ads' AND value = :found)
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 class PostgresControlHistory:
@@ -38,5 +35,11 @@ class PostgresControlHistory:
     def __contains__(self, pair: tuple[DomainName, str], /) -> bool:
         """Return whether the domain has had ads in the country. Raises: DatabaseUnavailable."""
         domain, country = pair
+        stored_pair = f"{domain} {country}"
+        query = t"""
+            SELECT EXISTS (
+                SELECT FROM facts WHERE name = 'control domain with ads' AND value = {stored_pair}
+            )
+        """
         with translate_db_errors(), self._database.begin() as connection:
-            return bool(connection.scalar(_PAIR_EXISTS, {"found": f"{domain} {country}"}))
+            return bool(run_sql(connection, query).scalar())

@@ -5,20 +5,10 @@ first check (a download of a domain's ads) makes the choice final. No check mixe
 worker reads the country after leasing a job, and the country cannot change while a job is leased.
 """
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.infrastructure.database.facts import delete_fact, read_fact, write_fact
-
-# A queued check does not count, because it has read nothing yet.
-_HAS_HAD_CHECK = text("""
-SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
-    OR EXISTS (SELECT FROM jobs WHERE state = 'running')
-    -- A check that found no ads counts too, unless it only asked the demo emulator.
-    OR (EXISTS (SELECT FROM domains WHERE checked_at IS NOT NULL)
-        AND NOT EXISTS (SELECT FROM facts WHERE name = 'kind of ads' AND value = 'invented'))
-""")
-
-_STOP_LEASING = text("LOCK TABLE jobs IN EXCLUSIVE MODE")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def read_only_country(connection: Connection) -> str | None:
@@ -28,7 +18,17 @@ def read_only_country(connection: Connection) -> str | None:
 
 def is_country_final(connection: Connection) -> bool:
     """Return whether a check has stored a result, or a running job may be about to."""
-    return bool(connection.scalar(_HAS_HAD_CHECK))
+    query = t"""
+        SELECT EXISTS (SELECT FROM domains WHERE ads > 0)
+            -- A queued check does not count, because it has read nothing yet.
+            OR EXISTS (SELECT FROM jobs WHERE state = 'running')
+            -- A check that found no ads counts too, unless it only asked the demo emulator.
+            OR (
+                EXISTS (SELECT FROM domains WHERE checked_at IS NOT NULL)
+                AND NOT EXISTS (SELECT FROM facts WHERE name = 'kind of ads' AND value = 'invented')
+            )
+    """
+    return bool(run_sql(connection, query).scalar())
 
 
 def country_of_checks(connection: Connection, setting: str | None) -> str | None:
@@ -49,7 +49,7 @@ def choose_country(connection: Connection, code: str | None, *, replaces: bool) 
         return current != code and (replaces or not current) and not is_country_final(connection)
 
     if may_change():  # Test before locking, so that a database in use is never locked.
-        connection.execute(_STOP_LEASING)
+        run_sql(connection, t"LOCK TABLE jobs IN EXCLUSIVE MODE")  # No job can be leased now.
         if may_change():
             if code:
                 write_fact(connection, "only country", code)

@@ -5,26 +5,18 @@ from contextlib import suppress
 from dataclasses import dataclass
 from datetime import datetime
 from math import inf
+from string.templatelib import Template
 
-from sqlalchemy import Connection, Engine, TextClause, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.errors import DatabaseUnavailable
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _MIN_FAILURES = 3
 _CLEAR_INTERVAL_SECONDS = 2.0
 """Another process may add a failure at any time, but clearing on every response costs too much."""
-
-_ADD_FAILURE = text("""
-INSERT INTO failing_hosts AS stored (host) VALUES (:host)
-ON CONFLICT (host) DO UPDATE SET failures = stored.failures + 1, last_failed_at = now()
-""")
-_CLEAR_FAILURES = text("DELETE FROM failing_hosts WHERE host = :host")
-_SELECT_FAILING_HOSTS = text("""
-SELECT host, failures, first_failed_at FROM failing_hosts
-WHERE failures >= :failures AND last_failed_at > now() - interval '30 days' ORDER BY host
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +38,12 @@ class HostFailures:
 
     def failed(self, host: str) -> None:
         """Count a request without a usable response."""
-        self._try_execute(_ADD_FAILURE, host)
+        add_failure = t"""
+            INSERT INTO failing_hosts (host) VALUES ({host})
+            ON CONFLICT (host) DO UPDATE
+            SET failures = failing_hosts.failures + 1, last_failed_at = now()
+        """
+        self._try_execute(add_failure)
         self._cleared_at.pop(host, None)
 
     def answered(self, host: str) -> None:
@@ -54,18 +51,23 @@ class HostFailures:
         now = self._clock.monotonic()
         if now - self._cleared_at.get(host, -inf) >= _CLEAR_INTERVAL_SECONDS:
             self._cleared_at[host] = now
-            self._try_execute(_CLEAR_FAILURES, host)
+            self._try_execute(t"DELETE FROM failing_hosts WHERE host = {host}")
 
-    def _try_execute(self, statement: TextClause, host: str) -> None:
+    def _try_execute(self, statement: Template) -> None:
         with (
             suppress(DatabaseUnavailable),
             translate_db_errors(),
             self._database.begin() as connection,
         ):
-            connection.execute(statement, {"host": host})
+            run_sql(connection, statement)
 
 
 def read_failing_hosts(connection: Connection) -> Sequence[FailingHost]:
     """Return the hosts whose last few requests have failed, unless none was tried for a month."""
-    rows = connection.execute(_SELECT_FAILING_HOSTS, {"failures": _MIN_FAILURES})
+    query = t"""
+        SELECT host, failures, first_failed_at FROM failing_hosts
+        WHERE failures >= {_MIN_FAILURES} AND last_failed_at > now() - interval '30 days'
+        ORDER BY host
+    """
+    rows = run_sql(connection, query)
     return [FailingHost(row.host, row.failures, since=row.first_failed_at) for row in rows]

@@ -7,10 +7,11 @@ workers copy the state here. An outage ends at the next success, or expires if n
 
 from datetime import timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.errors import ArchiveBlocked, ArchiveThrottled, ProxyFailed, Retryable
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _EXPIRY_MARGIN = timedelta(minutes=5)
 """If any job is waiting, a retry is expected within this time after the cooldown."""
@@ -21,12 +22,6 @@ _CAUSES = {
 }
 """Users see these texts instead of the error, which may belong to another user's search."""
 
-_UPSERT_OUTAGE = text("""
-INSERT INTO outages (lane, cause, expires_at) VALUES (:lane, :cause, now() + :length)
-ON CONFLICT (lane) DO UPDATE SET cause = excluded.cause, expires_at = excluded.expires_at
-""")
-_DELETE_OUTAGE = text("DELETE FROM outages WHERE lane = :lane")
-
 
 def record_outage(
     connection: Connection, request_kind: str, error: Retryable, wait: timedelta
@@ -35,14 +30,17 @@ def record_outage(
     cause = "unanswered"
     if isinstance(error, ArchiveBlocked | ArchiveThrottled):
         cause = "proxy" if isinstance(error, ProxyFailed) else "refused"
-    connection.execute(
-        _UPSERT_OUTAGE, {"lane": request_kind, "cause": cause, "length": wait + _EXPIRY_MARGIN}
-    )
+    statement = t"""
+        INSERT INTO outages (lane, cause, expires_at)
+        VALUES ({request_kind}, {cause}, now() + {wait + _EXPIRY_MARGIN})
+        ON CONFLICT (lane) DO UPDATE SET cause = excluded.cause, expires_at = excluded.expires_at
+    """
+    run_sql(connection, statement)
 
 
 def end_outage(connection: Connection, request_kind: str) -> None:
     """Clear the outage of a kind of request after one has succeeded."""
-    connection.execute(_DELETE_OUTAGE, {"lane": request_kind})
+    run_sql(connection, t"DELETE FROM outages WHERE lane = {request_kind}")
 
 
 def describe_outage(cause: str | None) -> str:

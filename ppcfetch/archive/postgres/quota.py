@@ -15,11 +15,12 @@ from datetime import UTC, date, datetime, time, timedelta
 from enum import StrEnum
 from hashlib import sha256
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.sources.source import ProviderAccount
 from ppcfetch.formatting import _, day, format_moment
 from ppcfetch.infrastructure.database.facts import delete_fact, write_fact
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _AUTOMATIC_FRACTION = 0.8
 """Automatic checks together may use this fraction of a period's initial searches."""
@@ -33,64 +34,6 @@ _HOURLY_LIMIT_DELAY = timedelta(minutes=10)
 _KEY_HASH_LENGTH = 16
 _COUNT_TOLERANCE = 10
 """Providers count approximately, so only a larger rise in searches left starts a new period."""
-
-# The table `quota` has one row while a provider is in use, and otherwise none.
-_SELECT_QUOTA = text("""
-SELECT *, clock_timestamp() AS now,
-    (SELECT value FROM facts WHERE name = 'account error') AS poll_error
-FROM quota
-""")
-
-_DELETE_OTHER_ACCOUNT = text("""
-DELETE FROM quota WHERE source IS DISTINCT FROM CAST(:source AS text) OR key_hash <> :key
-""")
-_INSERT_QUOTA = text("INSERT INTO quota (source) VALUES (:source) ON CONFLICT DO NOTHING")
-_SET_KEY_HASH = text("UPDATE quota SET key_hash = :key WHERE key_hash IS NULL")
-
-# Updates the row only if the next poll is due, so that only one worker polls. A poll is also due
-# if the time of the last poll, `asked_at`, is null or in the future.
-_RESERVE_POLL = text("""
-UPDATE quota SET asked_at = clock_timestamp()
-WHERE :force OR (
-    clock_timestamp() - asked_at BETWEEN interval '0' AND CASE
-        WHEN searches_left > 0 AND refusal IS DISTINCT FROM 'key' THEN interval '5 minutes'
-        -- Poll more often while searching is impossible, so that work resumes soon after a payment.
-        ELSE interval '1 minute' END
-) IS NOT true
-""")
-
-_RECORD_ACCOUNT = text("""
-UPDATE quota SET
-    searches_left = CASE
-        -- Just after a search, keep the lower count, as the provider may not have counted it yet.
-        WHEN NOT :is_new_period AND searched_at > clock_timestamp() - interval '3 minutes'
-        THEN least(searches_left, :reported_left) ELSE :reported_left END,
-    reported_left = :reported_left, per_month = :per_month, per_hour = :per_hour,
-    renews_on = :renews_on, renews_early = :renews_early, read_at = clock_timestamp(),
-    refusal = nullif(refusal, 'key')  -- A successful poll proves that the key works.
-""")
-
-# Failed searches are free, although they were counted when they were sent. So cap the automatic
-# searches at what the whole plan has really used in this period.
-_REFUND_FAILED_SEARCHES = text("""
-UPDATE quota SET automatic = least(automatic, greatest(left_at_start - searches_left, 0))
-""")
-
-_BEGIN_PERIOD = text("""
-UPDATE quota SET began_at = clock_timestamp(), ends_at = :ends_at, left_at_start = searches_left,
-    automatic = 0
-""")
-
-_SUBTRACT_SEARCHES = text("""
-UPDATE quota SET searches_left = greatest(searches_left - :searches, 0),
-    automatic = greatest(automatic + :automatic, 0), searched_at = clock_timestamp()
-WHERE searches_left > 0 OR :searches < 0
-""")
-
-_MARK_USED_UP = text("UPDATE quota SET searches_left = 0")
-_RECORD_REFUSAL = text("""
-UPDATE quota SET refusal = :refusal, refused_until = clock_timestamp() + CAST(:delay AS interval)
-""")
 
 
 class QuotaPause(StrEnum):
@@ -173,8 +116,9 @@ class Quota:
             return QuotaPause.USED_UP
         if is_automatic and not self.automatic_left:
             return QuotaPause.SHARE_USED
-        is_throttled = self.refused_until is not None and self.refused_until > self.now
-        return QuotaPause.HOURLY if is_throttled else None
+        if self.refused_until is not None and self.refused_until > self.now:
+            return QuotaPause.HOURLY
+        return None
 
     def end_of(self, pause: QuotaPause) -> datetime:
         """Return when a pause ends or, if that is unknown, when the account is next polled."""
@@ -206,21 +150,30 @@ class Quota:
                     "The searches in our provider’s plan are used up. Checks keep their place and"
                     " continue {}."
                 )
-            case _:
+                return template.format(self._describe_renewal() or _("when searches are added"))
+            case QuotaPause.SHARE_USED:
                 template = _(
                     "Automatic checks have used their share of the plan’s searches; the rest is"
                     " kept for look-ups. They continue {}."
                 )
-        if self.renews_on:
-            return template.format(_("when the plan renews on {}").format(day(self.renews_on)))
-        if pause is QuotaPause.SHARE_USED:
-            return template.format(_("on {}").format(day(self.ends_at)))
-        return template.format(_("when searches are added"))
+                when = self._describe_renewal() or _("on {}").format(day(self.ends_at))
+                return template.format(when)
+
+    def _describe_renewal(self) -> str | None:
+        if self.renews_on is None:
+            return None
+        return _("when the plan renews on {}").format(day(self.renews_on))
 
 
 def read_quota(connection: Connection) -> Quota | None:
     """Return the current quota, or None if the workers use no provider."""
-    row = connection.execute(_SELECT_QUOTA).one_or_none()
+    # The table has one row while a provider is in use, and otherwise none.
+    query = t"""
+        SELECT *, clock_timestamp() AS now,
+            (SELECT value FROM facts WHERE name = 'account error') AS poll_error
+        FROM quota
+    """
+    row = run_sql(connection, query).one_or_none()
     if row is None:
         return None
     return Quota(**{field.name: getattr(row, field.name) for field in fields(Quota)})
@@ -228,18 +181,39 @@ def read_quota(connection: Connection) -> Quota | None:
 
 def choose_provider(connection: Connection, source: str | None, key: str | None = None) -> bool:
     """Store which provider and key the workers use, if any; return whether that is a change."""
-    key_hash = sha256(key.encode()).hexdigest()[:_KEY_HASH_LENGTH] if key else key
-    parameters = {"source": source, "key": key_hash}
-    changed_rows = connection.execute(_DELETE_OTHER_ACCOUNT, parameters).rowcount
+    key_hash = key
+    if key:
+        key_hash = sha256(key.encode()).hexdigest()[:_KEY_HASH_LENGTH]
+
+    delete_other_account = t"""
+        DELETE FROM quota
+        WHERE source IS DISTINCT FROM CAST({source} AS text) OR key_hash <> {key_hash}
+    """
+    changed_rows = run_sql(connection, delete_other_account).rowcount
     if source is not None:
-        changed_rows += connection.execute(_INSERT_QUOTA, parameters).rowcount
-        connection.execute(_SET_KEY_HASH, parameters)
+        insert_quota = t"INSERT INTO quota (source) VALUES ({source}) ON CONFLICT DO NOTHING"
+        changed_rows += run_sql(connection, insert_quota).rowcount
+        run_sql(connection, t"UPDATE quota SET key_hash = {key_hash} WHERE key_hash IS NULL")
     return changed_rows > 0
 
 
 def reserve_account_poll(connection: Connection, *, force: bool = False) -> bool:
     """Reserve the next poll of the account; return whether the caller should poll now."""
-    return bool(connection.execute(_RESERVE_POLL, {"force": force}).rowcount)
+    # Poll more often while searching is impossible, so that work resumes soon after a payment.
+    poll_interval = t"""
+        CASE WHEN searches_left > 0 AND refusal IS DISTINCT FROM 'key' THEN interval '5 minutes'
+            ELSE interval '1 minute'
+        END
+    """
+    # `asked_at` is the time of the last poll. Only the one worker that updates it polls.
+    statement = t"""
+        UPDATE quota SET asked_at = clock_timestamp()
+        WHERE {force}
+            OR asked_at IS NULL
+            OR asked_at > clock_timestamp()  -- The clock was set back.
+            OR clock_timestamp() - asked_at > {poll_interval}
+    """
+    return bool(run_sql(connection, statement).rowcount)
 
 
 def record_poll_error(connection: Connection, error: str) -> None:
@@ -261,26 +235,52 @@ def record_provider_account(connection: Connection, account: ProviderAccount) ->
         or (renews_on, account.per_month) != (quota.renews_on, quota.per_month)
         or reported_left > quota.reported_left + _COUNT_TOLERANCE
     )
-    parameters = {
-        "reported_left": reported_left,
-        "per_month": account.per_month,
-        "per_hour": account.per_hour,
-        "renews_on": renews_on,
-        "renews_early": account.renews_early,
-        "is_new_period": is_new_period,
-    }
-    connection.execute(_RECORD_ACCOUNT, parameters)
+    record_account = t"""
+        UPDATE quota
+        SET searches_left = CASE
+                -- Just after a search, keep the lower count: the provider's count may lag.
+                WHEN NOT {is_new_period} AND searched_at > clock_timestamp() - interval '3 minutes'
+                THEN least(searches_left, {reported_left})
+                ELSE {reported_left}
+            END,
+            reported_left = {reported_left},
+            per_month = {account.per_month},
+            per_hour = {account.per_hour},
+            renews_on = {renews_on},
+            renews_early = {account.renews_early},
+            read_at = clock_timestamp(),
+            refusal = nullif(refusal, 'key')  -- A successful poll proves that the key works.
+    """
+    run_sql(connection, record_account)
+
     if is_new_period:
-        ends_at = quota.now + _DEFAULT_PERIOD
-        if renews_on is not None:
-            ends_at = datetime.combine(renews_on, time.max, UTC)
-        connection.execute(_BEGIN_PERIOD, {"ends_at": ends_at})
-        # Deleting the users' budgets makes the scheduler divide the new period's searches among the
-        # users. The check intervals that it had lengthened to fit the old budgets stay until then.
-        # Otherwise a rarely checked domain would look as if its checks had stopped.
-        delete_fact(connection, "shares")
+        _begin_period(connection, quota.now, renews_on)
     else:
-        connection.execute(_REFUND_FAILED_SEARCHES)
+        # Failed searches are free, although they were counted when they were sent. So cap the
+        # automatic searches at what the whole plan has really used in this period.
+        refund_failed_searches = t"""
+            UPDATE quota
+            SET automatic = least(automatic, greatest(left_at_start - searches_left, 0))
+        """
+        run_sql(connection, refund_failed_searches)
+
+
+def _begin_period(connection: Connection, now: datetime, renews_on: date | None) -> None:
+    ends_at = now + _DEFAULT_PERIOD
+    if renews_on is not None:
+        ends_at = datetime.combine(renews_on, time.max, UTC)
+    statement = t"""
+        UPDATE quota
+        SET began_at = clock_timestamp(),
+            ends_at = {ends_at},
+            left_at_start = searches_left,
+            automatic = 0
+    """
+    run_sql(connection, statement)
+    # This fact holds each user's share of the old period. Without it, the scheduler divides the
+    # searches anew. Until then, domains keep the longer check intervals that fitted the old shares,
+    # or a rarely checked domain would look as if its checks had stopped.
+    delete_fact(connection, "shares")
 
 
 def _plausible_renewal_date(account: ProviderAccount, *, today: date) -> date | None:
@@ -296,8 +296,15 @@ def _plausible_renewal_date(account: ProviderAccount, *, today: date) -> date | 
 
 def count_searches(connection: Connection, searches: int, *, is_automatic: bool) -> bool:
     """Subtract searches, or refund them if negative; return False if none were left to subtract."""
-    parameters = {"searches": searches, "automatic": searches if is_automatic else 0}
-    return bool(connection.execute(_SUBTRACT_SEARCHES, parameters).rowcount)
+    automatic_searches = searches if is_automatic else 0
+    statement = t"""
+        UPDATE quota
+        SET searches_left = greatest(searches_left - {searches}, 0),
+            automatic = greatest(automatic + {automatic_searches}, 0),
+            searched_at = clock_timestamp()
+        WHERE searches_left > 0 OR {searches} < 0
+    """
+    return bool(run_sql(connection, statement).rowcount)
 
 
 def record_provider_refusal(
@@ -305,9 +312,13 @@ def record_provider_refusal(
 ) -> None:
     """Record that the provider refused a request, and any delay that it asked for."""
     if pause is QuotaPause.USED_UP:
-        connection.execute(_MARK_USED_UP)
+        run_sql(connection, t"UPDATE quota SET searches_left = 0")
         return
     delay = None
     if pause is QuotaPause.HOURLY:
         delay = min(retry_after or _HOURLY_LIMIT_DELAY, timedelta(hours=1))
-    connection.execute(_RECORD_REFUSAL, {"refusal": pause.value, "delay": delay})
+    statement = t"""
+        UPDATE quota
+        SET refusal = {pause}, refused_until = clock_timestamp() + CAST({delay} AS interval)
+    """
+    run_sql(connection, statement)

@@ -2,35 +2,39 @@
 
 from datetime import UTC, datetime, time, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
-_SELECT_COUNT = text("SELECT requests FROM request_count WHERE day = :day")
-
-# The table has a single row, which restarts at 1 on a new day. A null `:limit` never stops the
-# count.
-_INCREMENT_COUNT = text("""
-INSERT INTO request_count AS spent (day, requests) VALUES (:day, 1)
-ON CONFLICT (only_row) DO UPDATE
-SET day = excluded.day,
-    requests = CASE spent.day WHEN excluded.day THEN spent.requests + 1 ELSE 1 END
-WHERE spent.day <> excluded.day OR (spent.requests >= CAST(:limit AS bigint)) IS NOT TRUE
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def database_time(connection: Connection) -> datetime:
     """Return the current time by the database's clock, in UTC."""
-    now: datetime = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
+    now: datetime = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
     return now.astimezone(UTC)
 
 
 def requests_today(connection: Connection, now: datetime) -> int:
     """Return how many requests were counted since midnight."""
-    return connection.scalar(_SELECT_COUNT, {"day": now.date()}) or 0
+    query = t"SELECT requests FROM request_count WHERE day = {now.date()}"
+    return run_sql(connection, query).scalar() or 0
 
 
 def count_request(connection: Connection, now: datetime, limit: int | None = None) -> bool:
     """Count a request, unless the day has reached the limit; return whether it was counted."""
-    return bool(connection.execute(_INCREMENT_COUNT, {"day": now.date(), "limit": limit}).rowcount)
+    statement = t"""
+        INSERT INTO request_count (day, requests) VALUES ({now.date()}, 1)
+        -- The table has a single row, which restarts at 1 on a new day.
+        ON CONFLICT (only_row) DO UPDATE
+        SET day = excluded.day,
+            requests = CASE request_count.day
+                WHEN excluded.day THEN request_count.requests + 1
+                ELSE 1
+            END
+        WHERE request_count.day <> excluded.day
+            -- A null limit never stops the count.
+            OR (request_count.requests >= CAST({limit} AS bigint)) IS NOT TRUE
+    """
+    return bool(run_sql(connection, statement).rowcount)
 
 
 def next_midnight(now: datetime) -> datetime:
