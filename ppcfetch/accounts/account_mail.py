@@ -1,9 +1,15 @@
 """The queue of account e-mails: password resets, registrations, invitations, address changes.
 
-Each e-mail is a row in PostgreSQL, and is retried with exponential backoff for a day. The website's
-process sends them, not the workers, because whoever can create or read a password link can take
-over an account. Each attempt creates a new link, so no link is stored in the queue, and a delayed
-e-mail's link is still valid for its full lifetime.
+Ada submits the "forgot password" form. That only adds a row to the table `account_mail`, so the
+response takes equally long whether or not she has an account. `send_due` later creates her link and
+e-mails it. A failed e-mail is retried with exponential backoff for a day.
+
+The website's process sends these e-mails, not the workers, because whoever can create or read a
+password link can take over an account. Each attempt creates a new link, so no link is stored in the
+queue, and a delayed e-mail's link is still valid for its full lifetime.
+
+A database that was restored from a backup sends nothing if it is a copy for a *drill* (a rehearsal
+of a recovery), or while the site is *closed*, which lasts until an operator opens it.
 """
 
 import re
@@ -38,8 +44,8 @@ GIVE_UP_AFTER = timedelta(days=1)
 MAIL_ALARM_DELAY = timedelta(minutes=10)
 UNUSED_ACCOUNT_TTL = timedelta(days=7)
 
-SUBJECT = _("Set your password for ppcfetch")
-TEXT = _("""\
+_RESET_SUBJECT = _("Set your password for ppcfetch")
+_RESET_TEXT = _("""\
 Somebody, probably you, asked to set the password of your ppcfetch account. To do so, open:
 
 {link}
@@ -102,15 +108,18 @@ class AccountMail:
         `is_new` means a registration: a missing account is created when the e-mail is sent.
         `return_path` is the page of this site that opens once the password is set.
         """
-        # A repeated request gets a new ID, so that an attempt in progress does not delete it on
-        # success.
         query = t"""
             INSERT INTO account_mail (email, is_new, is_invitation, return_path)
             VALUES ({email.text}, {is_new}, {is_invitation}, {return_path})
-            ON CONFLICT (email) DO UPDATE SET id = excluded.id,
+            ON CONFLICT (email) DO UPDATE
+            -- With a new ID, the request is not deleted when an attempt in progress succeeds.
+            SET id = excluded.id,
                 is_new = account_mail.is_new OR excluded.is_new,
                 is_invitation = account_mail.is_invitation OR excluded.is_invitation,
-                return_path = excluded.return_path, created_at = now(), due_at = now(), attempts = 0
+                return_path = excluded.return_path,
+                created_at = now(),
+                due_at = now(),
+                attempts = 0
         """
         self._execute(query)
 
@@ -139,7 +148,7 @@ class AccountMail:
         try:
             send(_password_mail(account, link, LINK_TTL, is_invitation=False))
         except (MessageNotSent, MessageRefused) as failure:
-            return _TOKEN_PATTERN.sub("…", str(failure))
+            return _without_tokens(failure)
         with translate_db_errors(), self._engine.begin() as connection:
             record_account_mail_sent(connection)
         return None
@@ -171,33 +180,41 @@ class AccountMail:
             self._dequeue(queued)
             log.info("password_link.not_sent")
             return
-        is_invitation = queued.is_invitation
-        # A retry must not revoke a link that an operator passed on, or that did arrive.
-        is_retry = queued.attempts != 1
-        # The "forgot password" form, which anybody can submit, must not revoke an invitation.
-        keeps_invitation = account.password_hash == INVITED and not is_invitation
-        revokes_links = not (is_retry or keeps_invitation)
-        link_ttl = invitation_ttl(account) if is_invitation else LINK_TTL
-        token = self._links.create(account.user.id, replace=revokes_links, life=link_ttl)
+
+        mail = self._compose_password_mail(queued, account, site)
+        error = self._try_sending(queued, send, mail)
+        if error is None:
+            # Any delivered link makes the error of an earlier invitation obsolete.
+            set_invitation_error(self._engine, account.user.id, None)
+            self._dequeue(queued)
+            log.info("password_link.sent", user=account.user.id)
+            return
+
+        if queued.is_invitation:
+            # Operators see this error in the list of users.
+            set_invitation_error(self._engine, account.user.id, error)
+        log.warning("password_link.failed", user=account.user.id, error=error)
+
+    def _compose_password_mail(self, queued: Row[Any], account: UserAccount, site: str) -> Mail:
+        """Create a password link, and return the e-mail that carries it."""
+        link_ttl = LINK_TTL
+        if queued.is_invitation:
+            link_ttl = invitation_ttl(account)
+        token = self._links.create(
+            account.user.id, replace=_revokes_earlier_links(queued, account), life=link_ttl
+        )
         link = f"{site}/password/{token}"
         if queued.return_path:
             link += f"?{urlencode({'next': queued.return_path})}"
-        mail = _password_mail(account, link, link_ttl, is_invitation=is_invitation)
-        error = self._try_sending(queued, send, mail)
-        # Show operators why an invitation failed. Any delivered link clears that error.
-        if error is None or is_invitation:
-            set_invitation_error(self._engine, account.user.id, error)
-        if error is None:
-            self._dequeue(queued)
-            log.info("password_link.sent", user=account.user.id)
-        else:
-            log.warning("password_link.failed", user=account.user.id, error=error)
+        return _password_mail(account, link, link_ttl, is_invitation=queued.is_invitation)
 
     def _send_address_mail(self, queued: Row[Any], send: Callable[[Mail], None], site: str) -> None:
         composed = self._changes.compose(queued.change_id, site)
-        error = None
-        if composed is not None:
-            error = self._try_sending(queued, send, _build_mail(*composed))
+        if composed is None:
+            self._dequeue(queued)
+            return
+        recipient, subject, body, link = composed
+        error = self._try_sending(queued, send, _build_mail(recipient, subject, body, link))
         if error is None:
             self._dequeue(queued)
         else:
@@ -206,24 +223,26 @@ class AccountMail:
     def _try_sending(
         self, queued: Row[Any], send: Callable[[Mail], None], mail: Mail
     ) -> str | None:
-        """Send an e-mail and return the error, if any. A permanent refusal dequeues it."""
+        """Send an e-mail and record the outcome. Return the error, or None on success."""
         try:
             send(mail)
         except (MessageNotSent, MessageRefused) as failure:
-            error = _TOKEN_PATTERN.sub("…", str(failure))
-            with translate_db_errors(), self._engine.connect() as connection:
-                is_bad_mailbox = is_recipients_fault(connection, failure, queued.created_at)
-            if isinstance(failure, MessageRefused):
-                self._dequeue(queued)
-            else:
-                # A stored error raises an alarm, which one recipient's bad mailbox must not do.
-                stored_error = None if is_bad_mailbox else error
-                query = t"UPDATE account_mail SET error = {stored_error} WHERE id = {queued.id}"
-                self._execute(query)
-            return error
+            self._record_failure(queued, failure)
+            return _without_tokens(failure)
         with translate_db_errors(), self._engine.begin() as connection:
             record_account_mail_sent(connection)
         return None
+
+    def _record_failure(self, queued: Row[Any], failure: MessageNotSent | MessageRefused) -> None:
+        """Give up an e-mail that was refused for good. Any other stays queued for its retry."""
+        with translate_db_errors(), self._engine.connect() as connection:
+            is_bad_mailbox = is_recipients_fault(connection, failure, queued.created_at)
+        if isinstance(failure, MessageRefused):
+            self._dequeue(queued)
+            return
+        # A stored error raises an alarm, which one recipient's bad mailbox must not do.
+        error = None if is_bad_mailbox else _without_tokens(failure)
+        self._execute(t"UPDATE account_mail SET error = {error} WHERE id = {queued.id}")
 
     def _find_or_register_account(self, queued: Row[Any]) -> UserAccount | None:
         email = EmailAddress(queued.email)
@@ -234,28 +253,38 @@ class AccountMail:
         return account
 
     def _delete_unused_accounts(self) -> None:
-        # Deletes old accounts that never got a password. Their `password_hash` holds a marker
-        # instead.
+        """Delete old accounts that never got a password, and that nothing depends on."""
+        # Such an account has a marker in place of its `password_hash`.
+        never_confirmed = t"password_hash = {UNCONFIRMED:literal}"
+        never_accepted = t"password_hash = {INVITED:literal}"
+        an_operator_can_sign_in = t"""
+            EXISTS (
+                SELECT FROM users AS operators
+                WHERE operators.operator
+                    AND operators.disabled_at IS NULL
+                    AND operators.password_hash NOT IN ({UNCONFIRMED:literal}, {INVITED:literal})
+            )
+        """
         query = t"""
             DELETE FROM users
             WHERE created_at < now() - CAST({UNUSED_ACCOUNT_TTL} AS interval)
-                AND disabled_at IS NULL AND CASE password_hash
-                    WHEN {UNCONFIRMED:literal} THEN NOT operator AND NOT colleague
-                    -- An invited operator stays unless another operator could repeat the
-                    -- invitation.
-                    WHEN {INVITED:literal} THEN NOT operator OR EXISTS (
-                        SELECT FROM users other WHERE other.operator AND other.disabled_at IS NULL
-                            AND other.password_hash
-                                NOT IN ({UNCONFIRMED:literal}, {INVITED:literal})
-                    )
-                END
+                AND disabled_at IS NULL
+                AND (
+                    ({never_confirmed} AND NOT operator AND NOT colleague)
+                    -- An invited operator stays unless somebody could repeat the invitation.
+                    OR ({never_accepted} AND (NOT operator OR {an_operator_can_sign_in}))
+                )
+                -- No link is valid or about to be sent.
                 AND NOT EXISTS (
                     SELECT FROM password_links WHERE user_id = users.id AND expires_at > now()
                 )
                 AND NOT EXISTS (SELECT FROM account_mail WHERE email = users.email)
+                -- The account has no API key, and no list of its own.
                 AND NOT EXISTS (SELECT FROM api_keys WHERE user_id = users.id)
-                AND NOT EXISTS (SELECT FROM ({visible_lists_sql(t"users.id")}) seen
-                    WHERE seen.user_id = users.id)
+                AND NOT EXISTS (
+                    SELECT FROM ({visible_lists_sql(t"users.id")}) AS visible_lists
+                    WHERE visible_lists.user_id = users.id
+                )
         """
         self._execute(query)
 
@@ -267,20 +296,37 @@ class AccountMail:
             run_sql(connection, statement)
 
 
+def _revokes_earlier_links(queued: Row[Any], account: UserAccount) -> bool:
+    # A retry must not revoke a link that an operator passed on, or that did arrive.
+    if queued.attempts != 1:
+        return False
+    # The "forgot password" form, which anybody can submit, must not revoke an invitation.
+    if account.password_hash == INVITED:
+        return bool(queued.is_invitation)
+    return True
+
+
+def _without_tokens(failure: Exception) -> str:
+    return _TOKEN_PATTERN.sub("…", str(failure))
+
+
 def _lease_next_mail(connection: Connection) -> Row[Any] | None:
-    # Returns a due e-mail, and schedules its retry in advance: after 1, 2, 4, 8, then 15 minutes.
+    """Return a due e-mail, and schedule its retry in advance: after 1, 2, 4, 8, then 15 minutes."""
+    doubled_delay = t"CAST({FIRST_DELAY} AS interval) * 2 ^ least(attempts, 10)"
     query = t"""
-        UPDATE account_mail SET attempts = attempts + 1, due_at = clock_timestamp()
-            + least(CAST({FIRST_DELAY} AS interval) * 2 ^ least(attempts, 10),
-                CAST({MAX_DELAY} AS interval))
+        UPDATE account_mail
+        SET attempts = attempts + 1,
+            due_at = clock_timestamp() + least({doubled_delay}, CAST({MAX_DELAY} AS interval))
         WHERE id = (
             SELECT id FROM account_mail
             WHERE due_at <= clock_timestamp()
                 AND created_at >= now() - CAST({GIVE_UP_AFTER} AS interval)
-                -- A test restore sends nothing.
+                -- A copy for a drill sends nothing.
                 AND NOT EXISTS (SELECT FROM facts WHERE name = 'drill')
                 AND NOT {IS_CLOSED_SQL}  -- The e-mail's link would not work yet.
-            ORDER BY attempts, id LIMIT 1 FOR UPDATE SKIP LOCKED
+            ORDER BY attempts, id
+            LIMIT 1
+            FOR UPDATE SKIP LOCKED
         )
         RETURNING id, email, is_new, is_invitation, attempts, change_id, created_at, return_path
     """
@@ -315,7 +361,7 @@ def _password_mail(
     elif account.password_hash == UNCONFIRMED:
         subject, template = WELCOME_SUBJECT, WELCOME_TEXT
     else:
-        subject, template = SUBJECT, TEXT
+        subject, template = _RESET_SUBJECT, _RESET_TEXT
     body = template.format(link=link, time=duration(link_ttl), sender=account.invited_by)
     return _build_mail(account.user.email, subject, body, link)
 

@@ -1,7 +1,12 @@
 """Account management for the console and the CLI: list, create, promote, disable and delete.
 
-Operators are the site's administrators. Operators and colleagues together form the team, whose
-members share domain lists. Each `action` argument says who does what, for the audit log.
+Operators are the site's administrators. Operators and colleagues together form the *team*, whose
+members share domain lists, and *verdicts* on who is behind each advertiser. So when an operator
+disables the account of Ada, who has left the agency, she is signed out and her own checks stop, but
+her lists for the team pass to another member.
+
+An `OperatorAction` says who does what, for the audit log. Its field `action` is the kind of change,
+such as `AuditAction.DISABLE_USER`.
 """
 
 from collections.abc import Sequence
@@ -91,10 +96,12 @@ def _read_people(
                 (SELECT max(created_at) FROM sessions WHERE user_id = users.id),
                 (SELECT last_at FROM ({LAST_VISITS}) visited WHERE user_id = users.id),
                 (SELECT max(used_at) FROM api_keys WHERE user_id = users.id)
-            ) AS last_seen, colleague,
+            ) AS last_seen,
+            colleague,
             EXISTS (SELECT FROM second_factors WHERE user_id = users.id) AS has_second_factor
         FROM users
-        WHERE id = coalesce(CAST({user_id} AS bigint), id) AND email > {after}
+        WHERE id = coalesce(CAST({user_id} AS bigint), id)  -- Without an ID, all users match.
+            AND email > {after}
             AND strpos(email, {containing}) > 0
         ORDER BY email LIMIT {count}
     """
@@ -116,7 +123,9 @@ def create_account(
     Without a password this is an invitation, which may be repeated until it has been accepted.
     """
     users = Users(engine)
-    existing = None if password else users.by_email(EmailAddress.parse(email))
+    existing = None
+    if not password:
+        existing = users.by_email(EmailAddress.parse(email))
     # An account that never had a password is invited again instead of being created.
     if existing and existing.is_unused and not existing.is_disabled:
         user = existing.user
@@ -134,47 +143,58 @@ def create_account(
 def change_user(
     engine: Engine, email: EmailAddress, action: OperatorAction, *, accepts_losses: bool = True
 ) -> None:
-    """Change a user's role, or disable or enable the account, as `action.action` says.
+    """Change a user's role, or disable or enable the account.
 
     Disabled users are signed out, their API keys stop working, and their look-ups and lists are no
     longer checked for ads. The team keeps its lists when their owner is disabled or leaves it.
-    Raises: NotFound; NotAllowedNow if a signed-in operator would lock themselves out;
-    UnacceptedLosses without `accepts_losses`, if leaving the team would delete links or the like.
+
+    Leaving the team can delete things that depend on its lists, such as links to reports. Pass
+    `accepts_losses=False` to change nothing in that case, so that the operator can be asked first.
+
+    Raises: NotFound; UnacceptedLosses; NotAllowedNow if an operator would lock themselves out.
     """
-    is_disabling = action.action is AuditAction.DISABLE_USER
-    removes_access = is_disabling or action.action is AuditAction.REMOVE_OPERATOR
-    if removes_access and action.who == email.text:
+    change = action.action
+    is_own_account = action.who == email.text
+    if is_own_account and change in {AuditAction.DISABLE_USER, AuditAction.REMOVE_OPERATOR}:
         raise NotAllowedNow(
             _("This is your account. Only another operator can disable or demote it.")
         )
-    if is_disabling:
+
+    if change is AuditAction.DISABLE_USER:
+        # Withdraw the look-ups first, because a disabled account no longer counts as a requester.
         with translate_db_errors(), engine.begin() as connection:
             user_id = _lock_user_id(connection, email)
-        withdraw_look_ups(engine, user_id)  # A disabled account no longer counts as a requester.
+        withdraw_look_ups(engine, user_id)
+
     with translate_db_errors(), engine.begin() as connection:
         user_id = _lock_user_id(connection, email)
+        # Both context managers compare the state before the change with the state after it. One
+        # raises UnacceptedLosses, and the other copies the team's verdicts that a user would lose.
         with (
             refusing_account_losses(connection, user_id, accepts_losses=accepts_losses),
             keeping_team_verdicts(connection),
         ):
-            _apply_change(connection, user_id, action.action)
+            _apply_change(connection, user_id, change)
         record_audit(connection, action, user_target(user_id))
-    if is_disabling:
-        cancel_orphans(engine, user_id)
+
+    if change is AuditAction.DISABLE_USER:
+        cancel_orphans(engine, user_id)  # Cancels the checks that no list or watch needs now.
 
 
-def _apply_change(connection: Connection, user_id: int, action: AuditAction) -> None:
+def _apply_change(connection: Connection, user_id: int, change: AuditAction) -> None:
     was_member = is_member(connection, user_id)
-    run_sql(connection, t"UPDATE users SET {_ASSIGNMENT_BY_ACTION[action]} WHERE id = {user_id}")
-    # Team members share their verdicts on who is behind each advertiser. A user who leaves the
-    # team passes the team's lists on, and loses access to them.
+    run_sql(connection, t"UPDATE users SET {_ASSIGNMENT_BY_ACTION[change]} WHERE id = {user_id}")
+
     if is_member(connection, user_id):
         share_verdicts_with_team(connection, user_id)
     elif was_member:
+        # A user who leaves the team passes the team's lists on, and loses access to them.
         hand_over_team_lists(connection, user_id)
         revoke_member_access(connection, user_id)
-    if action is AuditAction.DISABLE_USER:
+
+    if change is AuditAction.DISABLE_USER:
         sign_out(connection, user_id)
+        # A disabled user's lists are not checked, so the team's lists need another owner.
         hand_over_team_lists(connection, user_id)
         detach_alerts_of(connection, user_id)
 
@@ -218,13 +238,18 @@ def delete_user(
     transferred to one of those users.
     Raises: NotFound; NotAllowedNow with `keep_an_operator`, if no other operator could sign in.
     """
+    # 1. Refuse early, before any of the user's checks is cancelled.
     with translate_db_errors(), engine.begin() as connection:
         if keep_an_operator:
             _require_other_operator(connection, email)
         user_id = _lock_user_id(connection, email)
-    # Withdraw while the checks still name their payer, so that their cost can pass to others.
+
+    # 2. Withdraw from checks while they still name their payer, so that their cost can pass to
+    # other users. These functions have their own transactions.
     cancel_orphans(engine, user_id, is_leaving=True)
     withdraw_look_ups(engine, user_id)
+
+    # 3. Delete the account. The locks of step 1 have been released, so its tests are repeated.
     with translate_db_errors(), engine.begin() as connection:
         # Lock all operators first: two who had each locked their own row would deadlock.
         if keep_an_operator:
@@ -236,12 +261,15 @@ def delete_user(
             audit_own_action(connection, user_id, AuditAction.DELETE_USER)
         else:
             record_audit(connection, action, user_target(user_id))
-    cancel_orphans(engine, user_id)  # The checks of shared lists that nobody has inherited.
+
+    # 4. Cancel the checks of shared lists that nobody has inherited.
+    cancel_orphans(engine, user_id)
 
 
 def describe_deletion(engine: Engine, email: EmailAddress) -> Sequence[str]:
     """Return a sentence for each kind of thing that `delete_user` would end. Raises: NotFound."""
-    # The deletion is tried and never committed.
+    # Rehearse the deletion, and roll it back. `refusing_account_losses` compares the state before
+    # and after, and describes what is missing in its error.
     with translate_db_errors(), engine.connect() as connection:
         lock_alerts(connection, email.text)
         user_id = _lock_user_id(connection, email)

@@ -1,8 +1,14 @@
 """The HTTP client for Google's ad archive, and the base class of the paid providers' clients.
 
-Each request uses an egress (a proxy, or the direct connection), which callers name with `via`. The
-archive may block an egress silently, by returning empty results. An empty result is therefore
-verified with a control query: a search for a domain that is known to have ads.
+A user looks up shop.example, and the archive answers `{}`. That may mean "no ads", but it is also
+what the archive sends to a client that it has silently blocked. So before the client believes an
+empty response, it sends a *control query*: a search for a domain that is known to have ads. If that
+is empty too, the client raises ArchiveBlocked.
+
+A successful control query is cached for a short time. Where an empty response would be surprising,
+the methods here pass `ignore_cache`, which sends the control query anyway.
+
+Each request uses an *egress* (a proxy, or the direct connection), which callers name with `via`.
 """
 
 import time
@@ -79,7 +85,8 @@ class ArchiveClient:
             deadline: the timeout for each method call, including any control query.
             control: the domain that the control query searches for.
             control_ttl: how long a successful control query stays valid.
-            on_extra: called with the egress name for each request after a call's first.
+            on_extra: called with the egress name for each request after a call's first, such as a
+                control query. The caller's rate limiter has counted only the first request.
             is_on_trial: returns whether an egress may still be blocked. If so, the control query is
                 sent first, so that even a silent block costs only one request.
             format_change_delay: if set, an unparsable page triggers the control query. If that is
@@ -97,7 +104,7 @@ class ArchiveClient:
             self._routes[name] = Route(name, connect(proxy), control_query)
         self._timeout = deadline
         self._now = now
-        self._on_extra = on_extra
+        self._report_extra_request = on_extra
         self._is_on_trial = is_on_trial
         self._format_change_delay = format_change_delay
 
@@ -113,16 +120,18 @@ class ArchiveClient:
         """
         country = self.only_country
         if country:
-            if reason := placement_restriction(country, query.region or country):
+            reason = placement_restriction(country, query.region or country)
+            if reason:
                 raise NotOffered(reason)
             query = replace(query, region=country)
         route, deadline = self._start_call(via)
         try:
             return self._fetch_verified_page(route, query, cursor, deadline)
         except ArchiveChanged:
-            # The page is unparsable. If the control query is too, that raises ArchiveUnavailable.
+            # Find out whether only this page is unparsable. If the control query is too, the
+            # archive's format has changed, and ArchiveUnavailable replaces this error.
             if self._format_change_delay:
-                self._rule_out_block(route, deadline, force=True)
+                self._rule_out_block(route, deadline, ignore_cache=True)
             raise
 
     def details(self, advertiser_id: str, creative_id: str, *, via: str | None = None) -> AdDetails:
@@ -145,14 +154,14 @@ class ArchiveClient:
         """
         route, deadline = self._start_call(via)
         request = advertiser_request(advertiser_id)
-        try:
-            return self._send_verified(route, request, deadline, force=True)
-        except EmptyBody:
-            self._on_extra(route.name)
-        try:
+        with suppress(EmptyBody):
+            return self._send_verified(route, request, deadline, ignore_cache=True)
+
+        # An empty body may be a glitch, so ask once more. A block has just been ruled out.
+        self._report_extra_request(route.name)
+        with suppress(EmptyBody):
             return self._send(route, request, deadline)
-        except EmptyBody:
-            return None
+        return None
 
     def suggestions(
         self, text: str, *, via: str | None = None, expects_some: bool = False
@@ -163,9 +172,8 @@ class ArchiveClient:
         Raises: the errors listed in the `Archive` protocol.
         """
         route, deadline = self._start_call(via)
-        suggestions = self._send_verified(
-            route, suggestions_request(text), deadline, force=expects_some
-        )
+        request = suggestions_request(text)
+        suggestions = self._send_verified(route, request, deadline, ignore_cache=expects_some)
         return suggestions or Suggestions()
 
     def hurry(self) -> None:
@@ -187,67 +195,83 @@ class ArchiveClient:
         route = self._route(via)
         deadline = time.monotonic() + self._timeout.total_seconds()
         if self._is_on_trial(route.name):
-            self._rule_out_block(route, deadline, force=True)
+            self._rule_out_block(route, deadline, ignore_cache=True)
         return route, deadline
 
     def _route(self, via: str | None) -> Route:
-        return self._routes[via or next(iter(self._routes))]
+        first_egress = next(iter(self._routes))
+        return self._routes[via or first_egress]
 
     def _fetch_verified_page(
         self, route: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
-        """Request a page, and verify an empty result.
-
-        The request is sent once more after an empty body, or if the query `repeats_if_empty`.
-        """
-        page = None
-        with suppress(EmptyBody):
+        """Request a page, repeat the request if necessary, and verify an empty result."""
+        try:
             page = self._fetch_page(route, query, cursor, deadline)
-        if page is None or (query.repeats_if_empty and is_empty_response(page)):
-            self._rule_out_block(route, deadline, force=query.expects_ads)
-            self._on_extra(route.name)
+            needs_repeat = query.repeats_if_empty and is_empty_response(page)
+        except EmptyBody:
+            needs_repeat = True  # An empty body may be a glitch.
+
+        if needs_repeat:
+            # Do not repeat a request over an egress that is blocked.
+            self._rule_out_block(route, deadline, ignore_cache=query.expects_ads)
+            self._report_extra_request(route.name)
             try:
                 page = self._fetch_page(route, query, cursor, deadline)
             except EmptyBody:
                 page = ArchivePage((), None, None)
-        return self._confirm_if_empty(route, page, cursor, deadline, force=query.expects_ads)
 
-    def _confirm_if_empty(
-        self, route: Route, page: ArchivePage, cursor: str | None, deadline: float, *, force: bool
+        return self._verify_if_empty(route, page, cursor, deadline, ignore_cache=query.expects_ads)
+
+    def _verify_if_empty(
+        self,
+        route: Route,
+        page: ArchivePage,
+        cursor: str | None,
+        deadline: float,
+        *,
+        ignore_cache: bool,
     ) -> ArchivePage:
+        """Return a page that has content at once, and an empty page after the control query."""
         if not is_empty_response(page):
             return page
-        self._confirm_no_ads(route, deadline, force=force)
-        # Only an empty first page means that the total is zero.
-        return page if cursor is not None else replace(page, total=TotalRange(0, 0))
+        self._run_control_query(route, deadline, ignore_cache=ignore_cache)
+        if cursor is None:
+            # Only an empty first page means that the total is zero.
+            return replace(page, total=TotalRange(0, 0))
+        return page
 
     def _send_verified[Parsed](
-        self, route: Route, request: WireRequest[Parsed | None], deadline: float, *, force: bool
+        self,
+        route: Route,
+        request: WireRequest[Parsed | None],
+        deadline: float,
+        *,
+        ignore_cache: bool,
     ) -> Parsed | None:
         """Send a request, and rule out a silent block if the response is empty."""
         try:
             result = self._send(route, request, deadline)
         except EmptyBody:
-            self._rule_out_block(route, deadline, force=force)
+            self._rule_out_block(route, deadline, ignore_cache=ignore_cache)
             raise
         if result is None:
-            self._rule_out_block(route, deadline, force=force)
+            self._rule_out_block(route, deadline, ignore_cache=ignore_cache)
         return result
 
-    def _rule_out_block(self, route: Route, deadline: float, *, force: bool = False) -> None:
-        """Like `_confirm_no_ads`, but ads from any country prove that there is no silent block."""
+    def _rule_out_block(self, route: Route, deadline: float, *, ignore_cache: bool = False) -> None:
+        """Raise if the egress is blocked. Control ads in any country prove that it is not."""
         with suppress(ControlHasNoAds):
-            self._confirm_no_ads(route, deadline, force=force)
+            self._run_control_query(route, deadline, ignore_cache=ignore_cache)
 
-    def _confirm_no_ads(self, route: Route, deadline: float, *, force: bool) -> None:
-        """Raise unless the control query finds ads. `force` ignores a cached success."""
+    def _run_control_query(self, route: Route, deadline: float, *, ignore_cache: bool) -> None:
+        """Raise unless the control query finds ads, in `only_country` if that is set."""
 
         def search(query: Query, until: float) -> ArchivePage:
-            self._on_extra(route.name)
-            # Any ad proves that the archive responds, so do not filter by domain.
-            return self._fetch_page(route, query, None, until, any_domain=True)
+            self._report_extra_request(route.name)
+            return self._fetch_page(route, query, None, until, is_control_query=True)
 
-        if force:
+        if ignore_cache:
             route.control.forget()
         try:
             route.control.confirm(search, deadline=deadline, country=self.only_country)
@@ -264,12 +288,14 @@ class ArchiveClient:
         cursor: str | None,
         deadline: float,
         *,
-        any_domain: bool = False,
+        is_control_query: bool = False,
     ) -> ArchivePage:
-        """Request a page without verifying it. `any_domain` keeps ads of other domains too."""
+        """Request a page without verifying it."""
+        # Ads of other domains are dropped, but in a control query any ad proves the point.
+        must_match = None if is_control_query else query
 
         def parse(body: bytes) -> ArchivePage:
-            return read_page(body, query=None if any_domain else query, now=self._now())
+            return read_page(body, query=must_match, now=self._now())
 
         return self._send(route, WireRequest(PATH, request_body(query, cursor), parse), deadline)
 

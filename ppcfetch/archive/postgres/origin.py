@@ -1,10 +1,13 @@
 """Stops workers from mixing real ads and the demo emulator's invented ads in one database.
 
-With the wrong kind of source, all stored ads would seem to be gone, and users would be notified. So
-the database records its kind of ads and the workers' source (Google, a paid provider or the
-emulator), and work is suspended while they conflict. Both are rows in the key-value table `facts`,
-so backups include them. A database without ads may switch from invented to real, but never back: a
-forgotten setting must not fill a real site with invented ads.
+An operator tries the demo, and then starts the same database with a paid provider. All stored ads
+would seem to be gone, and users would be notified. So the database records its kind of ads and the
+workers' source (Google, a paid provider or the emulator), and work is suspended while they
+conflict.
+
+Both are rows in the key-value table `facts`, so backups include them. A database without ads may
+switch from invented to real, but never back: a forgotten setting must not fill a real site with
+invented ads.
 
 Work is also suspended if a worker is configured for a different country than the database, or if
 the database was restored: for a drill (a rehearsal of disaster recovery), or until the site opens.
@@ -12,7 +15,7 @@ the database was restored: for a drill (a rehearsal of disaster recovery), or un
 
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from enum import StrEnum
+from enum import Enum, StrEnum, auto
 
 import msgspec
 from sqlalchemy import Connection
@@ -47,6 +50,15 @@ class AdKind(StrEnum):
         return cls.INVENTED if source.is_invented else cls.REAL
 
 
+class _Conflict(Enum):
+    """Why the workers must not work on this database."""
+
+    DRILL = auto()
+    OTHER_COUNTRY = auto()
+    EMULATOR_ON_REAL_ADS = auto()
+    REAL_SOURCE_ON_INVENTED_ADS = auto()
+
+
 @dataclass(frozen=True, slots=True)
 class RecordedSource:
     """The source that a worker recorded most recently, and when."""
@@ -79,59 +91,77 @@ class DataOrigin:
         return self.kind is AdKind.of(source) and source.only_country in {None, self.only_country}
 
     @property
-    def problem(self) -> str:
-        """A sentence that explains why work is suspended; empty if work may continue."""
+    def _conflict(self) -> _Conflict | None:
         if self.drill:
-            return _("This site is a copy, restored from a backup for a drill.")
+            return _Conflict.DRILL
         if self.kind is None or self.source is None:
-            return ""
-        if self.source.kind is self.kind:
-            # The kinds agree, so only the countries can conflict. A worker without one uses the
-            # database's.
-            worker_country = self.source.only_country or self.only_country
-            return _describe_country_mismatch(self.only_country, worker_country)
-        if self.kind is AdKind.REAL:
-            return _("This database holds real ads, but ppcfetch was started with an emulator.")
-        template = _("This database holds invented ads, but ppcfetch was started with {}.")
-        return template.format(self.source.title)
+            return None
+        if self.source.kind is not self.kind:
+            if self.kind is AdKind.REAL:
+                return _Conflict.EMULATOR_ON_REAL_ADS
+            return _Conflict.REAL_SOURCE_ON_INVENTED_ADS
+        # A worker without a country of its own uses the database's.
+        if self.source.only_country and self.source.only_country != self.only_country:
+            return _Conflict.OTHER_COUNTRY
+        return None
+
+    @property
+    def problem(self) -> str:
+        """A sentence that explains a conflict or a drill; empty if there is neither.
+
+        A closed site is not reported here; see `closed_since`.
+        """
+        match self._conflict:
+            case _Conflict.DRILL:
+                return _("This site is a copy, restored from a backup for a drill.")
+            case _Conflict.OTHER_COUNTRY if self.source:
+                return _describe_country_mismatch(self.only_country, self.source.only_country)
+            case _Conflict.EMULATOR_ON_REAL_ADS:
+                return _("This database holds real ads, but ppcfetch was started with an emulator.")
+            case _Conflict.REAL_SOURCE_ON_INVENTED_ADS if self.source:
+                template = _("This database holds invented ads, but ppcfetch was started with {}.")
+                return template.format(self.source.title)
+        return ""
 
     @property
     def advice(self) -> str:
         """What an operator can do about `problem`; empty if there is no problem."""
-        if not self.problem:
-            return ""
-        if self.drill:
-            return _("To make it the real site, stop the original and run: ppcfetch db go-live")
-        if self.source and self.source.kind is self.kind:
-            return _COUNTRY_ADVICE  # The kinds agree, so the problem is the country.
-        if self.kind is AdKind.REAL:
-            return _(
-                "Start it again with PPCFETCH_SOURCE set to google, serpapi or searchapi. For the"
-                " demo, use another PPCFETCH_DATA_DIR or database. If these ads are invented after"
-                " all, run: ppcfetch db kind invented"
-            )
-        return _(
-            "For real ads, start it again with a new PPCFETCH_DATA_DIR or database (with Docker"
-            " Compose: deploy/compose new). For the demo, start it with the emulator. To mix real"
-            " ads with these, run: ppcfetch db kind real"
-        )
+        match self._conflict:
+            case _Conflict.DRILL:
+                return _("To make it the real site, stop the original and run: ppcfetch db go-live")
+            case _Conflict.OTHER_COUNTRY:
+                return _COUNTRY_ADVICE
+            case _Conflict.EMULATOR_ON_REAL_ADS:
+                return _(
+                    "Start it again with PPCFETCH_SOURCE set to google, serpapi or searchapi. For"
+                    " the demo, use another PPCFETCH_DATA_DIR or database. If these ads are"
+                    " invented after all, run: ppcfetch db kind invented"
+                )
+            case _Conflict.REAL_SOURCE_ON_INVENTED_ADS:
+                return _(
+                    "For real ads, start it again with a new PPCFETCH_DATA_DIR or database (with"
+                    " Docker Compose: deploy/compose new). For the demo, start it with the"
+                    " emulator. To mix real ads with these, run: ppcfetch db kind real"
+                )
+        return ""
 
     @property
     def warning(self) -> str:
         """The problem, its effect and the advice, for a terminal; empty if there is no problem."""
-        return self.problem and f"Nothing is checked or sent. {self.problem} {self.advice}"
+        if not self.problem:
+            return ""
+        return f"Nothing is checked or sent. {self.problem} {self.advice}"
 
 
 def _describe_country_mismatch(database_country: str | None, worker_country: str | None) -> str:
-    if worker_country == database_country:
-        return ""
     template = _("This database is for {}, but ppcfetch was started for {}.")
     return template.format(country_phrase(database_country), country_phrase(worker_country))
 
 
 def require_same_country(stored: str | None, wanted: str | None) -> None:
     """Raise ConfigurationError, with advice, if the stored and the requested country differ."""
-    if problem := _describe_country_mismatch(stored, wanted):
+    if stored != wanted:
+        problem = _describe_country_mismatch(stored, wanted)
         raise ConfigurationError(f"{problem} {_COUNTRY_ADVICE}")
 
 
@@ -149,7 +179,9 @@ def read_origin(connection: Connection) -> DataOrigin:
     kind = AdKind(row.kind) if row.kind else None
     drill = RestoreNotice.parse(row.drill)
     notice = RestoreNotice.parse(row.restore_notice)
-    closed_since = notice.restored_at if notice and notice.closes_site else None
+    closed_since = None
+    if notice and notice.closes_site:
+        closed_since = notice.restored_at
     origin = DataOrigin(kind, drill=drill, only_country=row.only_country, closed_since=closed_since)
     if row.source is None:
         return origin
@@ -174,13 +206,15 @@ def read_kind(connection: Connection) -> AdKind | None:
 def is_demo_in_use(connection: Connection) -> bool:
     """Return whether the database has invented ads, or a running worker that may store some."""
     query = t"""
-        SELECT EXISTS (SELECT FROM ads) OR EXISTS (SELECT FROM domains WHERE ads > 0) OR EXISTS (
-            SELECT FROM workers
-            WHERE expires_at > clock_timestamp()
-                AND process = ANY(
-                    CAST((SELECT value FROM facts WHERE name = 'demo workers') AS text[])
-                )
-        )
+        SELECT EXISTS (SELECT FROM ads)
+            OR EXISTS (SELECT FROM domains WHERE ads > 0)
+            OR EXISTS (
+                SELECT FROM workers
+                WHERE expires_at > clock_timestamp()
+                    AND process = ANY(
+                        CAST((SELECT value FROM facts WHERE name = 'demo workers') AS text[])
+                    )
+            )
     """
     return read_kind(connection) is AdKind.INVENTED and bool(run_sql(connection, query).scalar())
 
@@ -195,20 +229,32 @@ def record_source(connection: Connection, source: Source) -> DataOrigin:
     kind = AdKind.of(source)
     write_fact_if_missing(connection, "kind of ads", str(read_kind(connection) or kind))
     if kind is AdKind.INVENTED:
-        # Store which workers might write invented ads, so that the database is not relabelled as
-        # real while they run. All registered workers are listed. That misses no worker with the
-        # emulator, because each registers before it runs this statement.
-        processes = t"(SELECT CAST(coalesce(array_agg(process), '{{}}') AS text) FROM workers)"
-        run_sql(connection, upsert_fact_sql(t"'demo workers'", processes))
+        _record_demo_workers(connection)
     elif not is_demo_in_use(connection):
         set_kind(connection, kind)
-    source_json = t"""json_build_object(
-        'name', CAST({source.name} AS text), 'title', CAST({source.title} AS text),
-        'kind', CAST({kind} AS text), 'at', clock_timestamp(),
-        'only_country', CAST({source.only_country} AS text)
-    )::text"""
+
+    # The keys are the fields of `RecordedSource`.
+    source_json = t"""
+        json_build_object(
+            'name', CAST({source.name} AS text),
+            'title', CAST({source.title} AS text),
+            'kind', CAST({kind} AS text),
+            'at', clock_timestamp(),
+            'only_country', CAST({source.only_country} AS text)
+        )::text
+    """
     run_sql(connection, upsert_fact_sql(t"'source of workers'", source_json))
     return read_origin(connection)
+
+
+def _record_demo_workers(connection: Connection) -> None:
+    """Store which workers may write invented ads. While one runs, the database cannot turn real.
+
+    The list has all registered workers, whatever their source. A worker registers before it records
+    its source, so the list always includes the demo worker that calls this.
+    """
+    processes = t"(SELECT CAST(coalesce(array_agg(process), '{{}}') AS text) FROM workers)"
+    run_sql(connection, upsert_fact_sql(t"'demo workers'", processes))
 
 
 def set_kind(connection: Connection, kind: AdKind) -> None:

@@ -1,7 +1,10 @@
 """Adds long cooldowns and a daily request budget to the Redis rate limiter for the ad archive.
 
-When the archive blocks an egress (a proxy, or the direct connection), the egress cools down. One
-trial request then tests whether the block is over.
+Suppose that the archive answers one of two proxies with a captcha. That *egress* (a proxy, or the
+direct connection) then gets a long *cooldown*, in which only the other proxy is used. Afterwards,
+one *trial* request tests whether the block is over. Milder failures, such as timeouts, get only the
+Redis limiter's short backoff. If those leave no egress usable, an *outage* is stored for the site's
+pages to show.
 
 Cooldowns and the budget are stored in PostgreSQL and checked for each request that Redis allows, so
 they survive a restart or the loss of Redis's data.
@@ -9,7 +12,7 @@ they survive a restart or the loss of Redis's data.
 
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from math import inf
 
@@ -42,8 +45,27 @@ DATABASE_DOWN_DELAY = timedelta(seconds=2)
 _BUDGET_RECHECK_SECONDS = 300.0
 """An exhausted budget is cached for this long before the database is queried again."""
 _END_OUTAGE_INTERVAL_SECONDS = 2.0
-"""Successes delete the stored outage at most this often, since any process may have recorded an
-outage. Deleting more often is needless, because no cooldown is shorter."""
+"""Any process may have stored an outage, so every process deletes it after a success, but at most
+this often. No cooldown is shorter."""
+_FALLBACK_RATE_FRACTION = 0.5
+"""The rate after a block that could not be stored. It equals the rate after a first block."""
+
+
+@dataclass(frozen=True, slots=True)
+class _ExhaustedBudget:
+    """A daily budget that was found to be used up. The time is on the monotonic clock."""
+
+    found_at: float
+    seconds_to_reset: float
+
+
+@dataclass(frozen=True, slots=True)
+class _Clearance:
+    """What PostgreSQL says about a request. It may be sent if neither field makes it wait."""
+
+    block: BlockStatus
+    budget_wait: timedelta = ZERO_DELAY
+    """The time until midnight, if the daily budget is used up."""
 
 
 class PoliteRateLimiter:
@@ -63,34 +85,45 @@ class PoliteRateLimiter:
         self._request_kind = request_kind
         self._limits = limits
         self._clock = clock
-        self._first_cooldown = limits.first_rest  # None turns long cooldowns off.
+        self._has_long_cooldowns = bool(limits.first_rest)
         self._outage_ended_at = -inf
         self._egresses_on_trial: set[str] = set()
-        self._exhausted_budgets: dict[Pool, tuple[float, float]] = {}
-        """For each pool: (when its budget was found exhausted, seconds from then until reset)."""
+        self._exhausted_budgets: dict[Pool, _ExhaustedBudget] = {}
 
     def acquire(self, pool: Pool) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait."""
-        if not (self._first_cooldown or self._limits.per_day or self._limits.is_billed):
+        needs_database = self._has_long_cooldowns or self._limits.per_day or self._limits.is_billed
+        if not needs_database:
             return self._redis_limiter.acquire(pool)
+
         cached_wait = self._cached_budget_wait(pool)
         if cached_wait is not None:
             return cached_wait
+
+        try:
+            return self._acquire_unblocked_egress(pool)
+        except DatabaseUnavailable:
+            return DATABASE_DOWN_DELAY
+
+    def _acquire_unblocked_egress(self, pool: Pool) -> Permit | timedelta:
+        """Ask Redis for permits until PostgreSQL agrees to one, or either says to wait."""
         while True:
-            permit = self._redis_limiter.acquire(pool)
-            if not isinstance(permit, Permit):
-                return permit
-            try:
-                block, budget_wait = self._check_blocks_and_budget(permit.egress, pool)
-            except DatabaseUnavailable:
-                return DATABASE_DOWN_DELAY
-            if budget_wait:
-                self._exhausted_budgets[pool] = self._clock.monotonic(), budget_wait.total_seconds()
-                return budget_wait
-            # If Redis picked an egress that is still blocked, restore its cooldown and try another.
-            if self._first_cooldown:
-                self._redis_limiter.apply_block(permit.egress, block)
-            if not block.cooldown:
+            permit_or_wait = self._redis_limiter.acquire(pool)
+            if not isinstance(permit_or_wait, Permit):
+                return permit_or_wait
+            permit = permit_or_wait
+
+            clearance = self._clear_request(permit.egress, pool)
+            if clearance.budget_wait:
+                self._exhausted_budgets[pool] = _ExhaustedBudget(
+                    self._clock.monotonic(), clearance.budget_wait.total_seconds()
+                )
+                return clearance.budget_wait
+
+            # Redis may have forgotten a block. Once it is told, it picks another egress.
+            if self._has_long_cooldowns:
+                self._redis_limiter.apply_block(permit.egress, clearance.block)
+            if not clearance.block.cooldown:
                 return permit
 
     def succeeded(self, permit: Permit) -> None:
@@ -109,11 +142,14 @@ class PoliteRateLimiter:
     def failed(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Report a failure. Return the wait for a free egress, or None if this one stays usable."""
         self._egresses_on_trial.discard(permit.egress)
-        if self._first_cooldown is None or not is_refusal(error):
+        first_cooldown = self._limits.first_rest
+        if first_cooldown is None or not is_refusal(error):
             return self._back_off(permit, error)
-        egress, reason = permit.egress, str(error)[:MAX_REASON_LENGTH]
+
+        egress = permit.egress
+        reason = str(error)[:MAX_REASON_LENGTH]
         retry_after = error.retry_after or ZERO_DELAY
-        block = self._store_block(egress, reason, self._first_cooldown, retry_after)
+        block = self._store_block(egress, reason, first_cooldown, retry_after)
         seconds = round(block.cooldown.total_seconds())
         structlog.get_logger().warning(
             "egress.blocked",
@@ -143,20 +179,21 @@ class PoliteRateLimiter:
 
     def _cached_budget_wait(self, pool: Pool) -> timedelta | None:
         """Return the time until the budget resets, if it was recently found to be exhausted."""
-        if pool not in self._exhausted_budgets:
+        budget = self._exhausted_budgets.get(pool)
+        if budget is None:
             return None
-        checked_at, seconds_to_reset = self._exhausted_budgets[pool]
-        age = self._clock.monotonic() - checked_at
-        is_fresh = age < min(seconds_to_reset, _BUDGET_RECHECK_SECONDS)
-        return timedelta(seconds=seconds_to_reset - age) if is_fresh else None
+        age = self._clock.monotonic() - budget.found_at
+        if age >= min(budget.seconds_to_reset, _BUDGET_RECHECK_SECONDS):
+            return None
+        return timedelta(seconds=budget.seconds_to_reset - age)
 
     def _store_block(
         self, egress: str, reason: str, first_cooldown: timedelta, retry_after: timedelta
     ) -> BlockStatus:
         """Record a block in the database, and return the resulting cooldown and slowdown."""
         of_previews = self._request_kind.is_preview
-        # The fallback if the database is down: the first cooldown, then half the rate.
-        block = BlockStatus(max(first_cooldown, retry_after), rate_fraction=0.5)
+        # This status applies if the database is down.
+        block = BlockStatus(max(first_cooldown, retry_after), _FALLBACK_RATE_FRACTION)
         with suppress(DatabaseUnavailable), self._transaction() as connection:
             record_block(
                 connection,
@@ -172,40 +209,45 @@ class PoliteRateLimiter:
 
     def _back_off(self, permit: Permit, error: Retryable) -> timedelta | None:
         """Apply the ordinary short backoff, and record an outage if no egress remains usable."""
-        if cooldown := self._redis_limiter.failed(permit, error):
-            self._outage_ended_at = -inf
+        wait = self._redis_limiter.failed(permit, error)
+        if wait:
+            self._outage_ended_at = -inf  # The next success must end this outage at once.
             with suppress(DatabaseUnavailable), self._transaction() as connection:
-                record_outage(connection, self._request_kind, error, cooldown)
-        return cooldown
+                record_outage(connection, self._request_kind, error, wait)
+        return wait
 
-    def _check_blocks_and_budget(self, egress: str, pool: Pool) -> tuple[BlockStatus, timedelta]:
-        """Return the egress's block status, and the wait for the daily budget (zero if none).
+    def _clear_request(self, egress: str, pool: Pool) -> _Clearance:
+        """Test a request against the stored blocks and the daily budget.
 
-        The request is counted, and any trial reserved, only if the request may be sent now.
+        Only a request that may be sent is committed. Every earlier return rolls back, so that a
+        request that must wait is not counted and does not keep the egress's trial.
         """
-        limits, of_previews = self._limits, self._request_kind.is_preview
-        trial_timeout = self._redis_limiter.trial_timeout
+        of_previews = self._request_kind.is_preview
         with translate_db_errors(), self._database.connect() as connection:
             now = database_time(connection)
             block = BlockStatus()
-            if self._first_cooldown:
+            if self._has_long_cooldowns:
                 statuses = read_block_statuses(connection, now, of_previews=of_previews)
                 block = statuses.get(egress, block)
             if block.cooldown:
-                return block, ZERO_DELAY
-            # If another call is already testing the egress, wait as if it were cooling down.
-            if block.needs_trial and not claim_trial(
-                connection, egress, of_previews=of_previews, timeout=trial_timeout
-            ):
-                return replace(block, cooldown=trial_timeout, needs_trial=False), ZERO_DELAY
-            daily_limit = limits.allowance(self._request_kind, pool)
-            if limits.per_day and not count_request(connection, now, daily_limit):
-                return block, next_midnight(now) - now
-            # Each early return above rolls back, which also releases a claimed trial.
+                return _Clearance(block)
+
+            if block.needs_trial:
+                timeout = self._redis_limiter.trial_timeout
+                if not claim_trial(connection, egress, of_previews=of_previews, timeout=timeout):
+                    # Another call is sending the trial. Avoid the egress until that has timed out.
+                    return _Clearance(replace(block, cooldown=timeout, needs_trial=False))
+
+            if self._limits.per_day:
+                daily_limit = self._limits.allowance(self._request_kind, pool)
+                if not count_request(connection, now, daily_limit):
+                    return _Clearance(block, budget_wait=next_midnight(now) - now)
+
             connection.commit()
+
         if block.needs_trial:
             self._egresses_on_trial.add(egress)
-        return block, ZERO_DELAY
+        return _Clearance(block)
 
     @contextmanager
     def _transaction(self) -> Iterator[Connection]:

@@ -1,16 +1,20 @@
 """The base client for providers: paid services, such as SerpApi, that search Google's ad archive.
 
-An empty result is verified with a control query, a search for a domain known to have ads. If ads
-were expected, the search is first retried; both requests bypass SerpApi's cache. Otherwise the
-control query is skipped if this worker has seen ads within an hour. An unrecognised response is
-always an error, never "no ads".
+A provider bills each search, so this client charges for a request before it sends it, and avoids
+requests that `ArchiveClient` would send freely. Suppose that a search for shop.example is empty:
+
+- If the domain had ads before, the client repeats the search. If that is empty too, it sends the
+  *control query*, a search for a domain known to have ads. Both bypass SerpApi's cache.
+- If the domain is new to us, the control query is sent only if no search over the same egress has
+  found ads within the last hour.
+
+A response that is not recognised is always an error, never "no ads".
+
+`ArchiveClient.page` calls the three methods that are overridden here: `_fetch_verified_page`,
+`_fetch_page` and `_run_control_query`. Each provider's subclass supplies the abstract methods.
 
 Providers echo the API key, so the transport strips it from every response before parsing. Redirects
 and links in responses are never followed. `via` names the proxy or direct connection to use.
-
-A search, its retry and its control query share one timeout, which ends one lease period before the
-job would count as stalled. A worker has only 60 seconds to shut down, so during shutdown it
-abandons a slow search after 30 seconds. At most that search is lost.
 """
 
 import time
@@ -18,6 +22,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import timedelta
+from functools import partial
 from http import HTTPStatus
 from math import inf
 from typing import Any, NoReturn
@@ -79,7 +84,11 @@ class ProviderClient(ArchiveClient, ABC):
     ) -> None:
         """Pass `options` on to `ArchiveClient`. Each request is also limited to `source.deadline`.
 
-        `stop_within` is how long requests may continue after `hurry` is called.
+        A search, its repeat and its control query share one timeout, the option `deadline`. Workers
+        set it to end one lease period before the job would count as stalled.
+
+        `stop_within` is how long requests may continue after `hurry` is called. A worker has only
+        60 seconds to shut down, so it abandons a slow search. At most that search is lost.
         """
         options.setdefault("deadline", source.deadline)
         options.setdefault("control_ttl", _CONTROL_QUERY_TTL)
@@ -132,9 +141,9 @@ class ProviderClient(ArchiveClient, ABC):
 
     @abstractmethod
     def _search(
-        self, get: Get[ArchivePage], query: Query, cursor: str | None, *, any_domain: bool
+        self, get: Get[ArchivePage], query: Query, cursor: str | None, *, is_control_query: bool
     ) -> ArchivePage:
-        """Request a page; unless `any_domain`, leave out ads that the query did not ask for."""
+        """Request a page. Except in a control query, drop ads that the query did not ask for."""
 
     @abstractmethod
     def _credentials(self) -> tuple[Parameters, Mapping[str, str]]:
@@ -143,15 +152,19 @@ class ProviderClient(ArchiveClient, ABC):
     def _fetch_verified_page(
         self, route: Route, query: Query, cursor: str | None, deadline: float
     ) -> ArchivePage:
-        """Request a page. If it is empty, verify that, after a retry if ads were expected."""
+        """Request a page, repeat the request if ads were expected, and verify an empty result."""
         page = self._fetch_page(route, query, cursor, deadline)
-        # A caller that retries by itself needs neither our retry nor a fresh control query.
+
         if cursor is not None and query.is_retried:
-            return self._confirm_if_empty(route, page, cursor, deadline, force=False)
-        if is_empty_response(page) and (query.expects_ads or query.repeats_if_empty or cursor):
-            self._on_extra(route.name)
+            # The caller repeats an empty page itself, so pay for no more than is necessary.
+            return self._verify_if_empty(route, page, cursor, deadline, ignore_cache=False)
+
+        # A cursor means that the previous page has promised more ads.
+        deserves_repeat = query.expects_ads or query.repeats_if_empty or bool(cursor)
+        if deserves_repeat and is_empty_response(page):
+            self._report_extra_request(route.name)
             page = self._fetch_page(route, replace(query, bypasses_cache=True), cursor, deadline)
-        return self._confirm_if_empty(route, page, cursor, deadline, force=query.expects_ads)
+        return self._verify_if_empty(route, page, cursor, deadline, ignore_cache=query.expects_ads)
 
     def _fetch_page(
         self,
@@ -160,14 +173,18 @@ class ProviderClient(ArchiveClient, ABC):
         cursor: str | None,
         deadline: float,
         *,
-        any_domain: bool = False,
+        is_control_query: bool = False,
     ) -> ArchivePage:
         country = self.only_country
         if country and not self.source.can_search(country):
             raise NotOffered(f"{self.source.title} cannot search in {country_phrase(country)}")
-        if any_domain:  # the control query, for which a cached response proves nothing
+        if is_control_query:
+            # A cached response would not prove that the provider works now.
             query = replace(query, bypasses_cache=True)
-        page = self._search(self._getter(route, deadline), query, cursor, any_domain=any_domain)
+
+        get = self._getter(route, deadline)
+        page = self._search(get, query, cursor, is_control_query=is_control_query)
+
         # Finding ads proves that the provider works, so it counts as a successful control query.
         if page.ads and country in {None, query.region}:
             route.control.remember()
@@ -175,20 +192,22 @@ class ProviderClient(ArchiveClient, ABC):
             self._wasted_searches = 0
         return page
 
-    def _confirm_no_ads(self, route: Route, deadline: float, *, force: bool) -> None:
+    def _run_control_query(self, route: Route, deadline: float, *, ignore_cache: bool) -> None:
         """Run the control query, treating an empty or unparsable result as a provider outage."""
         try:
-            super()._confirm_no_ads(route, deadline, force=force)
+            super()._run_control_query(route, deadline, ignore_cache=ignore_cache)
         except ArchiveBlocked as error:
-            # An empty control query raises exactly this class. Subclasses are other failures.
-            if type(error) is not ArchiveBlocked:
-                raise
-            self._raise_with_cooldown(f"{self.source.title} finds no ads for any domain", error)
+            # A subclass, such as ProxyFailed, is a different failure.
+            found_no_ads = type(error) is ArchiveBlocked
+            if found_no_ads:
+                self._raise_with_cooldown(f"{self.source.title} finds no ads for any domain", error)
+            raise
         except ArchiveUnavailable as failure:
-            # The base class reports an unparsable control query with this cause.
-            if not isinstance(failure.__cause__, ArchiveChanged):
-                raise
-            self._raise_with_cooldown(str(failure), failure.__cause__)
+            # The base class wraps the error of an unparsable response in ArchiveUnavailable.
+            parse_error = failure.__cause__
+            if isinstance(parse_error, ArchiveChanged):
+                self._raise_with_cooldown(str(failure), parse_error)
+            raise
 
     def _raise_with_cooldown(self, reason: str, cause: Exception) -> NoReturn:
         """Raise ArchiveUnavailable with a retry delay, and double the delay for the next time."""
@@ -197,38 +216,54 @@ class ProviderClient(ArchiveClient, ABC):
         raise ArchiveUnavailable(reason, retry_after=cooldown) from cause
 
     def _getter(self, route: Route, deadline: float) -> Get[Any]:
-        """Return a `Get` function that charges for requests, and stops at a monotonic deadline."""
+        """Return the function through which a subclass sends the requests of one call."""
+        return partial(self._get, route=route, deadline=deadline)
 
-        def get[T](path: str, parameters: Parameters, parse: Callable[[bytes], T]) -> T:
-            timeout = min(timedelta(seconds=deadline - time.monotonic()), self.source.deadline)
-            if timeout <= timedelta(0):
-                raise ArchiveUnavailable(f"no time was left to ask {self.source.title}")
-            searches = self._cost_in_searches(parameters)
-            # Pay first. Refund if the provider returns an HTTP error, or is never reached.
-            refund = self._pay(searches) if self._pay and searches else lambda: None
-            request = self._build_request(path, parameters)
-            try:
-                with route.transport.exchange(request, within=timeout) as response:
-                    if response.status != HTTPStatus.OK:
-                        refund()
-                    raise_for_provider_error(response, provider=self.source.title, now=self._now())
-                    return self._parse_response(response.body, parse)
-            except ArchiveUnreached, ProxyFailed:
-                refund()
-                raise
-            except ArchiveUnavailable:
-                if self._has_given_up():
-                    raise NotYet("its worker stopped before the response came") from None
-                raise
+    def _get[T](
+        self,
+        path: str,
+        parameters: Parameters,
+        parse: Callable[[bytes], T],
+        *,
+        route: Route,
+        deadline: float,
+    ) -> T:
+        """Pay for a request, send it and parse the response. `deadline` is a monotonic time.
 
-        return get
+        The payment is refunded if the provider returns an HTTP error, or is never reached.
+        """
+        timeout = min(timedelta(seconds=deadline - time.monotonic()), self.source.deadline)
+        if timeout <= timedelta(0):
+            raise ArchiveUnavailable(f"no time was left to ask {self.source.title}")
+
+        searches = self._cost_in_searches(parameters)
+        refund: Callable[[], None] = _refund_nothing
+        if self._pay and searches:
+            refund = self._pay(searches)
+
+        request = self._build_request(path, parameters)
+        try:
+            with route.transport.exchange(request, within=timeout) as response:
+                if response.status != HTTPStatus.OK:
+                    refund()
+                raise_for_provider_error(response, provider=self.source.title, now=self._now())
+                return self._parse_response(response.body, parse)
+        except ArchiveUnreached, ProxyFailed:
+            refund()
+            raise
+        except ArchiveUnavailable:
+            if self._has_given_up():
+                raise NotYet("its worker stopped before the response came") from None
+            raise
 
     def _cost_in_searches(self, parameters: Parameters) -> int:
         """Return how many searches a request is billed as. Reading the account is free."""
         # Both providers take an `engine` parameter in every search, and in no other request.
         if "engine" not in parameters:
             return 0
-        return self.source.profile_cost if "get_advertiser" in parameters else 1
+        if "get_advertiser" in parameters:
+            return self.source.profile_cost
+        return 1
 
     def _parse_response[T](self, body: bytes, parse: Callable[[bytes], T]) -> T:
         if body.count(b",") > _MAX_JSON_VALUES:
@@ -244,10 +279,16 @@ class ProviderClient(ArchiveClient, ABC):
     def _build_request(self, path: str, parameters: Parameters) -> ArchiveRequest:
         key_parameters, headers = self._credentials()
         query = urlencode({**parameters, **key_parameters})
-        url = f"{self._address}{path}?{query}" if query else self._address + path
+        url = self._address + path
+        if query:
+            url += f"?{query}"
         return ArchiveRequest(
             url, headers=headers, secret=self._key, is_abandoned=self._has_given_up
         )
 
     def _has_given_up(self) -> bool:
         return time.monotonic() >= self._give_up_at
+
+
+def _refund_nothing() -> None:
+    """Stand in for the refund of a request that was not charged."""

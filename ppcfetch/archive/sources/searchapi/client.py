@@ -34,24 +34,26 @@ class SearchApiClient(ProviderClient):
         suggestions = get(_SEARCH_PATH, parameters, responses.read_suggestions)
         # Before trusting "no matches", make sure that SearchApi finds ads for a well-known domain.
         if suggestions is None:
-            self._rule_out_block(route, deadline, force=expects_some)
+            self._rule_out_block(route, deadline, ignore_cache=expects_some)
         return suggestions or Suggestions()
 
     def _fetch_account(self, get: Get[ProviderAccount]) -> ProviderAccount:
         return get("/api/v1/me", {}, responses.read_account)
 
     def _search(
-        self, get: Get[ArchivePage], query: Query, cursor: str | None, *, any_domain: bool
+        self, get: Get[ArchivePage], query: Query, cursor: str | None, *, is_control_query: bool
     ) -> ArchivePage:
+        target_parameter = "advertiser_id" if query.domain.advertiser_id else "domain"
         parameters = {
             "engine": _ENGINE,
-            "advertiser_id" if query.domain.advertiser_id else "domain": query.domain.name,
+            target_parameter: query.domain.name,
             "region": query.region,
             "platform": query.platform and _PLATFORMS[query.platform],
             "num": PAGE_SIZE,
             "next_page_token": cursor,
         }
-        parse = partial(responses.read_page, now=self._now(), query=None if any_domain else query)
+        must_match = None if is_control_query else query
+        parse = partial(responses.read_page, now=self._now(), query=must_match)
         non_empty = {name: value for name, value in parameters.items() if value}
         page = get(_SEARCH_PATH, non_empty, parse)
         if cursor is None:

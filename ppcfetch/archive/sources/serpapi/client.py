@@ -51,7 +51,7 @@ class SerpApiClient(ProviderClient):
         profile = get(_SEARCH_PATH, parameters, parse)
         # The rate limiter has counted one search for this call, so report the others.
         for _extra in range(self.source.profile_cost - 1):
-            self._on_extra(route.name)
+            self._report_extra_request(route.name)
         # Before trusting "unknown", make sure that SerpApi finds ads for a well-known domain.
         if profile is None:
             self._rule_out_block(route, deadline)
@@ -61,18 +61,20 @@ class SerpApiClient(ProviderClient):
         return get("/account.json", {}, responses.read_account)
 
     def _search(
-        self, get: Get[ArchivePage], query: Query, cursor: str | None, *, any_domain: bool
+        self, get: Get[ArchivePage], query: Query, cursor: str | None, *, is_control_query: bool
     ) -> ArchivePage:
+        target_parameter = "advertiser_id" if query.domain.advertiser_id else "text"
         parameters = {
             "engine": _ENGINE,
-            "advertiser_id" if query.domain.advertiser_id else "text": query.domain.name,
+            target_parameter: query.domain.name,
             "region": query.region and REGIONS[query.region],
             "platform": query.platform and query.platform.upper(),
             "num": PAGE_SIZE,
             "next_page_token": cursor,
             "no_cache": "true" if query.bypasses_cache else None,
         }
-        parse = partial(responses.read_page, now=self._now(), query=None if any_domain else query)
+        must_match = None if is_control_query else query
+        parse = partial(responses.read_page, now=self._now(), query=must_match)
         non_empty = {name: value for name, value in parameters.items() if value}
         page = get(_SEARCH_PATH, non_empty, parse)
         if cursor is None:
