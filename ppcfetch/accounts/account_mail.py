@@ -191,7 +191,7 @@ class AccountMail:
             return
 
         if queued.is_invitation:
-            # Operators see this error in the list of users.
+            # Operators are shown why an invitation has failed.
             set_invitation_error(self._engine, account.user.id, error)
         log.warning("password_link.failed", user=account.user.id, error=error)
 

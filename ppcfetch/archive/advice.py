@@ -76,5 +76,9 @@ def advice_for(error: Exception | str | None, *, of_previews: bool = False) -> A
     Set `of_previews` if the failed request was for an ad's preview, where a provider cannot help.
     """
     match = _CAUSE_PATTERN.search(str(error or ""))
-    advice = Advice[match.lastgroup] if match and match.lastgroup else None
-    return Advice.PREVIEWS_BLOCKED if of_previews and advice is Advice.BLOCKED else advice
+    if match is None or match.lastgroup is None:
+        return None
+    advice = Advice[match.lastgroup]
+    if of_previews and advice is Advice.BLOCKED:
+        return Advice.PREVIEWS_BLOCKED
+    return advice

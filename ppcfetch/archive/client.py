@@ -208,11 +208,10 @@ class ArchiveClient:
         """Request a page, repeat the request if necessary, and verify an empty result."""
         try:
             page = self._fetch_page(route, query, cursor, deadline)
-            needs_repeat = query.repeats_if_empty and is_empty_response(page)
         except EmptyBody:
-            needs_repeat = True  # An empty body may be a glitch.
+            page = None  # This may be a glitch, so the request is always repeated.
 
-        if needs_repeat:
+        if page is None or (query.repeats_if_empty and is_empty_response(page)):
             # Do not repeat a request over an egress that is blocked.
             self._rule_out_block(route, deadline, ignore_cache=query.expects_ads)
             self._report_extra_request(route.name)

@@ -1,7 +1,11 @@
 """Data types for an ad's details: where it was shown, how often, to whom, and in which variants.
 
-Google's ad archive has these on a separate page for each ad. Archive clients return them as
-`AdDetails`, and `DetailsSummary` is the subset that our API and exports publish.
+Google's ad archive has a separate page for each ad. It may say that the ad ran in Germany until
+3 May, was seen 2,000 to 3,000 times there, and was targeted by location.
+
+Archive clients return that page as `AdDetails`, which consists of `Exposure`, `Impressions` and
+`Criterion`. Our API and exports publish a subset, `DetailsSummary`. Its format is fixed, so it has
+its own types: `CountryImpressions`, `Range` and `Targeting`.
 """
 
 from dataclasses import dataclass, field, replace
@@ -59,7 +63,7 @@ class Impressions:
 
     @property
     def is_some(self) -> bool:
-        """Whether the range excludes zero. The lowest range is given for no impressions too."""
+        """Whether the ad was certainly shown. A range such as 0 to 1,000 may mean never."""
         return bool(self.lower)
 
 
@@ -81,13 +85,17 @@ class Exposure:
         """Return a copy whose missing values are filled in from `earlier`."""
         if earlier is None:
             return self
+        # An earlier promise of a count is obsolete once the count has come.
+        count_due = self.count_due
+        if count_due is None and not self.impressions:
+            count_due = earlier.count_due
         return Exposure(
             first_day=self.first_day or earlier.first_day,
             last_day=self.last_day or earlier.last_day,
             impressions=self.impressions or earlier.impressions,
             platforms=self.platforms or earlier.platforms,
             counted_from=self.counted_from or earlier.counted_from,
-            count_due=self.count_due or (None if self.impressions else earlier.count_due),
+            count_due=count_due,
         )
 
 
@@ -132,11 +140,10 @@ class DetailsSummary:
     @property
     def impressions_text(self) -> str | None:
         """The published impressions on one line, such as ``AT:0-1000 DE:2000-3000``."""
-        ranges = (
-            f"{code}:{count.min}-{count.max or ''}"
-            for code, count in (self.impressions or {}).items()
-            if count.min is not None
-        )
+        ranges = []
+        for code, count in (self.impressions or {}).items():
+            if count.min is not None:
+                ranges.append(f"{code}:{count.min}-{count.max or ''}")
         return " ".join(ranges) or None
 
     def to_json(self) -> dict[str, Any]:
@@ -169,27 +176,39 @@ class AdDetails:
         platform_counts: list[tuple[Platform, Impressions]] = []
         for exposure in (self.countries or {}).values():
             platform_counts.extend((exposure.platforms or {}).items())
-        # Sorted in ascending order, so that each platform ends up with its highest count.
-        lower_bounds = {
-            platform: Impressions(count.lower) if count.is_some else Impressions()
-            for platform, count in sorted(platform_counts, key=lambda pair: pair[1].lower or 0)
-        }
-        totals = self.total.platforms if self.total else None
-        return lower_bounds | (totals or {})
+        platform_counts.sort(key=lambda pair: pair[1].lower or 0)
+
+        # Each count replaces the lower ones before it. One country gives no upper bound for all.
+        by_platform = {}
+        for platform, count in platform_counts:
+            by_platform[platform] = Impressions(lower=count.lower or None)
+
+        if self.total and self.total.platforms:
+            by_platform.update(self.total.platforms)
+        return by_platform
 
     def completed_by(self, earlier: AdDetails) -> AdDetails:
         """Return a copy with gaps filled from `earlier`, which may be from a richer source."""
-        earlier_countries = earlier.countries or {}
-        updated_countries = {
-            code: exposure.completed_by(earlier_countries.get(code))
-            for code, exposure in (self.countries or {}).items()
-        }
+        countries = earlier.countries
+        if self.countries:
+            countries = dict(earlier.countries or {})
+            for code, exposure in self.countries.items():
+                countries[code] = exposure.completed_by(countries.get(code))
+
+        total = earlier.total
+        if self.total:
+            total = self.total.completed_by(earlier.total)
+
+        audience = self.audience
+        if audience is None:
+            audience = earlier.audience
+
         return replace(
             self,
             variants=max(self.variants, earlier.variants, key=len),
-            countries=(earlier_countries | updated_countries) or earlier.countries,
-            total=self.total.completed_by(earlier.total) if self.total else earlier.total,
-            audience=earlier.audience if self.audience is None else self.audience,
+            countries=countries,
+            total=total,
+            audience=audience,
             payer=self.payer or earlier.payer,
             topic=self.topic or earlier.topic,
         )
@@ -199,11 +218,11 @@ class AdDetails:
 
         If only one of customer lists and interests was used, we cannot tell which; see `Criterion`.
         """
-        criteria = {
-            criterion
-            for criterion, selection in (self.audience or {}).items()
-            if (selection.excluded if excluded else selection.included)
-        }
+        criteria = set()
+        for criterion, selection in (self.audience or {}).items():
+            is_used = selection.excluded if excluded else selection.included
+            if is_used:
+                criteria.add(criterion)
         ambiguous = criteria & {Criterion.CUSTOMER_LISTS, Criterion.INTERESTS}
         if len(ambiguous) == 1:
             return [*_as_targeting(criteria - ambiguous), Targeting.CUSTOMER_LISTS_OR_INTERESTS]
@@ -212,16 +231,20 @@ class AdDetails:
     @property
     def summary(self) -> DetailsSummary:
         """The subset of the details that the API and exports publish."""
-        counts = {
-            code: _country_impressions(exposure)
-            for code, exposure in sorted((self.countries or {}).items())
-            if exposure.impressions or exposure.count_due
-        }
-        has_audience = self.audience is not None
+        counts = {}
+        for code, exposure in sorted((self.countries or {}).items()):
+            if exposure.impressions or exposure.count_due:
+                counts[code] = _country_impressions(exposure)
+
+        included = excluded = None
+        if self.audience is not None:
+            included = self.audience_by(excluded=False)
+            excluded = self.audience_by(excluded=True)
+
         return DetailsSummary(
             topic=self.topic,
-            audience_included=self.audience_by(excluded=False) if has_audience else None,
-            audience_excluded=self.audience_by(excluded=True) if has_audience else None,
+            audience_included=included,
+            audience_excluded=excluded,
             impressions=counts or None,
         )
 

@@ -88,7 +88,9 @@ def parse_proxies(text: str) -> tuple[Proxy, ...]:
         parts = _split_url(entry, number, later_entries=entries[index + 1 :])
         host_port = parts.netloc.rpartition("@")[2].lower()
         occurrences[host_port] += 1
-        name = host_port if occurrences[host_port] == 1 else f"{host_port}#{occurrences[host_port]}"
+        name = host_port
+        if occurrences[host_port] > 1:
+            name += f"#{occurrences[host_port]}"
         url = f"{SCHEMES[parts.scheme]}://{host_port}"
         proxies.append(Proxy(name, url, _parse_credentials(parts, number)))
     return tuple(proxies)

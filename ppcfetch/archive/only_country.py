@@ -18,7 +18,9 @@ _WITH_ARTICLE = frozenset(
 
 def parse_only_country(typed: str) -> str | None:
     """Parse user input into an ISO country code, or None for "all". Raises: InvalidFilter."""
-    return None if means_all_countries(typed) else parse_country(typed)
+    if means_all_countries(typed):
+        return None
+    return parse_country(typed)
 
 
 def means_all_countries(typed: str) -> bool:
@@ -31,7 +33,9 @@ def country_phrase(code: str | None) -> str:
     if code is None:
         return _("all countries")
     name = country(code)
-    return _("the {}").format(name) if code in _WITH_ARTICLE or name.endswith("Islands") else name
+    if code in _WITH_ARTICLE or name.endswith("Islands"):
+        return _("the {}").format(name)
+    return name
 
 
 def country_note(code: str | None) -> str:

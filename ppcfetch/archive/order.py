@@ -30,7 +30,9 @@ def without_strays(
     if ordered != sorted(ordered, reverse=True):
         ordered = _longest_descent(ordered)
     max_strays = (len(times) - MIN_ROWS) // ROWS_PER_STRAY + 1
-    return ordered if len(times) - len(ordered) <= max_strays else None
+    if len(times) - len(ordered) > max_strays:
+        return None
+    return ordered
 
 
 def listed_back_to(ads: Iterable[Ad]) -> datetime | None:
@@ -41,7 +43,9 @@ def listed_back_to(ads: Iterable[Ad]) -> datetime | None:
     """
     times = last_shown_times(ads)
     ordered = without_strays(times)
-    return ordered[-2] if ordered and len(times) >= MIN_ROWS else min(times, default=None)
+    if ordered and len(times) >= MIN_ROWS:
+        return ordered[-2]
+    return min(times, default=None)
 
 
 def _longest_descent(times: Sequence[datetime]) -> list[datetime]:

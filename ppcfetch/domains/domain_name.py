@@ -26,14 +26,19 @@ RESERVED_ENDINGS = (".example", ".test", ".invalid", ".localhost")
 _STRIP_CHARS = "\ufeff\u200b\u200e\u200f\u2060 \t\r\n\"'`<>“”„«»‘’"  # noqa: RUF001 - quotes on purpose
 """Invisible characters, spaces and quotes that often surround a pasted link."""
 _PREFIX_PATTERN = re.compile(r"\A(?:view-source:|\*\.)", re.IGNORECASE)
+"""Matches a browser's ``view-source:``, or the wildcard of ``*.shop.example``."""
 _HTTP_PATTERN = re.compile(r"(?:https?:)?[/\\]{2,}|https?:[/\\]?", re.IGNORECASE)
+"""Matches ``https://`` and ``//``, even with backslashes or the wrong number of slashes."""
 _SCHEME_PATTERN = re.compile(r"([a-z][a-z0-9+.-]*):", re.IGNORECASE)
 _NUMBER_PATTERN = re.compile(r"[0-9]+|0x[0-9a-f]*")
+"""Browsers take a host whose last label is a decimal or hexadecimal number for an IP address."""
+_MAX_EXCERPT_LENGTH = 60
 _MAX_PORT_DIGITS = 5
 _CONTROL_PATTERN = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 _MAX_NAME_LENGTH = 253
 _MAX_LABEL_LENGTH = 63
 _LABEL = r"(?!..--)[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?"
+"""A label is a part between dots. One that begins like ``xn--`` is left to idna to validate."""
 _ASCII_NAME_PATTERN = re.compile(rf"{_LABEL}(?:\.{_LABEL})*")
 """A name of letters, digits and hyphens that needs no IDNA encoding."""
 _SCRIPT_NEUTRAL = frozenset({"DIGIT", "HYPHEN-MINUS", "MIDDLE", "COMBINING"})
@@ -73,6 +78,7 @@ class DomainName:
     @property
     def advertiser_id(self) -> str | None:
         """The advertiser ID, if `name` holds one instead of a domain; otherwise None."""
+        # Domains are stored in lower case, so none can be mistaken for an ID such as AR0123….
         return self.name if self.name.startswith("AR") else None
 
     @property
@@ -81,7 +87,9 @@ class DomainName:
         if "xn--" not in self.name:
             return self.name
         labels = idna.decode(self.name, display=True).split(".")
-        return ".".join(labels) if all(map(_is_safe_to_display, labels)) else self.name
+        if all(_is_safe_to_display(label) for label in labels):
+            return ".".join(labels)
+        return self.name
 
     @property
     def title(self) -> str | None:
@@ -110,35 +118,46 @@ def subdomain_in(text: str) -> str | None:
 
 
 def _extract_host(text: str) -> str:
-    text = unwrapped(_PREFIX_PATTERN.sub("", text.strip().strip(_STRIP_CHARS).strip()))
+    """Return the host of a name or a link, without scheme, user, port and path."""
+    text = text.strip().strip(_STRIP_CHARS).strip()
+    text = unwrapped(_PREFIX_PATTERN.sub("", text))
     if not text:
         raise InvalidDomain(_("Type a domain, such as example.com."))
     if _CONTROL_PATTERN.search(text):
         raise InvalidDomain(_("A domain cannot contain control characters."))
+
     http_prefix = _HTTP_PATTERN.match(text)
-    scheme = _SCHEME_PATTERN.match(text)
-    if not http_prefix and scheme and text.startswith("//", scheme.end()):
-        raise _scheme_error(scheme[1])
-    after_scheme = text[http_prefix.end() :] if http_prefix else text
-    authority = re.split(r"[/\\?#]", after_scheme, maxsplit=1)[0]
-    _user, at, server = authority.rpartition("@")
-    if at and not http_prefix:
+    if http_prefix:
+        text = text[http_prefix.end() :]
+    else:
+        scheme = _SCHEME_PATTERN.match(text)
+        if scheme and text.startswith("//", scheme.end()):  # such as ftp://shop.example
+            raise _scheme_error(scheme[1])
+
+    authority = re.split(r"[/\\?#]", text, maxsplit=1)[0]
+    _user, at_sign, server = authority.rpartition("@")
+    # https://ada@shop.example is a link with a user, but ada@shop.example is an e-mail address.
+    if at_sign and not http_prefix:
         raise _email_error(server)
     return _without_port(server)
 
 
 def _without_port(server: str) -> str:
+    # The colons of an IPv6 address, as in [::1]:8080, must not be taken for a port's.
     unbracketed = server.partition("]")[0].removeprefix("[")
     if _is_ipv6(unbracketed):
         raise _ip_address_error(unbracketed)
+
     host, colon, port = server.rpartition(":")
     if not colon:
         return server
-    if port and not (port.isascii() and port.isdigit() and len(port) <= _MAX_PORT_DIGITS):
-        if "." not in host and _SCHEME_PATTERN.fullmatch(f"{host}:"):
-            raise _scheme_error(host)
-        raise InvalidDomain(_("“{}” is not a port number.").format(_excerpt(port)))
-    return host
+    is_port_number = port.isascii() and port.isdigit() and len(port) <= _MAX_PORT_DIGITS
+    if is_port_number or not port:
+        return host
+
+    if "." not in host and _SCHEME_PATTERN.fullmatch(f"{host}:"):  # such as javascript:void
+        raise _scheme_error(host)
+    raise InvalidDomain(_("“{}” is not a port number.").format(_excerpt(port)))
 
 
 def _is_ipv6(text: str) -> bool:
@@ -188,19 +207,30 @@ def _is_label_character(char: str) -> bool:
 
 def _idna_encode(host: str) -> str:
     # Nearly all lines of a long list are plain names, and idna would take most of the time.
-    ascii_host = host.lower() if host.isascii() else ""
-    if len(ascii_host) <= _MAX_NAME_LENGTH and _ASCII_NAME_PATTERN.fullmatch(ascii_host):
-        return ascii_host
-    labels = (
-        unicodedata.normalize("NFKC", host).replace("\N{IDEOGRAPHIC FULL STOP}", ".").split(".")
-    )
-    # Drop DNS record prefixes: _dmarc.shop.example becomes shop.example.
-    prefix_length = max((n for n, label in enumerate(labels, 1) if "_" in label), default=0)
-    if prefix_length and _suffixes().privatesuffix(".".join(labels[prefix_length:])):
-        labels = labels[prefix_length:]
+    is_short_ascii = host.isascii() and len(host) <= _MAX_NAME_LENGTH
+    if is_short_ascii and _ASCII_NAME_PATTERN.fullmatch(host.lower()):
+        return host.lower()
+
+    normalised = unicodedata.normalize("NFKC", host).replace("\N{IDEOGRAPHIC FULL STOP}", ".")
+    labels = _without_record_prefix(normalised.split("."))
     if max(map(len, labels)) > _MAX_LABEL_LENGTH:
         raise UnicodeError("idna takes long to refuse a long label")
     return idna.encode(".".join(labels), uts46=True).decode("ascii").removesuffix(".")
+
+
+def _without_record_prefix(labels: list[str]) -> list[str]:
+    """Drop the prefix of a DNS record: ``_dmarc.shop.example`` becomes ``shop.example``.
+
+    The prefix ends with the last label that has an underscore. It stays if no domain follows it.
+    """
+    prefix_length = 0
+    for position, label in enumerate(labels, start=1):
+        if "_" in label:
+            prefix_length = position
+    remainder = labels[prefix_length:]
+    if prefix_length and _suffixes().privatesuffix(".".join(remainder)):
+        return remainder
+    return labels
 
 
 def _registrable(name: str) -> str:
@@ -247,8 +277,9 @@ def _email_error(server: str) -> InvalidDomain:
 
 def _excerpt(text: str) -> str:
     """Return a short, printable form of user input for an error message."""
-    short = text if len(text) <= 60 else text[:57] + "…"  # noqa: PLR2004 - only for display
-    return "".join(char if char.isprintable() else "?" for char in short)
+    if len(text) > _MAX_EXCERPT_LENGTH:
+        text = text[: _MAX_EXCERPT_LENGTH - 3] + "…"
+    return "".join(char if char.isprintable() else "?" for char in text)
 
 
 def _is_safe_to_display(label: str) -> bool:
@@ -258,7 +289,8 @@ def _is_safe_to_display(label: str) -> bool:
     """
     scripts = {_script(char) for char in label} - _SCRIPT_NEUTRAL
     letters = {char for char in label if char.isalpha()}
-    return len(scripts) <= 1 and not (letters and letters <= _LATIN_LOOKALIKES)
+    looks_latin = bool(letters) and letters <= _LATIN_LOOKALIKES
+    return len(scripts) <= 1 and not looks_latin
 
 
 def _script(char: str) -> str:

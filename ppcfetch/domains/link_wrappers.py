@@ -16,33 +16,33 @@ from ppcfetch.formatting import _
 MAX_DEPTH = 5
 """How many nested wrappers are removed: each mail filter wraps a forwarded link again."""
 
-_SUBDOMAINS = r"(?:[a-z0-9-]{1,63}\.){0,4}"
-_GOOGLE = r"google\.(?:com?\.)?[a-z]{2,3}"
+# Parts of patterns. Each matches the start of a link, after its scheme and any subdomains.
+_GOOGLE = r"google\.(?:com?\.)?[a-z]{2,3}"  # google.com, google.de, google.co.uk
+_AD_CLICK = rf"(?:googleadservices\.com/pagead|{_GOOGLE})/aclk"
+_AD_SERVER = r"(?:doubleclick|dartsearch)\.net/"
+_AD_ARCHIVE = r"adstransparency\.google\.com/"
+_BING_AD = r"bing\.com/acli?c?k"  # /aclk or /aclick
+# Mail filters.
 _SAFE_LINKS = r"safelinks\.protection\.(?:outlook\.com|office365\.us)/"
 _PROOFPOINT = r"urldefense\.(?:proofpoint\.com|com|us)/"
 _MIMECAST = r"mimecast(?:protect)?\.com/s/"
-_AD_CLICK = rf"(?:googleadservices\.com/pagead|{_GOOGLE})/aclk"
-_GOOGLE_REDIRECT = (
-    rf"{_GOOGLE}(?::443)?/(?:"
-    r"(?:\w+/){0,2}(?:url|goto|i?a?clk|imgres|interstitial|share\.google)/?\?"  # /url?TOKEN
-    r"|(?:grounding-api-redirect|amp|goto)/.)"  # /goto/TOKEN
-    r"|news\.google\.com/(?:rss/)?(?:articles|read)/"
-)
-_AD_SERVER = r"(?:doubleclick|dartsearch)\.net/"
-_BING_AD = r"bing\.com/acli?c?k"
 _CHECK_POINT = r"(?:protect\.checkpoint\.com|url\.avanan\.click)/v"
 _FIREEYE = r"protect\d?\.fireeye\.com/(?:v1/)?url"
-_AD_ARCHIVE = r"adstransparency\.google\.com/"
 
 
 def _compile_link(pattern: str) -> re.Pattern[str]:
-    return re.compile(rf"(?:https?://)?{_SUBDOMAINS}(?:{pattern})", re.IGNORECASE)
+    """Compile a pattern so that it may follow a scheme and up to four subdomains."""
+    subdomains = r"(?:[a-z0-9-]{1,63}\.){0,4}"
+    return re.compile(rf"(?:https?://)?{subdomains}(?:{pattern})", re.IGNORECASE)
 
 
 def _query(endpoint: str, parameter: str) -> str:
     """Build a regex that captures `VALUE` in a URL such as `endpoint?a=1&parameter=VALUE`."""
-    earlier_parameters = r"(?:[^#]*?&(?:amp;)?)??"  # A link copied from HTML has &amp; for &.
-    return rf"{endpoint}[^?#]*\?{earlier_parameters}(?:{parameter})=([^&#\s]+)"
+    rest_of_path = r"[^?#]*"
+    separator = "&(?:amp;)?"  # A link copied from HTML has &amp; for &.
+    # Both repetitions are lazy, so that the first of several such parameters is captured.
+    earlier_parameters = f"(?:[^#]*?{separator})??"
+    return rf"{endpoint}{rest_of_path}\?{earlier_parameters}(?:{parameter})=([^&#\s]+)"
 
 
 def _decode_google(target: str) -> str:
@@ -54,14 +54,21 @@ def _decode_google(target: str) -> str:
 
 
 def _decode_proofpoint(target: str) -> str:
+    """Decode Proofpoint's second format, which writes - for % and _ for /."""
     return unquote(target.replace("-", "%").replace("_", "/"))
 
 
-def _decode_base64(target: str) -> str:
+def _decode_bing(target: str) -> str:
+    """Decode Bing's Base64, which has no padding and may follow the marker `a1`."""
     try:
         return urlsafe_b64decode(target.removeprefix("a1") + "==").decode()
     except ValueError:
         raise _opaque_link_error() from None
+
+
+def _decode_bing_ad(target: str) -> str:
+    """Decode the target of an ad, which was URL-encoded before it became Base64."""
+    return unquote(_decode_bing(target))
 
 
 def _decode_host(label: str) -> str:
@@ -75,12 +82,13 @@ _DECODERS: dict[str, Callable[[str], str]] = {
     # Search results and ad clicks.
     _query(f"{_GOOGLE}/(?:url|interstitial)", "url"): _decode_google,
     _query(f"{_GOOGLE}/url", "q"): _decode_google,
+    # Only if the value begins with http: otherwise it is a token.
     _query(f"{_GOOGLE}/goto", "(?:url|q)(?==https?[:%])"): _decode_google,
     _query(f"{_GOOGLE}/imgres", "imgrefurl"): _decode_google,
     _query(_AD_CLICK, "adurl"): unquote,
     _query(_AD_SERVER, "ds_dest_url|adurl"): unquote,
     rf"{_AD_SERVER}[^?]*\?(https?[:%].+)": unquote,
-    _query(_BING_AD, "u"): lambda target: unquote(_decode_base64(target)),
+    _query(_BING_AD, "u"): _decode_bing_ad,
     _query(_AD_ARCHIVE, "domain"): unquote,
     # Mail filters and trackers.
     _query(_SAFE_LINKS, "url"): unquote,
@@ -102,15 +110,17 @@ _DECODERS: dict[str, Callable[[str], str]] = {
     _query(r"youtube\.com/redirect", "q"): unquote,
     _query(r"slack-redir\.net/link", "url"): unquote,
     _query(r"duckduckgo\.com/l/", "uddg"): unquote,
-    _query(r"bing\.com/ck/a", "u"): _decode_base64,
+    _query(r"bing\.com/ck/a", "u"): _decode_bing,
     # Cached, translated and archived copies of a page.
     rf"{_GOOGLE}/amp/s/(.+)": str,
     r"cdn\.ampproject\.org/[cv]/(?:s/)?(.+)": str,
     _query(rf"translate\.{_GOOGLE}/", "u"): unquote,
+    # With the parameter _x_tr_enc or _x_tr_hp, the label alone does not give the host.
     r"([a-z0-9-]{1,63})\.translate\.goog(?:[/?#]|\Z)(?!.*_x_tr_(?:enc|hp)=)": _decode_host,
     r"web\.archive\.org/web/[^/]+/(.+)": str,
 }
 _WRAPPERS = [(_compile_link(pattern), decode) for pattern, decode in _DECODERS.items()]
+
 _SHORTENERS = """
 a.co aka.ms amzn.asia amzn.eu amzn.to app.link apple.co bit.ly bitly.cx bl.ink buff.ly clck.ru
 cutt.ly dlvr.it dub.sh ebay.us eepurl.com etsy.me fb.me g.co g.page geni.us goo.gl goo.gle hubs.la
@@ -119,16 +129,41 @@ search.app share.google short.gy shorturl.at t.cn t.co t.ly t1p.de tiny.cc tinyu
 vk.cc wp.me
 """
 _SHORTENER_HOSTS = "|".join(map(re.escape, _SHORTENERS.split()))
-_OPAQUE_REDIRECT_PATTERN = _compile_link(
-    rf"(?:{_SHORTENER_HOSTS})/[\w-]"
-    rf"|{_AD_SERVER}\w|{_BING_AD}|{_CHECK_POINT}|{_FIREEYE}|(?<=\.)translate\.goog/"
-    r"|list-manage\.com/track/|sendgrid\.net/(?:ls|wf)/click|hubspotlinks\.com/\w"
-    rf"|{_SAFE_LINKS}|{_PROOFPOINT}v|{_MIMECAST}|{_AD_CLICK}|{_GOOGLE_REDIRECT}"
-    r"|googlesyndication\.com/\w|(?:syndicatedsearch\.goog|googleadservices\.com)/\w"
-    r"|bing\.com/ck/|duckduckgo\.com/(?:l/|y\.js)|r\.search\.yahoo\.com/.|baidu\.com/link\?"
-    r"|facebook\.com/l\.php|youtube\.com/redirect|linkedin\.com/(?:redir/|safety/go|slink)"
+_OPAQUE_REDIRECTS = (
+    rf"(?:{_SHORTENER_HOSTS})/[\w-]",
+    # Google's redirects with a token: /url?TOKEN, /goto/TOKEN and news articles.
+    rf"{_GOOGLE}(?::443)?/(?:\w+/){{0,2}}(?:url|goto|i?a?clk|imgres|interstitial|share\.google)/?\?",
+    rf"{_GOOGLE}(?::443)?/(?:grounding-api-redirect|amp|goto)/.",
+    r"news\.google\.com/(?:rss/)?(?:articles|read)/",
+    r"(?<=\.)translate\.goog/",
+    # Ad clicks.
+    _AD_CLICK,
+    _BING_AD,
+    rf"{_AD_SERVER}\w",
+    r"(?:googlesyndication\.com|syndicatedsearch\.goog|googleadservices\.com)/\w",
+    # Mail filters.
+    _CHECK_POINT,
+    _FIREEYE,
+    _MIMECAST,
+    _SAFE_LINKS,
+    rf"{_PROOFPOINT}v",
+    # Newsletters.
+    r"list-manage\.com/track/",
+    r"sendgrid\.net/(?:ls|wf)/click",
+    r"hubspotlinks\.com/\w",
+    # Other search engines.
+    r"bing\.com/ck/",
+    r"duckduckgo\.com/(?:l/|y\.js)",
+    r"r\.search\.yahoo\.com/.",
+    r"baidu\.com/link\?",
+    # Social sites.
+    r"facebook\.com/l\.php",
+    r"youtube\.com/redirect",
+    r"linkedin\.com/(?:redir/|safety/go|slink)",
 )
 """Redirects that remain after unwrapping, because only their own server knows the destination."""
+_OPAQUE_REDIRECT_PATTERN = _compile_link("|".join(_OPAQUE_REDIRECTS))
+
 _ADVERTISER_PAGE_PATTERN = _compile_link(f"{_AD_ARCHIVE}advertiser/")
 _ARCHIVE_SEARCH_PATTERN = _compile_link(rf"{_AD_ARCHIVE}[^?#]*\?.")
 _HOST_BEFORE_QUERY = re.compile(r"\A(?:https?://)?[\w.:-]+(?=\?)", re.IGNORECASE)
@@ -150,7 +185,9 @@ def unwrapped(link: str) -> str:
 
     Raises: InvalidDomain if the link does not reveal a domain, as with a URL shortener.
     """
-    if "/" not in link and "?" not in link and not link.endswith(".translate.goog"):
+    # Most input is a bare domain, which needs none of the patterns. Only Google Translate wraps a
+    # site in a host name.
+    if _is_bare_host(link) and not link.endswith(".translate.goog"):
         return link
     link = innermost_link(link)
     if _ADVERTISER_PAGE_PATTERN.match(link):
@@ -190,16 +227,24 @@ def embedded_urls(link: str) -> Iterator[str]:
 
     They may be the destination of an unknown redirect. `unwrapped` must have accepted the link.
     """
-    if "/" not in link and "?" not in link:
+    if _is_bare_host(link):
         return
-    for match in _EMBEDDED_URL_PATTERN.finditer(unquote(unquote(innermost_link(link)))):
+    # A URL that has passed through two redirects is encoded twice.
+    decoded = unquote(unquote(innermost_link(link)))
+    for match in _EMBEDDED_URL_PATTERN.finditer(decoded):
         if not _REFERRER_PATTERN.fullmatch(match["name"] or ""):
             yield match["address"] or match["host"]
 
 
+def _is_bare_host(link: str) -> bool:
+    return "/" not in link and "?" not in link
+
+
 def _add_root_slash(link: str) -> str:
     """Turn `a.example?q=1` into `a.example/?q=1`, the form that the patterns expect."""
-    return _HOST_BEFORE_QUERY.sub(r"\g<0>/", link) if "?" in link else link
+    if "?" not in link:
+        return link
+    return _HOST_BEFORE_QUERY.sub(r"\g<0>/", link)
 
 
 def _opaque_link_error() -> InvalidDomain:

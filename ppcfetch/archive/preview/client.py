@@ -93,8 +93,10 @@ class PreviewClient:
             return AdContent()
         if preview.kind is PreviewKind.IMAGE:
             return AdContent(picture=self._fetch_picture(url, via, deadline, is_linked=False))
-        fetch_ad = self._fetch_page if preview.kind is PreviewKind.PAGE else self._fetch_script
-        ad = fetch_ad(url, via, deadline)
+        if preview.kind is PreviewKind.PAGE:
+            ad = self._fetch_page(url, via, deadline)
+        else:
+            ad = self._fetch_script(url, via, deadline)
         if ad.picture_url is None:
             return AdContent(ad.words)
         try:

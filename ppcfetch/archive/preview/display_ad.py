@@ -60,7 +60,9 @@ def read_display_ad(html: str) -> tuple[Words, str | None] | None:
 def poster_url(video_id: str | None) -> str | None:
     """Return the URL of a YouTube video's poster, or None without a valid ID."""
     is_valid = _VIDEO_ID_PATTERN.fullmatch(video_id or "")
-    return f"https://i.ytimg.com/vi/{video_id}/hqdefault.jpg" if is_valid else None
+    if not is_valid:
+        return None
+    return f"https://i.ytimg.com/vi/{video_id}/hqdefault.jpg"
 
 
 def poster_video_id(url: str) -> str | None:

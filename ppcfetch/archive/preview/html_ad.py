@@ -37,22 +37,35 @@ def read_html_ad(html: str) -> tuple[Words, str | None] | None:
     texts = _texts_by_role(html)
 
     def first_text(*roles: str) -> str | None:
-        return next(filter(None, map(texts.get, roles)), None)
+        for role in roles:
+            if texts.get(role):
+                return texts[role]
+        return None
 
     button = first_text("btnClk", "ochButton")
+    if button and not any(char.isalpha() for char in button):
+        button = None  # An arrow is no call to action.
     video_id = _find_video_id(html)
-    links = (unquote(link[1]) for link in islice(_AD_URL_PATTERN.finditer(html), MAX_ELEMENTS))
     ad_text = Words(
         headline=first_text("titleClk", "ochTitle", "ochEndCardAppName", "ochAppName"),
         description=first_text("bodyClk", "ochDescription", "ochBody"),
         display_url=first_text("urlClk", "ochUrl"),
         business=first_text("ochDeveloperName", "ochAppName"),
-        call_to_action=button if any(map(str.isalpha, button or "")) else None,  # not an arrow
-        landing_url=next(filter(None, map(web_link, links)), None),
+        call_to_action=button,
+        landing_url=_find_landing_url(html),
         video_id=video_id,
     )
     picture = poster_url(video_id) or _find_picture_url(html)
-    return None if ad_text == Words() and not picture else (ad_text, picture)
+    if ad_text == Words() and not picture:
+        return None
+    return ad_text, picture
+
+
+def _find_landing_url(html: str) -> str | None:
+    for link in islice(_AD_URL_PATTERN.finditer(html), MAX_ELEMENTS):
+        if url := web_link(unquote(link[1])):
+            return url
+    return None
 
 
 def _find_video_id(html: str) -> str | None:

@@ -51,7 +51,9 @@ def read_overlay(url: str) -> ScriptedAd | None:
         sitelinks=tuple(sitelinks[:MAX_SITELINKS]),
         video_id=video_id if poster else None,
     )
-    return ScriptedAd(ad_text, poster) if ad_text.headline or poster else None
+    if ad_text.headline or poster:
+        return ScriptedAd(ad_text, poster)
+    return None
 
 
 def overlay_parts(url: str) -> dict[str, bytes]:

@@ -42,7 +42,9 @@ def reencode_picture(body: bytes, *, has_text: bool) -> Picture:
     Raises: PreviewUnreadable.
     """
     image = _decode(body)
-    encoded = _encode(image, lossless=True) if has_text else b""
+    encoded = b""
+    if has_text:
+        encoded = _encode(image, lossless=True)
     if not encoded or len(encoded) > MAX_LOSSLESS_BYTES:
         encoded = _encode(image, lossless=False)
     return Picture(
@@ -54,8 +56,9 @@ def shrink_picture(image: Image.Image) -> Image.Image:
     """Return an image with 1 to 800 pixels a side. The given image may be changed."""
     # Since Pillow 13.1, `thumbnail` can round a very thin side down to no pixels.
     if min(image.size) * MAX_SIDE < max(image.size):
-        line = (MAX_SIDE, 1) if image.width > image.height else (1, MAX_SIDE)
-        return image.resize(line, Image.Resampling.LANCZOS)
+        if image.width > image.height:
+            return image.resize((MAX_SIDE, 1), Image.Resampling.LANCZOS)
+        return image.resize((1, MAX_SIDE), Image.Resampling.LANCZOS)
     image.thumbnail((MAX_SIDE, MAX_SIDE), Image.Resampling.LANCZOS)
     return image
 

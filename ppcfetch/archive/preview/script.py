@@ -52,7 +52,9 @@ def read_script(body: bytes) -> ScriptedAd:
         video_id = poster_video_id(content)
         if not is_picture(content):
             raise PreviewUnreadable(_("Its picture is not on a known host of the archive."))
-        return ScriptedAd(Words(video_id=video_id) if video_id else None, content)
+        if video_id:
+            return ScriptedAd(Words(video_id=video_id), content)
+        return ScriptedAd(None, content)
     return _parse_html(content)
 
 
@@ -84,8 +86,10 @@ def _string_arguments(text: str, offset: int, count: int) -> list[str] | None:
     arguments = []
     for _index in range(count):
         string = JS_STRING_PATTERN.match(text, offset)
-        comma = _COMMA_PATTERN.match(text, string.end()) if string else None
-        if not string or not comma:
+        if not string:
+            return None
+        comma = _COMMA_PATTERN.match(text, string.end())
+        if not comma:
             return None
         arguments.append(string[1])
         offset = comma.end()
@@ -103,4 +107,6 @@ def _parse_html(html: str) -> ScriptedAd:
             raise PreviewUnreadable(_("Its preview is in an unknown format."))
         return ScriptedAd(None, picture)
     language = _LANGUAGE_PATTERN.search(html, 0, _LANGUAGE_SEARCH_LENGTH)
-    return ScriptedAd(replace(ad_text, language=language[1]) if language else ad_text, picture)
+    if language:
+        ad_text = replace(ad_text, language=language[1])
+    return ScriptedAd(ad_text, picture)

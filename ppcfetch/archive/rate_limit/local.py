@@ -54,7 +54,9 @@ class LocalRateLimiter:
             for state in self._states.values()
             if state.cooldown_until > now
         ]
-        return timedelta(seconds=min(waits)) if waits else None
+        if not waits:
+            return None
+        return timedelta(seconds=min(waits))
 
     def acquire(self) -> Permit | timedelta:
         """Count a call and return its permit, or return how long to wait."""

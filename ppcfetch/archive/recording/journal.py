@@ -77,12 +77,15 @@ class Journal:
     ) -> Recording:
         """Return the redacted exchanges; `error` is what stopped the requests, if anything did."""
         is_cut_short = isinstance(error, _LimitReached | KeyboardInterrupt)
+        failure = None
+        if error and not is_cut_short:
+            failure = self._redactor.text(str(error))
         return Recording(
             release=version("ppcfetch"),
             source=source.name,
             domain=self._redactor.text(domain.name),
             recorded_at=datetime.now(UTC).replace(microsecond=0),
-            failure=self._redactor.text(str(error)) if error and not is_cut_short else None,
+            failure=failure,
             is_cut_short=is_cut_short,
             exchanges=[_redact_exchange(entry, self._redactor) for entry in self._entries],
         )

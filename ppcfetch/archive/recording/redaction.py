@@ -1,8 +1,13 @@
 """Redacts recorded HTTP traffic with the ad archive, so that it can be shared in a bug report.
 
+An operator whose checks fail records the archive's responses, and attaches them to a public report.
 Whatever identifies the operator (API keys, proxies, cookies, e-mail and IP addresses) becomes
-``***``. Advertisers' names and IDs become pseudonyms. Bodies are edited as bytes rather than
-parsed, so that malformed JSON stays malformed in the same way.
+``***``. Advertisers' names and IDs become pseudonyms: ``"12": "Oak Ltd"`` turns into something like
+``"12": "Advertiser 2841175"``.
+
+Bodies are edited as bytes with regular expressions rather than parsed, so that malformed JSON stays
+malformed in the same way. Many repetitions are possessive (``*+``): they never backtrack, which
+keeps matching fast on a large body.
 """
 
 import json
@@ -21,33 +26,41 @@ from ppcfetch.archive.wire.response import json_text
 _MASK = b"***"
 _MIN_DISTINCT_LENGTH = 8
 """A shorter secret could be a part of any word, so it is removed only as a whole word."""
-_WORD_START = rb"(?:(?<!\w)|(?<=\\[nrt])|(?<=\\u\w{4})|(?<=%\w\w))"
-"""Matches the start of a word, including after a JSON or URL escape such as ``%20``."""
+_WORD_START = (
+    rb"(?:(?<!\w)"  # after anything but a letter, digit or underscore,
+    rb"|(?<=\\[nrt])"  # or after a JSON escape such as \n
+    rb"|(?<=\\u\w{4})"  # or \u0020,
+    rb"|(?<=%\w\w))"  # or after a URL escape such as %20
+)
 
 # Fields of JSON. The group `key` is the text before the value. Only the value is replaced.
-_JSON_STRING = rb'(?P<value>"(?:[^"\\]|\\.)*+(?:"|\\?\Z))'
-"""Matches a JSON string, even if a truncated response ends inside it."""
+_JSON_STRING = (
+    rb'(?P<value>"'
+    rb'(?:[^"\\]|\\.)*+'  # plain and escaped characters
+    rb'(?:"|\\?\Z))'  # the closing quote, or the end of a truncated response
+)
 _NAME_PATTERN = re.compile(rb'(?P<key>"12":\s*|"22":\s*(?:\{\s*"1":\s*)?)' + _JSON_STRING)
 """Matches the advertiser's name in Google's search results, ``"12": "Oak Ltd"``, and in ad details,
 ``"22": "Oak Ltd"`` or ``"22": {"1": "Oak Ltd"``."""
 
 _COUNTRY_ID_OR_NUMBER = rb'"(?:[A-Z]{2}|(?:AR)?[0-9]+)"'
 _ANY_NAME_PATTERN = re.compile(
-    rb'(?P<key>"[0-9]+":\s*)(?!%s)' % _COUNTRY_ID_OR_NUMBER + _JSON_STRING
+    rb'(?P<key>"[0-9]+":\s*)(?!' + _COUNTRY_ID_OR_NUMBER + rb")" + _JSON_STRING
 )
 """Matches every string but a country, ID or number, in Google's profiles and name suggestions."""
 
-_NAME_KEYS = rb"advertiser|\w*name|ad_funded_by|headline|q"
-_URL_KEYS = rb"\w+_(?:endpoint|file|url)"
 _PROVIDER_NAME_PATTERN = re.compile(
-    rb'(?P<key>"(?:%s|%s)":\s*)%s' % (_NAME_KEYS, _URL_KEYS, _JSON_STRING)
+    rb'(?P<key>"(?:'
+    rb"advertiser|\w*name|ad_funded_by|headline|q"  # keys of names and of the search text
+    rb"|\w+_(?:endpoint|file|url)"  # keys of URLs
+    rb')":\s*)' + _JSON_STRING
 )
 """Matches names in a paid provider's response, and URLs that lead to the unredacted original."""
 
-_ACCOUNT_KEYS = rb"id|(?:account|user|search|request)(?:_id)?|\w*(?:email|api_key)"
-_NO_ARCHIVE_ID = rb'(?!"[AC]R)'
 _ACCOUNT_PATTERN = re.compile(
-    rb'(?P<key>"(?:%s)":\s*)%s(?:[0-9]+|%s)' % (_ACCOUNT_KEYS, _NO_ARCHIVE_ID, _JSON_STRING)
+    rb'(?P<key>"(?:id|(?:account|user|search|request)(?:_id)?|\w*(?:email|api_key))":\s*)'
+    rb'(?!"[AC]R)'  # not the ID of an advertiser or an ad, which gets a pseudonym instead
+    rb"(?:[0-9]+|" + _JSON_STRING + rb")"  # a number or a string
 )
 """Matches fields that identify a provider account. A search's ID can be traced to one too."""
 
@@ -56,23 +69,27 @@ _ID_PATTERN = re.compile(rb"(?P<prefix>AR|CR)[0-9]{20}\b")
 
 # E-mail and IP addresses, whose @ and : may be escaped.
 _LOCAL_PART = r"[\w.+-]{1,64}+"
-_EMAIL = rf"{_LOCAL_PART}(?:@|%40|&#0*64;|&#x40;|\\u0040)[\w-]+(?:\.[\w-]+)+"
+_AT_SIGN = r"(?:@|%40|&#0*64;|&#x40;|\\u0040)"  # plain, or escaped for a URL, HTML or JSON
+_EMAIL = rf"{_LOCAL_PART}{_AT_SIGN}[\w-]+(?:\.[\w-]+)+"
 _IPV4 = r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}"
 _COLON = "(?::|%3a)"
-_IPV6_GROUP = f"(?:[0-9a-f]{{1,4}}{_COLON})"
-_IPV6_START = f"(?:{_IPV6_GROUP}{{7}}|{_IPV6_GROUP}{{1,6}}{_COLON}|::)"
-"""Matches seven groups, or else everything up to a double colon, such as ``2001:db8::``."""
-_IPV6 = rf"{_IPV6_START}(?:[0-9a-f:]|%3a|\.[0-9])*"
+_IPV6_GROUP = "(?:[0-9a-f]{1,4}" + _COLON + ")"  # such as 2001:
+_IPV6_FULL_START = _IPV6_GROUP + "{7}"  # all groups but the last
+_IPV6_SHORT_START = _IPV6_GROUP + "{1,6}" + _COLON  # up to a double colon, such as 2001:db8::
+_IPV6_END = r"(?:[0-9a-f:]|%3a|\.[0-9])*"  # further groups, or an embedded IPv4 address
+_IPV6 = f"(?:{_IPV6_FULL_START}|{_IPV6_SHORT_START}|::){_IPV6_END}"
 
 # Harmless text that could be mistaken for an address, or for the start of an address.
 _PREVIEW_HOSTS = "|".join(
     re.escape(urlsplit(url).netloc) for urls in PREVIEW_URL_PREFIXES.values() for url in urls
 )
 _PREVIEW_PATH = rf"(?:{_PREVIEW_HOSTS})(?:\\?/[\w.+~@%:=-]*+)+"
+"""Matches the host and path of an ad's preview. JSON may escape the slashes."""
 _PICTURE_EXTENSION = r"\.(?:png|jpe?g|gif|webp|svg|avif)(?![\w.-])"
 _SCALED_PICTURE = rf"{_LOCAL_PART}(?:@|%40|\\u0040)[0-9.]+x[\w-]*{_PICTURE_EXTENSION}"
 """Matches a file name such as ``logo@2x.png``."""
 _ESCAPE = r"\\u[0-9a-f]{4}|\\.|%[0-9a-f]{2}"
+"""Matches a JSON or URL escape, whose characters must not become the start of an address."""
 
 _ADDRESS_PATTERN = re.compile(
     f"(?P<harmless>{_PREVIEW_PATH}|{_SCALED_PICTURE}|{_ESCAPE})|{_EMAIL}|{_IPV4}|{_IPV6}".encode(),
@@ -87,6 +104,7 @@ _HIDDEN_HTML_PATTERN = re.compile(
     _SCRIPT_OR_STYLE + b"|" + _HTML_COMMENT, re.DOTALL | re.IGNORECASE
 )
 _ATTRIBUTES_PATTERN = re.compile(rb"""(?P<tag_start><\w+)\s(?:"[^"]*"|'[^']*'|[^>])*+""")
+"""Matches ``<a href="…"``, up to the tag's closing bracket. `tag_start` is ``<a``."""
 _QUERY_PATTERN = re.compile(rb"""\?[^\s"'<>]+""")
 
 # Headers.
@@ -109,9 +127,15 @@ class Redactor:
         """Register a secret for removal, in its literal, URL-encoded and JSON-escaped forms."""
         if not secret:
             return
-        json_escaped = json.dumps(secret.decode(errors="replace"))[1:-1]
-        forms = (quote(secret), quote_plus(secret), json_escaped, json_escaped.replace("/", r"\/"))
-        self._secrets |= {secret, *(form.encode() for form in forms)}
+        json_escaped = json.dumps(secret.decode(errors="replace"))[1:-1]  # without the quotes
+        with_escaped_slashes = json_escaped.replace("/", r"\/")
+        self._secrets |= {
+            secret,
+            quote(secret).encode(),
+            quote_plus(secret).encode(),
+            json_escaped.encode(),
+            with_escaped_slashes.encode(),
+        }
 
     def add_proxy(self, proxy: Proxy) -> None:
         """Register a proxy's host and credentials as secrets."""
@@ -135,8 +159,12 @@ class Redactor:
         is_json = json_text(body).startswith((b"{", b"["))
         if not is_json:
             body = _mask_queries(_strip_hidden_html(body))
-        body = pseudonymise(self._mask_secrets(body))
+
+        # Secrets come first: a secret that another step had partly changed would no longer match.
+        body = self._mask_secrets(body)
+        body = pseudonymise(body)
         body = _ACCOUNT_PATTERN.sub(rb'\g<key>"%s"' % _MASK, body)
+
         # Where names appear depends on the endpoint.
         if request.url.endswith((ADVERTISER_PATH, SUGGESTIONS_PATH)):
             return _ANY_NAME_PATTERN.sub(_pseudonymise_field, body)
@@ -173,7 +201,13 @@ class Redactor:
             else:
                 # Mask a short secret only as a whole word, and not where it ends a JSON key.
                 text = re.sub(_WORD_START + re.escape(secret) + rb'(?!\w|":)', _MASK, text)
-        return _ADDRESS_PATTERN.sub(lambda match: match["harmless"] or _MASK, text)
+        return _ADDRESS_PATTERN.sub(_mask_address, text)
+
+
+def _mask_address(match: re.Match[bytes]) -> bytes:
+    if match["harmless"]:
+        return match["harmless"]
+    return _MASK
 
 
 def pseudonymise(body: bytes) -> bytes:
@@ -197,7 +231,9 @@ def _mask_queries(text: bytes) -> bytes:
 
 def _pseudonymise_id(match: re.Match[bytes]) -> bytes:
     """Give a matched ID 20 new digits from its hash. It keeps its prefix, so that it parses."""
-    return b"%s%020d" % (match["prefix"], _hash32(match[0]) << 32 | 1)
+    # The hash is the upper half of a 64-bit number, which fits in 20 digits and is never zero.
+    number = _hash32(match[0]) * 2**32 + 1
+    return b"%s%020d" % (match["prefix"], number)
 
 
 def _pseudonymise_advertiser(match: re.Match[bytes]) -> bytes:

@@ -42,7 +42,9 @@ class Envelope(msgspec.Struct):
     @property
     def status(self) -> str | None:
         """How the search ended, such as Success or Error."""
-        return self.search_metadata.status if self.search_metadata else None
+        if self.search_metadata is None:
+            return None
+        return self.search_metadata.status
 
     @property
     def says_no_results(self) -> bool:
@@ -55,7 +57,7 @@ class Envelope(msgspec.Struct):
             reason = one_line(self.error or self.status or "")
             raise ArchiveUnavailable(f"the search failed at {provider}: {reason}")
 
-    def unknown(self, provider: str, field: str) -> ArchiveUnreadable:
+    def missing_field_error(self, provider: str, field: str) -> ArchiveUnreadable:
         """Build the error for a response that lacks `field` for no recognised reason."""
         reason = f": {one_line(self.error)}" if self.error else ""
         return ArchiveUnreadable(f"{provider}'s response has no {field}{reason}", field=field)

@@ -25,6 +25,8 @@ _FORMAT_CODES = {str(name): code for code, name in FORMATS.items()}
 _MAX_EXACT_TOTAL = 100
 _MAX_PIXELS = 99_999
 _MAX_COUNT = 10**9
+_INVALID_MOMENT = Moment(seconds="")
+"""Stands for a time that is present but unreadable, which `RowReader` rejects."""
 
 
 class ListedAd(WireRow, frozen=True):
@@ -56,7 +58,11 @@ def build_provider_page(
 
     Raises: ArchiveUnreadable.
     """
-    lower, upper = (None, None) if total is None else (str(_lower_bound(total)), str(total))
+    # Google's format gives the total as a range, and its bounds as text.
+    lower = upper = None
+    if total is not None:
+        lower = str(_lower_bound(total))
+        upper = str(total)
     wire_page = WirePage(list(rows), next_cursor, lower, upper)
     reader = _ProviderRowReader(now, query.domain.name if query else None, anomalies)
     return build_archive_page(wire_page, reader)
@@ -74,26 +80,39 @@ def _lower_bound(total: int) -> int:
 
     For example, 300 gives 200 and 1,000 gives 900. A count such as 80 or 250 is taken as exact.
     """
-    # A rounded count is one digit followed by zeros.
-    if total <= _MAX_EXACT_TOTAL or len(str(total).rstrip("0")) > 1:
+    is_rounded = len(str(total).rstrip("0")) == 1  # one digit followed by zeros
+    if total <= _MAX_EXACT_TOTAL or not is_rounded:
         return total
-    step: int = 10 ** (len(str(total - 1)) - 1)
-    return total - step
+    # Round the next lower number down to its first digit: 299 to 200, or 999 to 900.
+    digits = str(total - 1)
+    return int(digits[0].ljust(len(digits), "0"))
 
 
 def preview_of(
     picture: str | None, link: str | None, width: int | None, height: int | None
 ) -> Preview | None:
     """Build an unvalidated preview from a picture's URL, or else a script's or page's `link`."""
-    url = picture or link
-    if not url:
+    width = _plausible_pixels(width)
+    height = _plausible_pixels(height)
+    page_prefixes = PREVIEW_URL_PREFIXES[PreviewKind.PAGE]
+
+    if picture:
+        # Pictures can share the URL prefix of web pages, so only ".html" marks a page here.
+        if picture.startswith(page_prefixes) and ".html" in picture:
+            return Preview(PreviewKind.PAGE, picture, width, height)
+        return Preview(PreviewKind.IMAGE, picture, width, height)
+
+    if not link:
         return None
-    size = [side if side and 0 < side <= _MAX_PIXELS else None for side in (width, height)]
-    # Pictures can share the URL prefix of web pages, so a `picture` is a page only with ".html".
-    may_be_page = not picture or ".html" in url
-    if may_be_page and url.startswith(PREVIEW_URL_PREFIXES[PreviewKind.PAGE]):
-        return Preview(PreviewKind.PAGE, url, *size)
-    return Preview(PreviewKind.IMAGE, url, *size) if picture else Preview(PreviewKind.SCRIPT, url)
+    if link.startswith(page_prefixes):
+        return Preview(PreviewKind.PAGE, link, width, height)
+    return Preview(PreviewKind.SCRIPT, link)
+
+
+def _plausible_pixels(pixels: int | None) -> int | None:
+    if pixels is not None and 0 < pixels <= _MAX_PIXELS:
+        return pixels
+    return None
 
 
 def format_code(name: str | None) -> int | None:
@@ -102,11 +121,13 @@ def format_code(name: str | None) -> int | None:
 
 
 def parse_iso_moment(text: str | None) -> Moment | None:
-    """Convert ISO 8601 to Google's timestamp. Bad input gives a value that `RowReader` rejects."""
+    """Convert ISO 8601 to Google's timestamp, which has the seconds since 1970 as text."""
     if text is None:
         return None
     time = _parse_utc_time(text)
-    return Moment(str(int(time.timestamp())) if time else "")
+    if time is None:
+        return _INVALID_MOMENT
+    return Moment(seconds=str(int(time.timestamp())))
 
 
 def parse_utc_day(text: str | None) -> date | None:
@@ -118,10 +139,14 @@ def parse_utc_day(text: str | None) -> date | None:
 def _parse_utc_time(text: str) -> datetime | None:
     with suppress(ValueError, OverflowError):
         time = datetime.fromisoformat(text)
-        return time.astimezone(UTC) if time.tzinfo else time.replace(tzinfo=UTC)
+        if time.tzinfo is None:
+            return time.replace(tzinfo=UTC)
+        return time.astimezone(UTC)
     return None
 
 
 def clamp_count(number: int | None) -> int | None:
     """Clamp a search count to the storable range. An overdrawn plan's negative count becomes 0."""
-    return None if number is None else min(max(number, 0), _MAX_COUNT)
+    if number is None:
+        return None
+    return min(max(number, 0), _MAX_COUNT)

@@ -136,15 +136,26 @@ def read_details(body: bytes) -> AdDetails | None:
     variants = (
         read_preview(content, anomalies) for content in (creative.variants or [])[:MAX_VARIANTS]
     )
-    name = creative.payer.name if isinstance(creative.payer, _Payer) else creative.payer
-    topic = creative.labels.topic if creative.labels else None
+    distinct_variants = tuple(dict.fromkeys(preview for preview in variants if preview.url))
+
+    name = creative.payer
+    if isinstance(name, _Payer):
+        name = name.name
+    payer = None
+    if name:
+        payer = anomalies.text(name, max_length=MAX_NAME_LENGTH, name="payer")
+
+    topic = None
+    if creative.labels and creative.labels.topic:
+        topic = TOPICS.get(creative.labels.topic.id or 0)
+
     return AdDetails(
-        variants=tuple(dict.fromkeys(preview for preview in variants if preview.url)),
+        variants=distinct_variants,
         countries=_parse_countries(creative.countries),
         total=_parse_exposure(creative.total) if creative.total else None,
         audience=_parse_audience(creative.audience),
-        payer=anomalies.text(name, max_length=MAX_NAME_LENGTH, name="payer") if name else None,
-        topic=TOPICS.get(topic.id or 0) if topic else None,
+        payer=payer,
+        topic=topic,
         lacks_country=any(country.place is None for country in creative.countries or ()),
         warnings=anomalies.warnings(),
     )
@@ -180,11 +191,15 @@ def _parse_exposure(exposure: _WireExposure) -> Exposure:
 def _parse_impressions(exposure: _WireExposure) -> Impressions | None:
     """Return the range of impressions, if any. Small counts come without a lower bound."""
     lower, upper = _parse_count(exposure.lower), _parse_count(exposure.upper)
-    return None if lower is None and upper is None else Impressions(lower, upper)
+    if lower is None and upper is None:
+        return None
+    return Impressions(lower, upper)
 
 
 def _parse_count(text: str | None) -> int | None:
-    return int(text) if text and COUNT_PATTERN.fullmatch(text) else None
+    if text and COUNT_PATTERN.fullmatch(text):
+        return int(text)
+    return None
 
 
 def parse_yyyymmdd(number: int | None) -> date | None:

@@ -188,4 +188,6 @@ def sanitise_name(name: str | None) -> str | None:
 
 def country_code(code: str | None) -> str | None:
     """Return `code` if it looks like an ISO country code, otherwise None."""
-    return code if code and _COUNTRY_CODE_PATTERN.fullmatch(code) else None
+    if code and _COUNTRY_CODE_PATTERN.fullmatch(code):
+        return code
+    return None

@@ -39,10 +39,15 @@ def request_body(query: Query, cursor: str | None) -> bytes:
     The keys are 2 (page size), 3 (filters), 4 (cursor) and 7 (context). The filters are 8
     (country), 12 (domain), 13 (advertiser) and 14 (platform).
     """
-    region_filter = {"8": [REGIONS[query.region]]} if query.region else {}
-    filters: dict[str, object] = {**region_filter, "12": {"1": query.domain.name, "2": True}}
-    if advertiser_id := query.domain.advertiser_id:
-        filters |= {"12": {"1": "", "2": True}, "13": {"1": [advertiser_id]}}
+    filters: dict[str, object] = {}
+    if query.region:
+        filters["8"] = [REGIONS[query.region]]
+    if query.domain.advertiser_id:
+        # A search for an advertiser still has the domain filter, with an empty name.
+        filters["12"] = {"1": "", "2": True}
+        filters["13"] = {"1": [query.domain.advertiser_id]}
+    else:
+        filters["12"] = {"1": query.domain.name, "2": True}
     if query.platform:
         filters["14"] = [PLATFORM_CODES[query.platform]]
     request: dict[str, object] = {"2": PAGE_SIZE, "3": filters}
@@ -78,7 +83,8 @@ def build_archive_page(response: WirePage, reader: RowReader) -> ArchivePage:
     next_cursor = _validated_cursor(response)
     if next_cursor and not rows:
         anomalies.note("page without rows before the last one")
-    total = _subtract_rows(read_total(response.lower, response.upper, anomalies), reader.foreign)
+    total = read_total(response.lower, response.upper, anomalies)
+    total = _subtract_rows(total, reader.foreign)
     if total is None and response.rows and response.lower is None and response.upper is None:
         anomalies.note("page without a total")
     return ArchivePage(
@@ -100,7 +106,9 @@ def one_line(text: str, max_length: int = 200) -> str:
     """Make untrusted text safe for an error message: printable, on one line and short."""
     words = "".join(char if char.isprintable() else " " for char in text).split()
     line = " ".join(words)
-    return line if len(line) <= max_length else f"{line[: max_length - 3]}..."
+    if len(line) <= max_length:
+        return line
+    return f"{line[: max_length - 3]}..."
 
 
 def error_text(body: bytes) -> str:
@@ -109,24 +117,38 @@ def error_text(body: bytes) -> str:
         message = decode(body, Anomalies()).cursor
     except ArchiveUnavailable, ArchiveChanged:
         message = None
-    return one_line(message if message is not None else body.decode("utf-8", "replace"))
+    if message is None:
+        message = body.decode("utf-8", "replace")
+    return one_line(message)
 
 
 def raise_for_error_body(response: WirePage) -> None:
     """Raise if a response with HTTP status 200 contains an error.
 
-    Errors reuse a page's keys: `cursor` then holds the message, and `upper` the error code.
+    An error has no rows, and reuses the other keys of a page:
+
+    | Key | Field of `WirePage` | In a page | In an error |
+    | --- | --- | --- | --- |
+    | 2 | `cursor` | the link to the next page | a message |
+    | 4 | `lower` | the total's lower bound | usually absent |
+    | 5 | `upper` | the total's upper bound, as text | an error code, as a number |
+    | 9 | `status` | absent | a gRPC status |
 
     Raises: ArchiveUnavailable, ArchiveThrottled, ArchiveRejected, ArchiveUnreadable.
     """
     if response.rows is not None:
         return
-    if response.cursor is not None and "Exception" in response.cursor:
-        raise ArchiveRejected(f"the archive rejects the request: {one_line(response.cursor)}")
-    # A total has both bounds. A numeric `upper` together with a `status` is an error code instead.
-    looks_like_total = response.status is None or isinstance(response.upper, str)
-    if response.upper is None or (response.lower is not None and looks_like_total):
-        return  # not an error: a total without rows, or `{}`
+
+    error_message = response.cursor
+    if error_message is not None and "Exception" in error_message:
+        raise ArchiveRejected(f"the archive rejects the request: {one_line(error_message)}")
+
+    if response.upper is None:
+        return  # There is no error code, as in `{}`.
+    has_code_and_status = isinstance(response.upper, int) and response.status is not None
+    if response.lower is not None and not has_code_and_status:
+        return  # These are the two bounds of a total.
+
     if response.status is None:
         raise ArchiveUnreadable("the archive's field 5 came without rows and field 4", field="5")
     code = one_line(str(response.upper), 20)

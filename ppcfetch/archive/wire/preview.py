@@ -79,7 +79,9 @@ def _parse_element(tag: str, markup: str) -> ImgAttributes | None:
 def read_usual_img(markup: str) -> ImgAttributes | None:
     """Parse the archive's usual ``<img>`` form, as a fast path for `read_img`; otherwise None."""
     match = _USUAL_IMG_PATTERN.fullmatch(markup)
-    return ImgAttributes(match["src"], match["width"], match["height"]) if match else None
+    if match is None:
+        return None
+    return ImgAttributes(match["src"], match["width"], match["height"])
 
 
 def _parse_markup(markup: str, anomalies: Anomalies) -> Preview:

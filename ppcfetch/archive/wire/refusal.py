@@ -65,7 +65,9 @@ def retry_after(
         return timedelta(seconds=max(seconds, 0))
     try:
         instant = parsedate_to_datetime(value)
-        delay = (instant if instant.tzinfo else instant.replace(tzinfo=UTC)) - now
+        if instant.tzinfo is None:
+            instant = instant.replace(tzinfo=UTC)
+        delay = instant - now
     except ValueError, OverflowError:
         return None
     return min(max(delay, timedelta(0)), longest)

@@ -4,7 +4,11 @@ The format is known from recorded traffic: 64-bit numbers are strings, flags are
 any key can be missing. Numbers sent as text, and text sent as numbers, are converted.
 
 Any other invalid value raises ArchiveUnreadable, unless the struct lists the field in
-`non_essential`. In such a field, the innermost invalid value is dropped instead.
+`non_essential`. In such a field, the innermost invalid value is dropped instead. For example, a row
+with ``"13": "many"`` only loses its number of days, whereas ``"6": "May"`` fails the whole page.
+
+Nearly all responses pass msgspec's strict decoder. Only the others take the slow path, in which
+`_repair` walks through the JSON and the struct's type annotations side by side.
 Repairs are counted in an `Anomalies` object, which turns them into warnings.
 """
 
@@ -24,6 +28,7 @@ _BOM = b"\xef\xbb\xbf"
 _XSSI_PREFIX = b")]}'"
 """A line that some Google services put before JSON so that it cannot run as a script."""
 _DROPPED = object()
+"""What `_repair` returns for a value that must be left out. None would mean JSON's null."""
 _INTEGER_PATTERN = re.compile(r"-?[0-9]{1,19}")
 
 
@@ -165,42 +170,66 @@ def _raise_archive_error(error: msgspec.DecodeError) -> NoReturn:
     raise ArchiveUnreadable(message, field=name) from error
 
 
-def _repair(value: Any, expected: Any, anomalies: Anomalies, droppable_in: str = "") -> Any:
-    """Recursively convert numbers and text in decoded JSON to the expected type.
+def _repair(
+    value: Any, expected: Any, anomalies: Anomalies, non_essential_field: str | None = None
+) -> Any:
+    """Return decoded JSON with its numbers and text converted to the `expected` type.
 
-    `droppable_in` names the enclosing `non_essential` field, if any. Inside such a field, a value
-    that cannot be converted is dropped, or becomes ``{}`` in a list. Elsewhere it is unchanged.
+    If the value lies inside a `non_essential` field, `non_essential_field` is that field's name.
+    There, a value that cannot be converted gives `_DROPPED`. Elsewhere it is returned unchanged.
     """
     # Split a union such as `Moment | None` into its members.
     types = get_args(expected) or (expected,)
     if isinstance(value, dict):
-        value = _repair_object(value, types, anomalies, droppable_in)
+        value = _repair_object(value, types, anomalies, non_essential_field)
     elif isinstance(value, list):
-        item_types = [get_args(type_)[0] for type_ in types if get_origin(type_) is list]
-        for item_type in item_types:
-            items = [_repair(item, item_type, anomalies, droppable_in) for item in value]
-            value = [{} if item is _DROPPED else item for item in items]
+        value = _repair_list(value, types, anomalies, non_essential_field)
     elif value is not None and type(value) not in types:
         value = _coerce_scalar(value, types, anomalies)
-    if droppable_in and not _matches_type(value, expected):
-        anomalies.note(f"unexpected value left out of {droppable_in}")
+
+    if non_essential_field is not None and not _matches_type(value, expected):
+        anomalies.note(f"unexpected value left out of {non_essential_field}")
         return _DROPPED
     return value
 
 
+def _repair_list(
+    items: list[Any], types: tuple[Any, ...], anomalies: Anomalies, non_essential_field: str | None
+) -> list[Any]:
+    """Repair the items of a JSON array, if one of `types` is a list. A dropped item becomes {}."""
+    list_types = [type_ for type_ in types if get_origin(type_) is list]
+    if not list_types:
+        return items
+    item_type = get_args(list_types[0])[0]  # msgspec allows only one list in a union.
+
+    repaired_items = []
+    for item in items:
+        repaired = _repair(item, item_type, anomalies, non_essential_field)
+        if repaired is _DROPPED:
+            repaired = {}
+        repaired_items.append(repaired)
+    return repaired_items
+
+
 def _repair_object(
-    data: dict[str, Any], types: tuple[Any, ...], anomalies: Anomalies, droppable_in: str
+    data: dict[str, Any],
+    types: tuple[Any, ...],
+    anomalies: Anomalies,
+    non_essential_field: str | None,
 ) -> dict[str, Any]:
     """Repair the values of a JSON object that any of the structs in `types` has a field for."""
     repaired = dict(data)
     for struct_type in types:
         non_essential = getattr(struct_type, "non_essential", ())
-        for info in _struct_fields(struct_type):
-            key = info.encode_name
-            if key in repaired:
-                own_name = info.name if info.name in non_essential else ""
-                enclosing = droppable_in or own_name
-                repaired[key] = _repair(repaired[key], info.type, anomalies, enclosing)
+        for struct_field in _struct_fields(struct_type):
+            key = struct_field.encode_name
+            if key not in repaired:
+                continue
+            # Warnings name the outermost non-essential field.
+            outermost = non_essential_field
+            if outermost is None and struct_field.name in non_essential:
+                outermost = struct_field.name
+            repaired[key] = _repair(repaired[key], struct_field.type, anomalies, outermost)
     return {key: value for key, value in repaired.items() if value is not _DROPPED}
 
 
@@ -214,19 +243,23 @@ def _matches_type(value: Any, expected: Any) -> bool:
 
 @cache
 def _struct_fields(type_: Any) -> tuple[structs.FieldInfo, ...]:
-    is_struct = isinstance(type_, type) and issubclass(type_, msgspec.Struct)
-    return structs.fields(type_) if is_struct else ()
+    if isinstance(type_, type) and issubclass(type_, msgspec.Struct):
+        return structs.fields(type_)
+    return ()
 
 
 def _coerce_scalar(value: str | float, types: tuple[Any, ...], anomalies: Anomalies) -> str | float:
     """Return a value converted to one of these types, if possible."""
     if isinstance(value, bool) and (int in types or str in types):
         anomalies.note("true or false where a number was expected")
-        return str(int(value)) if str in types else int(value)
+        if str in types:
+            return str(int(value))
+        return int(value)
     if isinstance(value, int | float) and str in types:
         anomalies.note("number where text was expected")
-        is_whole = value == value // 1
-        return str(int(value)) if is_whole else str(value)
+        if value.is_integer():
+            return str(int(value))  # 12.0 becomes "12".
+        return str(value)
     if isinstance(value, str) and int in types and _INTEGER_PATTERN.fullmatch(value):
         anomalies.note("text where a number was expected")
         return int(value)

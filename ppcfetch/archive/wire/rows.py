@@ -157,14 +157,19 @@ def _malformed_id_key(row: WireRow) -> str | None:
     """Return the JSON key of the row's malformed ID ("1" advertiser, "2" ad), or None."""
     if not ADVERTISER_ID_PATTERN.fullmatch(row.advertiser or ""):
         return "1"
-    return None if _CREATIVE_ID_PATTERN.fullmatch(row.creative or "") else "2"
+    if not _CREATIVE_ID_PATTERN.fullmatch(row.creative or ""):
+        return "2"
+    return None
 
 
 def _describe_mismatch(row: WireRow, target: str) -> str | None:
     """Return a warning if the row does not belong to `target`, a domain or an advertiser ID."""
     if ADVERTISER_ID_PATTERN.fullmatch(target):
-        return None if row.advertiser == target else "row of another advertiser"
-    return None if _matches_domain(row.domain, target) else "row of another domain"
+        if row.advertiser != target:
+            return "row of another advertiser"
+    elif not _matches_domain(row.domain, target):
+        return "row of another domain"
+    return None
 
 
 def _matches_domain(row_domain: str | None, domain: str) -> bool:

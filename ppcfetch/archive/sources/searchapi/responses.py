@@ -142,7 +142,7 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
         has_zero_count = total == 0 or (total is None and response.ad_creatives == [])
         if response.says_no_results or (has_zero_count and response.status and not response.error):
             return NO_ADS_PAGE
-        raise response.unknown(_PROVIDER, "ad_creatives")
+        raise response.missing_field_error(_PROVIDER, "ad_creatives")
     return build_provider_page(
         [_to_listed_ad(ad) if ad else None for ad in response.ad_creatives or ()],
         next_cursor=cursor or None,
@@ -164,7 +164,7 @@ def read_suggestions(body: bytes) -> Suggestions | None:
         has_empty_list = response.advertisers == [] or response.domains == []
         if response.says_no_results or (has_empty_list and not response.error):
             return None
-        raise response.unknown(_PROVIDER, "advertisers")
+        raise response.missing_field_error(_PROVIDER, "advertisers")
     advertisers = [_to_suggestion(entry) for entry in response.advertisers or () if entry]
     domains = [domain.name for domain in response.domains or () if domain and domain.name]
     return build_suggestions(advertisers, domains, limit=MAX_SUGGESTIONS)
@@ -176,7 +176,7 @@ def read_account(body: bytes) -> ProviderAccount:
     plan, usage = response.account or _Credits(), response.api_usage or _Usage()
     searches_left = clamp_count(plan.searches_left)
     if searches_left is None:
-        raise response.unknown(_PROVIDER, "account.remaining_credits")
+        raise response.missing_field_error(_PROVIDER, "account.remaining_credits")
     renews_on = parse_utc_day((response.subscription or _Subscription()).period_end)
     return ProviderAccount(
         searches_left,

@@ -79,6 +79,9 @@ class _SearchInfo(msgspec.Struct):
     regions: list[_Region] | None = None
 
 
+_EMPTY_SEARCH_INFO = _SearchInfo()
+
+
 class _Pagination(msgspec.Struct):
     next_page_token: str | None = None
 
@@ -92,13 +95,19 @@ class _Profile(msgspec.Struct):
     country_code: str | None = None
 
 
+_EMPTY_PROFILE = _Profile()
+
+
 class _Response(Envelope):
     search_information: _SearchInfo | None = None
 
     @property
     def found_nothing(self) -> bool:
-        state = self.search_information and self.search_information.results_state
-        return self.says_no_results or state == "Fully empty"
+        """Whether SerpApi says, in either of its two ways, that the search has no results."""
+        if self.says_no_results:
+            return True
+        info = self.search_information
+        return info is not None and info.results_state == "Fully empty"
 
 
 class _SearchResponse(_Response):
@@ -123,16 +132,23 @@ def read_page(body: bytes, *, now: datetime, query: Query | None = None) -> Arch
     """
     anomalies = Anomalies()
     response = _decode_search(body, anomalies)
-    cursor = response.serpapi_pagination and response.serpapi_pagination.next_page_token
-    # An empty list with a cursor is a valid page. Otherwise, no ads must be confirmed explicitly.
-    if response.ad_creatives is None or not (response.ad_creatives or cursor):
+    ads = response.ad_creatives
+    cursor = None
+    if response.serpapi_pagination:
+        cursor = response.serpapi_pagination.next_page_token or None
+
+    # An empty list of ads counts as a page only if another page follows.
+    is_page = bool(ads) or (ads is not None and cursor is not None)
+    if not is_page:
         if response.found_nothing:
             return NO_ADS_PAGE
-        raise response.unknown(_PROVIDER, "ad_creatives")
+        raise response.missing_field_error(_PROVIDER, "ad_creatives")
+
+    info = response.search_information or _EMPTY_SEARCH_INFO
     return build_provider_page(
-        [_to_listed_ad(ad) if ad else None for ad in response.ad_creatives or ()],
-        next_cursor=cursor or None,
-        total=(response.search_information or _SearchInfo()).total_results,
+        [_to_listed_ad(ad) if ad else None for ad in ads or ()],
+        next_cursor=cursor,
+        total=info.total_results,
         query=query,
         now=now,
         anomalies=anomalies,
@@ -150,19 +166,25 @@ def read_details(body: bytes) -> AdDetails | None:
     response = decode_as(_Response, body, anomalies)
     response.require_success(_PROVIDER)
     info = response.search_information
+    if info is None:
+        if response.found_nothing or response.error:
+            return None
+        raise response.missing_field_error(_PROVIDER, "search_information")
     # An ad without variants comes with a "no results" error even though its regions are listed.
-    has_regions = info is not None and bool(info.regions)
-    if (response.found_nothing and not has_regions) or (info is None and response.error):
+    if response.found_nothing and not info.regions:
         return None
-    if info is None or info == _SearchInfo():
-        raise response.unknown(_PROVIDER, "search_information")
-    countries = {
-        COUNTRIES[entry.region]: _parse_exposure(entry)
-        for entry in info.regions or ()
-        if entry.region in COUNTRIES
-    }
+    if info == _EMPTY_SEARCH_INFO:
+        raise response.missing_field_error(_PROVIDER, "search_information")
+
+    countries = None
+    if info.regions is not None:
+        countries = {}
+        for entry in info.regions:
+            if entry.region in COUNTRIES:
+                countries[COUNTRIES[entry.region]] = _parse_exposure(entry)
+
     return AdDetails(
-        countries=None if info.regions is None else countries,
+        countries=countries,
         payer=sanitise_name(info.ad_funded_by),
         lacks_country=any(region.region is None for region in info.regions or ()),
         warnings=anomalies.warnings(),
@@ -176,12 +198,12 @@ def read_advertiser(body: bytes, *, advertiser_id: str) -> Advertiser | None:
     """
     response = _decode_search(body, Anomalies())
     profile = response.advertiser
-    if profile is None or profile == _Profile():
+    if profile is None or profile == _EMPTY_PROFILE:
         if response.ad_creatives:
             return Advertiser(advertiser_id, None)
         if response.found_nothing:
             return None
-        raise response.unknown(_PROVIDER, "advertiser")
+        raise response.missing_field_error(_PROVIDER, "advertiser")
     if profile.id != advertiser_id:
         message = f"{_PROVIDER}'s response is about another advertiser"
         raise ArchiveUnreadable(message, field="advertiser.id")
@@ -198,7 +220,7 @@ def read_account(body: bytes) -> ProviderAccount:
     account = decode_as(_AccountResponse, body, Anomalies())
     searches_left = clamp_count(account.total_searches_left)
     if searches_left is None:
-        raise account.unknown(_PROVIDER, "total_searches_left")
+        raise account.missing_field_error(_PROVIDER, "total_searches_left")
     return ProviderAccount(
         searches_left,
         per_month=clamp_count(account.searches_per_month) or None,
@@ -218,8 +240,8 @@ def _to_listed_ad(ad: _Ad) -> ListedAd:
         advertiser=ad.advertiser_id,
         creative=ad.ad_creative_id,
         format=format_code(ad.format),
-        first_shown=None if ad.first_shown is None else Moment(str(ad.first_shown)),
-        last_shown=None if ad.last_shown is None else Moment(str(ad.last_shown)),
+        first_shown=_to_moment(ad.first_shown),
+        last_shown=_to_moment(ad.last_shown),
         name=ad.advertiser,
         days=ad.total_days_shown,
         domain=ad.target_domain,
@@ -227,13 +249,23 @@ def _to_listed_ad(ad: _Ad) -> ListedAd:
     )
 
 
+def _to_moment(unix_time: int | None) -> Moment | None:
+    """Convert a time to Google's format, which has the seconds as text."""
+    if unix_time is None:
+        return None
+    return Moment(seconds=str(unix_time))
+
+
 def _parse_exposure(region: _Region) -> Exposure:
     """Return when and how often an ad was shown in a region."""
-    bounds = _RANGE_PATTERN.fullmatch((region.times_shown or "").replace(",", ""))
+    impressions = None
+    times_shown = (region.times_shown or "").replace(",", "")  # such as "2,000 - 3,000"
+    if bounds := _RANGE_PATTERN.fullmatch(times_shown):
+        impressions = Impressions(lower=int(bounds[1]) or None, upper=int(bounds[2]))
     return Exposure(
         first_day=_parse_day(region.first_shown),
         last_day=_parse_day(region.last_shown),
-        impressions=Impressions(int(bounds[1]) or None, int(bounds[2])) if bounds else None,
+        impressions=impressions,
     )
 
 
