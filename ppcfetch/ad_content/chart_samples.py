@@ -8,7 +8,7 @@ their requests to the ad archive are scarce.
 
 from collections.abc import Iterator
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.ad_content.request import queue_content
 from ppcfetch.ad_content.window import AdKey, due_among, mark_opened
@@ -22,6 +22,7 @@ from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
 from ppcfetch.news.sentences.volume_changes import filters_for_volume_change
@@ -29,12 +30,12 @@ from ppcfetch.news.sentences.volume_changes import filters_for_volume_change
 _SAMPLE_SIZE = 4
 """Ads per marker: one row of cards. More would delay the news, which waits for the active ads."""
 
-# The limit keeps each call short during a large import. For the skipped domains, markers lead to a
-# page that says that the ads are unread, as on a site with real ads.
-_SELECT_LATEST_CHARTS = text("""
-SELECT domain, fetch_id FROM domains JOIN domain_activity USING (domain)
-WHERE checked_at IS NOT NULL ORDER BY checked_at DESC LIMIT 20
-""")
+_MAX_CHARTS = 20
+"""Keeps each call short during a large import.
+
+For the skipped domains, markers lead to a page that says that the ads are unread, as on a site with
+real ads.
+"""
 
 
 class ChartSampler:
@@ -51,8 +52,16 @@ class ChartSampler:
 
         Raises: DatabaseUnavailable.
         """
+        latest_charts_query = t"""
+            SELECT domain, fetch_id
+            FROM domains
+            JOIN domain_activity USING (domain)
+            WHERE checked_at IS NOT NULL
+            ORDER BY checked_at DESC
+            LIMIT {_MAX_CHARTS:literal}
+        """
         with translate_db_errors(), self._database.connect() as connection:
-            charts = connection.execute(_SELECT_LATEST_CHARTS).all()
+            charts = run_sql(connection, latest_charts_query).all()
         for chart in charts:
             if chart.fetch_id not in self._sampled_checks:
                 self._queue_for_domain(chart.domain)
@@ -71,9 +80,8 @@ def _read_samples(connection: Connection, domain: DomainName) -> Iterator[AdKey]
     events = read_events(connection, [domain], EventFilter(), kinds=VOLUME_CHANGE_KINDS)
     for event in with_details(connection, events, ads=0):
         if event.volume_change:
-            for stored in list_ads(
-                connection, _marker_query(event, event.volume_change), _SAMPLE_SIZE
-            ).ads:
+            marker_query = _marker_query(event, event.volume_change)
+            for stored in list_ads(connection, marker_query, _SAMPLE_SIZE).ads:
                 yield stored.ad.advertiser_id, stored.ad.creative_id
 
 
@@ -81,7 +89,9 @@ def _marker_query(event: DetailedRow, volume_change: VolumeChange) -> AdQuery:
     """Return the query for the ads that an event's chart marker links to."""
     filters = filters_for_volume_change(event, volume_change)
     if cohort := Cohort.parse(filters):
-        ad_format = AdFormat(filters["format"]) if "format" in filters else None
+        ad_format = None
+        if "format" in filters:
+            ad_format = AdFormat(filters["format"])
         return cohort.narrow(AdQuery(event.domain, ad_format))
     period = Period.parse(filters["from"], filters["to"])
     return AdQuery(event.domain, sort=AdSort.natural(Shown.ALL, period), period=period)

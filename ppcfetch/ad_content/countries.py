@@ -1,9 +1,13 @@
 """The job that finds out in which countries and on which platforms a domain's ads are shown.
 
-A search of the ad archive can be filtered by one placement: a country or platform, such as `DE` or
-`youtube`. Results come most recently shown first. So once a search has gone past an ad's last-shown
-time without listing the ad, the ad was not shown there (or the archive has dropped it). Results are
-sometimes out of order; then only reaching their end proves that an ad is absent.
+A user wants to know which ads of shop.example run in Germany. The ad archive's results do not say,
+but a search can be filtered by one placement: a country or platform, such as `DE` or `youtube`. So
+the job searches once for each placement, and notes which of the domain's ads are listed.
+
+Results come most recently shown first, so a search need not read them all. If a search of `DE` has
+gone back to 3 May without listing an ad that was last shown on 10 May, the ad was not shown there
+(or the archive has dropped it). Results are sometimes out of order; then only reaching their end
+proves that an ad is absent. The job is a generator, which yields to the worker between its steps.
 """
 
 import json
@@ -29,8 +33,10 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.worker_ports import JobRun
 
+_UNDATED = 0
+"""The Unix time at which an ad without a date counts as last shown."""
 _END_OF_RESULTS = -1
-"""The Unix time that a complete search has gone back to. It precedes undated ads, at time 0."""
+"""The Unix time that a complete search has gone back to, which is past even the undated ads."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,25 +50,33 @@ class Placements:
 
 
 class _Search(TypedDict):
-    """How far the search of one placement has come."""
+    """How far the search of one placement has come. It is stored as part of `_Checkpoint`."""
 
     placement: str
     cursor: str | None
     pages: int
-    listed: list[int]  # the ads found so far
-    passed: NotRequired[float | None]  # the time that the last page went back to
+    listed: list[int]
+    """The ads found so far, as indexes into the checkpoint's `ads`."""
+    passed: NotRequired[float | None]
+    """The Unix time that the last page went back to; None if the page proves no ad absent."""
     is_unordered: NotRequired[bool]
-    rejected_after: NotRequired[list[int]]  # the page counts at which a cursor was rejected
+    rejected_after: NotRequired[list[int]]
+    """The page counts at which the archive rejected a cursor."""
 
 
 class _Checkpoint(TypedDict):
-    """The job's stored state. Times are Unix times, and found ads are indexes into `ads`."""
+    """The job's state, which is stored as JSON after each page."""
 
-    ads: list[list[str]]  # the advertiser ID and creative ID of each ad to look for
-    times: list[float | None]  # when each of these ads was last shown
-    shown: dict[str, list[int]]  # the ads found in each finished placement
-    reached: dict[str, float | None]  # the time that each finished search went back to
+    ads: list[list[str]]
+    """The advertiser ID and creative ID of each ad to look for."""
+    times: list[float | None]
+    """The Unix time at which each of `ads` was last shown."""
+    shown: dict[str, list[int]]
+    """The final `listed` of each finished search, by placement."""
+    reached: dict[str, float | None]
+    """The final `passed` of each finished search, by placement."""
     search: NotRequired[_Search | None]
+    """The search in progress."""
 
 
 def read_countries(
@@ -82,17 +96,20 @@ def read_countries(
     platforms.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
-    task, stored = run.lease.job.task, run.lease.job.checkpoint
-    domain, placements = DomainName(task["domain"]), task.get("placements", countries)
-    checkpoint = cast("_Checkpoint", stored)
-    if "times" not in stored:  # a new job, or a stored checkpoint without this key
-        checkpoint = _initial_checkpoint(database, domain, window, task.get("ads"))
-    remaining = [placement for placement in placements if placement not in checkpoint["shown"]]
+    job = run.lease.job
+    domain = DomainName(job.task["domain"])
+    placements = job.task.get("placements", countries)
+    if "times" in job.checkpoint:
+        checkpoint = cast("_Checkpoint", job.checkpoint)
+    else:  # a new job, or a stored checkpoint without this key
+        checkpoint = _initial_checkpoint(database, domain, window, job.task.get("ads"))
+
+    remaining = _unfinished(placements, checkpoint)
     while remaining:
         checkpoint = yield from _search_next_page(
             run, domain, remaining[0], checkpoint, access=access
         )
-        remaining = [placement for placement in remaining if placement not in checkpoint["shown"]]
+        remaining = _unfinished(placements, checkpoint)
         if remaining:
             steps.save(run, checkpoint)
             yield
@@ -100,23 +117,33 @@ def read_countries(
     steps.save(run, {}, write=write, ended=True)
 
 
+def _unfinished(placements: Sequence[str], checkpoint: _Checkpoint) -> list[str]:
+    return [placement for placement in placements if placement not in checkpoint["shown"]]
+
+
 def _initial_checkpoint(
     database: Engine, domain: DomainName, window: int, ad_count: int | None
 ) -> _Checkpoint:
-    """Select the newest `ad_count` ads to search for, or without it up to `window` active ads."""
+    """Choose the ads to look for: the newest `ad_count`, or if that is None, the active ads."""
     if ad_count is None:
         active_ads = current_ads_sql(domain.name, window)
-        query = t"SELECT advertiser_id, creative_id, last_shown FROM ({active_ads}) newest"
+        ads_query = t"SELECT advertiser_id, creative_id, last_shown FROM ({active_ads}) newest"
+    elif ad_count == 0:
+        ads_query = newest_ads_sql(domain.name, window)
     else:
-        query = newest_ads_sql(domain.name, ad_count or window)
+        ads_query = newest_ads_sql(domain.name, ad_count)
     with translate_db_errors(), database.connect() as connection:
-        rows = run_sql(connection, query).all()
-    return {
-        "ads": [[row.advertiser_id, row.creative_id] for row in rows],
-        "times": [row.last_shown.timestamp() if row.last_shown else None for row in rows],
-        "shown": {},
-        "reached": {},
-    }
+        rows = run_sql(connection, ads_query).all()
+    return _Checkpoint(
+        ads=[[row.advertiser_id, row.creative_id] for row in rows],
+        times=[_unix_time(row.last_shown) for row in rows],
+        shown={},
+        reached={},
+    )
+
+
+def _unix_time(moment: datetime | None) -> float | None:
+    return moment.timestamp() if moment else None
 
 
 def _search_next_page(
@@ -132,22 +159,23 @@ def _search_next_page(
     if not search or search["placement"] != placement:
         search = _Search(placement=placement, cursor=None, pages=0, listed=[])
     query = placement_query(domain, placement)
+    updated = checkpoint.copy()
     try:
         page = yield from fetch_page(run, query, search["cursor"], access=access)
     except ArchiveRejected:
         if not _may_restart(search):
             raise
-        return {**checkpoint, "search": _restarted(search)}
+        updated["search"] = _restarted(search)
+        return updated
 
-    advanced = _after_page(search, page.ads, page.next_cursor, checkpoint["ads"])
-    if not _is_finished(advanced, checkpoint):
-        return {**checkpoint, "search": advanced}
-    return {
-        **checkpoint,
-        "search": None,
-        "shown": {**checkpoint["shown"], placement: advanced["listed"]},
-        "reached": {**checkpoint["reached"], placement: advanced["passed"]},
-    }
+    search = _after_page(search, page.ads, page.next_cursor, checkpoint["ads"])
+    if _is_finished(search, checkpoint):
+        updated["search"] = None
+        updated["shown"] = checkpoint["shown"] | {placement: search["listed"]}
+        updated["reached"] = checkpoint["reached"] | {placement: search["passed"]}
+    else:
+        updated["search"] = search
+    return updated
 
 
 def _may_restart(search: _Search) -> bool:
@@ -169,22 +197,33 @@ def _after_page(
 ) -> _Search:
     """Return the state of a search for the `wanted` ads after one more page of results."""
     page_ids = {ad.creative_id for ad in page_ads}
-    found = [index for index, (_advertiser, creative) in enumerate(wanted) if creative in page_ids]
+    listed = set(search["listed"])
+    for index, (_advertiser, creative) in enumerate(wanted):
+        if creative in page_ids:
+            listed.add(index)
+
     is_unordered = search.get("is_unordered") or _is_out_of_order(page_ads, search.get("passed"))
-    back_to = None if is_unordered else listed_back_to(page_ads)
-    passed = back_to.timestamp() if back_to else None
+    passed: float | None
+    if next_cursor is None:
+        passed = _END_OF_RESULTS
+    elif is_unordered:
+        passed = None
+    else:
+        passed = _unix_time(listed_back_to(page_ads))
     return {
         **search,
         "cursor": next_cursor,
         "pages": search["pages"] + 1,
-        "listed": sorted({*search["listed"], *found}),
-        "passed": _END_OF_RESULTS if next_cursor is None else passed,
+        "listed": sorted(listed),
+        "passed": passed,
         "is_unordered": is_unordered,
     }
 
 
 def _is_out_of_order(page_ads: Sequence[Ad], previous_time: float | None) -> bool:
-    cutoff = datetime.fromtimestamp(previous_time, UTC) if previous_time else None
+    cutoff = None
+    if previous_time:
+        cutoff = datetime.fromtimestamp(previous_time, UTC)
     # `without_strays` returns None if too many of the page's ads are out of order.
     return without_strays(last_shown_times(page_ads), cutoff) is None
 
@@ -226,49 +265,52 @@ def add_placements(connection: Connection, domain: str, ads: Mapping[AdKey, Plac
 def _store_results(
     connection: Connection, domain: DomainName, checkpoint: _Checkpoint, placements: Sequence[str]
 ) -> None:
-    indexes_by_placement = {
-        placement: set(checkpoint["shown"][placement]) for placement in placements
-    }
+    """Store the definite results: an ad was found, or the search would have had to find it."""
     # The archive has taken down these advertisers' ads, so their absence from a search proves
     # nothing.
     removed_advertisers_query = t"""
         SELECT advertiser_id FROM domain_advertisers WHERE domain = {domain.name} AND is_removed
     """
     removed_advertisers = set(run_sql(connection, removed_advertisers_query).scalars())
-    ads = {}
+    listed_in = {placement: set(checkpoint["shown"][placement]) for placement in placements}
+
+    placements_by_ad = {}
     for index, (advertiser, creative) in enumerate(checkpoint["ads"]):
-        # Keep only definite results: the ad was found, or the search would have had to find it.
-        was_shown_in = {}
         last_shown = checkpoint["times"][index]
-        for placement, listed in indexes_by_placement.items():
+        is_removed = advertiser in removed_advertisers
+        was_shown_in = {}
+        for placement, listed in listed_in.items():
+            passed = checkpoint["reached"][placement]
             if index in listed:
                 was_shown_in[placement] = True
-            elif advertiser in removed_advertisers:
-                continue
-            elif _would_list(placement, checkpoint["reached"][placement], last_shown):
+            elif not is_removed and _would_list(placement, passed, last_shown):
                 was_shown_in[placement] = False
         if was_shown_in:
-            ads[advertiser, creative] = _to_placements(was_shown_in)
-    add_placements(connection, domain.name, ads)
+            placements_by_ad[advertiser, creative] = _to_placements(was_shown_in)
+    add_placements(connection, domain.name, placements_by_ad)
 
 
-def _would_list(placement: str, reached_at: float | None, last_shown: float | None) -> bool:
+def _would_list(placement: str, passed: float | None, last_shown: float | None) -> bool:
     """Return whether a search would have listed an ad, had it been shown in the placement."""
     if is_platform(placement) and last_shown and last_shown < PLATFORMS_BEGIN.timestamp():
         return False  # the ad ended before the archive began to record platforms
-    return _has_passed(reached_at, last_shown)
+    return _has_passed(passed, last_shown)
 
 
-def _has_passed(reached_at: float | None, last_shown: float | None) -> bool:
-    """Return whether a search that has gone back to `reached_at` is past an ad's last showing."""
-    return reached_at is not None and (last_shown or 0) > reached_at
+def _has_passed(passed: float | None, last_shown: float | None) -> bool:
+    """Return whether a search that has gone back to `passed` is past an ad's last showing."""
+    if passed is None:
+        return False
+    return (last_shown or _UNDATED) > passed
 
 
 def _to_placements(was_shown_in: Mapping[str, bool]) -> Placements:
     """Split results such as `{"DE": True, "youtube": False}` into countries and platforms."""
 
     def shown_among(codes: Collection[str]) -> Sequence[str] | None:
-        return [code for code in codes if was_shown_in[code]] if codes else None
+        if not codes:
+            return None  # unknown, whereas an empty list means "in none of these"
+        return [code for code in codes if was_shown_in[code]]
 
     return Placements(
         countries=shown_among([code for code in was_shown_in if not is_platform(code)]),

@@ -1,16 +1,17 @@
 """Worker jobs that download and store an ad's details: its countries, variants and audience.
 
-Details come from the ad's own page in the ad archive, at one request per ad. `read_details` handles
-one ad, and `read_many_details` many ads of an advertiser, for an evidence export.
+Details come from the ad's own page in the ad archive, at one request per ad. When a user opens an
+ad, `read_details` reads that page. For an evidence export, `read_many_details` reads the pages of
+many ads of an advertiser. Both are generators that yield to the worker between their steps.
 """
 
 import json
-from collections.abc import Generator, Iterator, Mapping
+from collections.abc import Generator, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Protocol
 
 import structlog
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.ad_content.countries import Placements, add_placements
 from ppcfetch.archive.details import AdDetails
@@ -18,33 +19,9 @@ from ppcfetch.archive.placements import ALL_COUNTRIES
 from ppcfetch.checks.paging.fetch_page import ArchiveAccess, ask_archive
 from ppcfetch.errors import CeilingReached, DetailsFailed, Permanent, PreviewGone
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.worker_ports import JobRun
-
-_SELECT_DETAILS = text("""
-SELECT details FROM ad_details WHERE advertiser_id = :advertiser AND creative_id = :creative
-""")
-
-_SELECT_AD_DOMAINS = text("""
-SELECT domain FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative ORDER BY domain
-""")
-
-_UPSERT_DETAILS = text("""
-INSERT INTO ad_details (advertiser_id, creative_id, details, summary)
-VALUES (:advertiser, :creative, :details, :summary)
-ON CONFLICT (advertiser_id, creative_id) DO UPDATE
-SET read_at = clock_timestamp(), details = excluded.details, summary = excluded.summary
-""")
-
-# Selects the next ad to fetch, plus one to show whether it is the last. `:domain` is the
-# advertiser's ID. Selects nothing if the requesting user has been disabled or deleted.
-_SELECT_ADS_WITHOUT_DETAILS = text("""
-SELECT creative FROM unnest(CAST(:creatives AS text[])) WITH ORDINALITY AS wanted (creative, place)
-WHERE NOT EXISTS (
-    SELECT FROM ad_details WHERE advertiser_id = :domain AND creative_id = creative
-) AND EXISTS (SELECT FROM users WHERE id = :person AND disabled_at IS NULL)
-ORDER BY place LIMIT 2
-""")
 
 
 class AdPages(Protocol):
@@ -74,7 +51,7 @@ def read_details(
     try:
         details = yield from _fetch_details(run, ad, ad_pages, access)
     except Permanent as failure:
-        if not isinstance(failure.__cause__, DetailsFailed):
+        if not _provider_had_no_details(failure):
             raise
         steps.save(run, {"failure": str(failure)}, ended=True)
     else:
@@ -93,34 +70,66 @@ def read_many_details(
     or provider rejects or garbles all of the ads.
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
-    task = dict(run.lease.job.task)
+    task = run.lease.job.task
+    advertiser_id = task["domain"]
     while True:
-        skipped = run.lease.job.checkpoint.get("skipped", [])
-        ad_ids = [ad_id for ad_id in task["creatives"] if ad_id not in skipped]
-        with translate_db_errors(), database.connect() as connection:
-            next_ids = connection.scalars(
-                _SELECT_ADS_WITHOUT_DETAILS, task | {"creatives": ad_ids}
-            ).all()
+        # Each `steps.save` updates the checkpoint, so this includes the ad that was just skipped.
+        skipped_ids = run.lease.job.checkpoint.get("skipped", [])
+        unskipped_ids = [ad_id for ad_id in task["creatives"] if ad_id not in skipped_ids]
+        next_ids = _next_two_without_details(database, advertiser_id, unskipped_ids, task["person"])
         if not next_ids:
-            steps.save(run, {"skipped": skipped}, ended=True)
+            steps.save(run, {"skipped": skipped_ids}, ended=True)
             return
-        ad, is_last = {"advertiser": task["domain"], "creative": next_ids[0]}, len(next_ids) == 1
+        creative_id = next_ids[0]
+        is_last = len(next_ids) == 1
+
+        ad = {"advertiser": advertiser_id, "creative": creative_id}
         try:
             details = yield from _fetch_details(run, ad, ad_pages, access)
         except CeilingReached:  # The job has spent all the paid searches that it may.
             raise
         except Permanent as failure:
-            all_failed = len(ad_ids) == 1 and not isinstance(failure.__cause__, DetailsFailed)
-            # A doubtful failure may be temporary, so let the queue retry the job once.
-            if all_failed or (failure.is_doubtful and not run.lease.job.attempts):
+            all_other_ads_failed = unskipped_ids == [creative_id]
+            if all_other_ads_failed and not _provider_had_no_details(failure):
                 raise
-            steps.save(run, {"skipped": [*skipped, next_ids[0]]}, ended=is_last)
+            # A doubtful failure may be temporary, so let the queue retry the job once.
+            is_first_attempt = not run.lease.job.attempts
+            if failure.is_doubtful and is_first_attempt:
+                raise
+            steps.save(run, {"skipped": [*skipped_ids, creative_id]}, ended=is_last)
         else:
             write = partial(store_details, ad=ad, details=details)
-            steps.save(run, {"skipped": skipped}, write=write, ended=is_last)
+            steps.save(run, {"skipped": skipped_ids}, write=write, ended=is_last)
         if is_last:
             return
         yield
+
+
+def _next_two_without_details(
+    database: Engine, advertiser_id: str, creative_ids: list[str], user_id: int
+) -> Sequence[str]:
+    """Return the next ad to fetch, and one more to show whether that ad is the last.
+
+    Return nothing if the requesting user has been disabled or deleted.
+    """
+    next_ads_query = t"""
+        SELECT wanted.creative_id
+        FROM unnest(CAST({creative_ids} AS text[])) WITH ORDINALITY AS wanted (creative_id, place)
+        WHERE NOT EXISTS (
+                SELECT FROM ad_details
+                WHERE advertiser_id = {advertiser_id} AND creative_id = wanted.creative_id
+            )
+            AND EXISTS (SELECT FROM users WHERE id = {user_id} AND disabled_at IS NULL)
+        ORDER BY place
+        LIMIT 2
+    """
+    with translate_db_errors(), database.connect() as connection:
+        return run_sql(connection, next_ads_query).scalars().all()
+
+
+def _provider_had_no_details(failure: Permanent) -> bool:
+    """Return whether `_fetch_details` failed only because the data provider returned no details."""
+    return isinstance(failure.__cause__, DetailsFailed)
 
 
 def _fetch_details(
@@ -139,19 +148,34 @@ def _fetch_details(
 
 def store_details(connection: Connection, ad: Mapping[str, str], details: AdDetails) -> None:
     """Merge details into the stored ones, and copy their placements for filters and exports."""
+    advertiser_id, creative_id = ad["advertiser"], ad["creative"]
     if details.warnings:
         structlog.get_logger().warning(
-            "details.repaired", ad=ad["creative"], warnings=details.warnings
+            "details.repaired", ad=creative_id, warnings=details.warnings
         )
-    # A complete list of countries also proves that the ad was shown in no other country.
-    looked_up = [ALL_COUNTRIES] if details.countries and not details.lacks_country else []
-    if (previous := connection.scalar(_SELECT_DETAILS, ad)) is not None:
+    looked_up = []
+    if details.countries and not details.lacks_country:
+        # A complete list of countries also proves that the ad was shown in no other country.
+        looked_up = [ALL_COUNTRIES]
+
+    is_this_ad = t"advertiser_id = {advertiser_id} AND creative_id = {creative_id}"
+    previous = run_sql(connection, t"SELECT details FROM ad_details WHERE {is_this_ad}").scalar()
+    if previous is not None:
         details = details.completed_by(AdDetails.from_json(previous))
-    payload, summary = json.dumps(details.to_json()), json.dumps(details.summary.to_json())
-    connection.execute(_UPSERT_DETAILS, {**ad, "details": payload, "summary": summary})
+    details_json = json.dumps(details.to_json())
+    summary_json = json.dumps(details.summary.to_json())
+    upsert_details = t"""
+        INSERT INTO ad_details (advertiser_id, creative_id, details, summary)
+        VALUES ({advertiser_id}, {creative_id}, {details_json}, {summary_json})
+        ON CONFLICT (advertiser_id, creative_id) DO UPDATE
+        SET read_at = clock_timestamp(), details = excluded.details, summary = excluded.summary
+    """
+    run_sql(connection, upsert_details)
+
     if details.countries:
-        placements_by_ad = {(ad["advertiser"], ad["creative"]): _placements(details, looked_up)}
-        for domain in connection.scalars(_SELECT_AD_DOMAINS, ad).all():
+        placements_by_ad = {(advertiser_id, creative_id): _placements(details, looked_up)}
+        domains_query = t"SELECT domain FROM ads WHERE {is_this_ad} ORDER BY domain"
+        for domain in run_sql(connection, domains_query).scalars().all():
             add_placements(connection, domain, placements_by_ad)
 
 

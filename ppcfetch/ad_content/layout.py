@@ -90,7 +90,7 @@ class OcrLine:
 class Parts:
     """The indexes of the lines that make up each field of an ad."""
 
-    address: int
+    display_url: int
     headline: Sequence[int]
     description: Sequence[int]
     sitelinks: Sequence[int]
@@ -110,7 +110,7 @@ def detect_layout(lines: Sequence[OcrLine]) -> Parts | None:
     header, headline, *below = blocks
     grey_block = below[0] if below else []
     return Parts(
-        address=header[-1],
+        display_url=header[-1],
         headline=headline,
         description=_description_indexes(lines, grey_block, lines[header[-1]]),
         sitelinks=[index for block in below for index in block if lines[index].is_blue],
@@ -120,13 +120,19 @@ def detect_layout(lines: Sequence[OcrLine]) -> Parts | None:
 def parse_ad_fields(lines: Sequence[OcrLine]) -> Words | None:
     """Return the fields of an ad; None if its lines are not laid out as one."""
     parts = detect_layout(lines)
-    if parts is None or (address := find_display_url(lines[parts.address])) is None:
+    if parts is None:
         return None
+    address = find_display_url(lines[parts.display_url])
+    if address is None:
+        return None
+    business = None
+    if parts.display_url > 0:
+        business = _business_name(lines[parts.display_url - 1], address)
     return Words(
         headline=_join_lines([lines[index] for index in parts.headline]),
         description=_join_lines([lines[index] for index in parts.description]) or None,
         display_url=address.text,
-        business=_business_name(lines[parts.address - 1], address) if parts.address else None,
+        business=business,
         sitelinks=tuple(link for index in parts.sitelinks for link in _sitelinks(lines[index])),
     )
 
@@ -137,7 +143,9 @@ def find_display_url(line: OcrLine) -> Word | None:
         return None
     longest = max(line.words, key=lambda word: len(word.text))
     fills_line = len(longest.text) > sum(len(word.text) for word in line.words) / 2
-    return longest if fills_line and _URL_PATTERN.fullmatch(longest.text) else None
+    if fills_line and _URL_PATTERN.fullmatch(longest.text):
+        return longest
+    return None
 
 
 def is_right_to_left(text: str) -> bool:
@@ -195,7 +203,10 @@ def _reading_order(line: OcrLine) -> list[Word]:
     ordered: list[Word] = []
     embedded: list[Word] = []  # the current phrase that runs against the line's direction
     undecided: list[Word] = []  # numbers and symbols, which join that phrase if it continues
-    for word in reversed(line.words) if line.is_right_to_left else line.words:
+    words = list(line.words)
+    if line.is_right_to_left:
+        words.reverse()
+    for word in words:
         has_letters = any(char.isalpha() for char in word.text)
         if not has_letters and embedded:
             undecided.append(word)

@@ -71,7 +71,9 @@ def installed_models() -> list[str]:
         name for name, file in files.items() if file.is_file() and find_spec("tesserocr")
     ]
     has_rapid = RAPID_FOLDER.is_dir() or (find_spec("rapidocr") and find_spec("onnxruntime"))
-    return [*tesseract_models, RAPID] if has_rapid else tesseract_models
+    if has_rapid:
+        return [*tesseract_models, RAPID]
+    return tesseract_models
 
 
 def installed_engines() -> list[str]:
@@ -86,7 +88,9 @@ def install_command(writing_systems: Iterable[str]) -> str:
     command = " ".join(
         ["apt-get install", *(PACKAGES[name] for name in models if name in PACKAGES)]
     )
-    return command if find_spec("tesserocr") else f"pip install '.[read]' && {command}"
+    if find_spec("tesserocr"):
+        return command
+    return f"pip install '.[read]' && {command}"
 
 
 def has_rapid_wheels() -> bool:

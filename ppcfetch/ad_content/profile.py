@@ -7,15 +7,14 @@ advertiser's ads neither waits for that request nor fails with it.
 from collections.abc import Iterator
 from functools import partial
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import Advertiser
 from ppcfetch.checks.paging.fetch_page import ArchiveAccess, ask_archive
 from ppcfetch.checks.paging.postgres.profile_write import store_profile
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.postgres.kinds import JobStepStore
 from ppcfetch.queue.worker_ports import JobRun
-
-_TOUCH_PROFILE = text("UPDATE advertisers SET profile_at = now() WHERE advertiser_id = :advertiser")
 
 
 def read_profile(run: JobRun, *, access: ArchiveAccess, steps: JobStepStore) -> Iterator[None]:
@@ -35,6 +34,9 @@ def read_profile(run: JobRun, *, access: ArchiveAccess, steps: JobStepStore) -> 
 
 def _store(connection: Connection, advertiser_id: str, profile: Advertiser | None) -> None:
     if profile is None:
-        connection.execute(_TOUCH_PROFILE, {"advertiser": advertiser_id})
+        record_attempt = t"""
+            UPDATE advertisers SET profile_at = now() WHERE advertiser_id = {advertiser_id}
+        """
+        run_sql(connection, record_attempt)
     else:
         store_profile(connection, profile)

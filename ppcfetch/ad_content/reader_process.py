@@ -94,7 +94,10 @@ def _serve(rapid_models: Path | None = None) -> None:
     with PictureReader(rapid_models=rapid_models) as reader, suppress(EOFError, BrokenPipeError):
         while True:
             body = pickle.load(sys.stdin.buffer)  # noqa: S301 - from our own process
-            _send(result_pipe, reader.transcribe(body) if body else None)
+            transcript = None  # the answer to the empty request that tests the start-up
+            if body:
+                transcript = reader.transcribe(body)
+            _send(result_pipe, transcript)
             release_memory()
 
 

@@ -1,12 +1,12 @@
-"""Queue the jobs that download ad previews, placements, ad details and advertiser profiles.
+"""Queue the jobs that download what ads say and where they are shown.
 
-Workers call `queue_content` after a check, and the site uses `ContentRequests` for users who view
-ads. A preview has an ad's text and picture; a placement is a country or platform. In the functions,
-`window` and `previews` limit the ads read automatically per domain, `slots` limits concurrent
-background preview jobs, and `person` is a user ID.
+A check lists a domain's ads without their content. After the check, a worker calls `queue_content`
+to have the content downloaded in the background. When a user opens the domain's page or one of its
+ads, the site calls `ContentRequests` to have the content that the user is waiting for read first.
 
-The job queue serves requesters round-robin. These jobs have separate requesters, such as
-`previews:7`, so they alternate with the same user's checks.
+A preview has an ad's text and picture, and a placement is a country or platform. `preview_limit` is
+how many ads of a domain are read automatically, and `slots` is how many background preview jobs may
+run at once. `job_guards` prevents duplicate jobs and enforces each user's limits.
 """
 
 from collections.abc import Iterable, Sequence
@@ -16,6 +16,16 @@ from typing import Any
 
 from sqlalchemy import Connection, Engine, Row
 
+from ppcfetch.ad_content.job_guards import (
+    IS_ACTIVE_JOB,
+    enforce_job_limit,
+    enqueue_once,
+    find_active_job,
+    lock_subject,
+    require_pages,
+    try_lock_subject,
+    user_requester,
+)
 from ppcfetch.ad_content.placements import max_search_pages, unknown_placements
 from ppcfetch.ad_content.preview_queue import PREVIEW_SLOTS, enqueue_domain, take_next_domains
 from ppcfetch.ad_content.window import (
@@ -32,15 +42,9 @@ from ppcfetch.archive.only_country import allowed_placements
 from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.catalogue.pages.ad import details_failure_sql
 from ppcfetch.checks.billing.price import with_margin
-from ppcfetch.checks.billing.user_limits import (
-    ALLOWANCE_RESERVED,
-    BudgetUsed,
-    checks_left,
-    require_allowance,
-)
+from ppcfetch.checks.billing.user_limits import require_allowance
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.errors import NotAllowedNow, NotFound
-from ppcfetch.formatting import plural
+from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
@@ -59,28 +63,28 @@ DETAILS = "details"
 PROFILE = "profile"
 """The kind of job that reads what the archive says about an advertiser's account."""
 
-MAX_JOBS_PER_USER = 10
-"""How many active jobs of these kinds a user may have in each pool, interactive or bulk."""
 MAX_OPENED_ADS = 100
 """The maximum number of ads that one request can prioritise."""
 MAX_DETAILS_ADS = 200
 """The maximum number of ads in one request for details."""
 
 _BATCH_JOB_PREFIX = "ads of "
-"""A batch job reads many ads' details, with the kind `COUNTRIES` and the subject "ads of AR…"."""
+"""Begins the subject of a batch job, which reads the details of many ads: "ads of AR…".
+
+Such a job has the kind `COUNTRIES`, and its task's key `domain` holds the advertiser's ID.
+"""
 
 
 def pending_details_sql(advertiser_id: str) -> Template:
     """Select the ads of all active single-ad details jobs, and of an advertiser's batch jobs."""
-    # Here and below, the redundant `kind <> 'walk'` lets Postgres use a partial index on `jobs`.
     return t"""
         SELECT subject FROM jobs
-        WHERE kind = 'details' AND state IN ('queued', 'running') AND kind <> 'walk'
+        WHERE kind = 'details' AND {IS_ACTIVE_JOB}
         UNION ALL
         SELECT jsonb_array_elements_text(task -> 'creatives') FROM jobs
         WHERE kind = 'countries'
             AND subject = {_BATCH_JOB_PREFIX:literal} || CAST({advertiser_id} AS text)
-            AND state IN ('queued', 'running') AND kind <> 'walk'
+            AND {IS_ACTIVE_JOB}
     """
 
 
@@ -97,15 +101,16 @@ def failed_details_sql(advertiser_id: str) -> Template:
 def queue_previews(
     connection: Connection,
     domain: str,
-    window: int,
+    preview_limit: int,
     *,
     requester: str = PREVIEWS,
     pool: Pool = Pool.BULK,
 ) -> int | None:
     """Return the ID of a preview job that skips the waiting domains; None if nothing is due."""
-    if not _requeue_domain(connection, domain, window).due:
+    pending = _requeue_domain(connection, domain, preview_limit)
+    if not pending.due:
         return None
-    return _enqueue_once(connection, NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool))
+    return enqueue_once(connection, NewJob(PREVIEWS, {"domain": domain}, domain, requester, pool))
 
 
 def queue_next_domains(connection: Connection, slots: int = PREVIEW_SLOTS) -> int:
@@ -113,10 +118,9 @@ def queue_next_domains(connection: Connection, slots: int = PREVIEW_SLOTS) -> in
     domains = take_next_domains(connection, slots)
     for domain in domains:
         # If the lock is taken, its holder is about to requeue the domain anyway.
-        try_lock = t"SELECT pg_try_advisory_xact_lock({_lock_key_sql(PREVIEWS, domain)})"
-        if run_sql(connection, try_lock).scalar():
+        if try_lock_subject(connection, PREVIEWS, domain):
             job = NewJob(PREVIEWS, {"domain": domain}, domain, PREVIEWS, Pool.BULK)
-            _enqueue_once(connection, job)
+            enqueue_once(connection, job)
     return len(domains)
 
 
@@ -126,36 +130,36 @@ def fill_preview_slots(database: Engine, slots: int = PREVIEW_SLOTS) -> int:
         return queue_next_domains(connection, slots)
 
 
-def queue_successors(connection: Connection, job: Job, *, window: int, slots: int) -> None:
+def queue_successors(connection: Connection, job: Job, *, preview_limit: int, slots: int) -> None:
     """Queue the successors of an ending preview job: for opened ads, and for the next domain."""
     domain = job.task["domain"]
-    due = _requeue_domain(connection, domain, window).due
+    due = _requeue_domain(connection, domain, preview_limit).due
     if due and due[0].priority is Priority.OPENED:
         requester_query = t"SELECT requester FROM jobs WHERE id = {job.id}"
         requester = run_sql(connection, requester_query).scalar_one()
-        _enqueue_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
+        enqueue_once(connection, NewJob(PREVIEWS, job.task, domain, requester, Pool.INTERACTIVE))
     queue_next_domains(connection, slots)
 
 
 def queue_countries(
-    connection: Connection, domain: str, window: int, placements: Sequence[str] = ()
+    connection: Connection, domain: str, preview_limit: int, placements: Sequence[str] = ()
 ) -> None:
     """Queue a job that finds out where a domain's active ads are shown, unless that is known.
 
     `placements` are searched automatically. If empty, a result for any country is enough.
     """
-    if not unknown_placements(connection, domain, placements, window, only_active=True):
+    if not unknown_placements(connection, domain, placements, preview_limit, only_active=True):
         return
     # An active job without placements is automatic, and already does this work.
     if any(not active.placements for active in _lock_placement_jobs(connection, domain)):
         return
     requester = _background_requester(COUNTRIES, _last_check_user(connection, domain))
-    limit = with_margin(len(placements) * max_search_pages(window))
+    limit = with_margin(len(placements) * max_search_pages(preview_limit))
     job = NewJob(COUNTRIES, {"domain": domain}, domain, requester, Pool.BULK, max_searches=limit)
     enqueue_jobs(connection, [job])
 
 
-def queue_profile(connection: Connection, advertiser_id: str, person: int | None = None) -> None:
+def queue_profile(connection: Connection, advertiser_id: str, user_id: int | None = None) -> None:
     """Queue a job that reads a known advertiser's profile, unless that is recent."""
     # `IS NOT true` also covers a profile that was never read, whose `profile_at` is NULL.
     needs_profile = t"""
@@ -164,8 +168,8 @@ def queue_profile(connection: Connection, advertiser_id: str, person: int | None
     """
     if run_sql(connection, needs_profile).scalar():
         task = {"advertiser": advertiser_id}
-        requester = _background_requester(PROFILE, person)
-        _enqueue_once(connection, NewJob(PROFILE, task, advertiser_id, requester, Pool.BULK))
+        requester = _background_requester(PROFILE, user_id)
+        enqueue_once(connection, NewJob(PROFILE, task, advertiser_id, requester, Pool.BULK))
 
 
 def queue_content(
@@ -176,8 +180,12 @@ def queue_content(
     with_countries: bool,
     placements: Sequence[str] = (),
 ) -> None:
-    """Queue the preview, placement and profile jobs that a domain needs after a check."""
-    if _requeue_domain(connection, domain, previews).due:
+    """Queue the preview, placement and profile jobs that a domain needs after a check.
+
+    `previews` is the preview limit. `placements` are the countries and platforms to search.
+    """
+    pending = _requeue_domain(connection, domain, previews)
+    if pending.due:
         queue_next_domains(connection)
     advertiser_id = DomainName(domain).advertiser_id
     if placements:
@@ -207,21 +215,25 @@ class ContentRequests:
         self._preview_limit = previews
         self._stream_window = window
 
-    def request_previews(self, domain: DomainName, person: int) -> bool:
+    def request_previews(self, domain: DomainName, user_id: int) -> bool:
         """Prioritise the previews of a domain's newest ads, for a user who opened its page.
 
         Return whether a job is reading them; False means that nothing is left to read.
         Raises: NotAllowedNow if the user has too many active requests.
         """
         with translate_db_errors(), self._engine.begin() as connection:
-            job_id = _active_job(connection, PREVIEWS, domain.name)
+            job_id = find_active_job(connection, PREVIEWS, domain.name)
             if job_id is None:
-                _enforce_job_limit(connection, person)
+                enforce_job_limit(connection, user_id)
                 request_deleted_pictures(connection, domain.name)
-                job_id = self._queue_previews(connection, domain, person)
-        return self._promote(job_id, person)
+                job_id = self._queue_previews(connection, domain, user_id)
+        if job_id is None:
+            return False
+        self._promote(job_id, user_id)
+        self._publish(job_id)
+        return True
 
-    def request_ads(self, domain: DomainName, ads: Iterable[AdKey], person: int) -> bool:
+    def request_ads(self, domain: DomainName, ads: Iterable[AdKey], user_id: int) -> bool:
         """Give top priority to the ads that a user has opened, however old they are.
 
         Deleted pictures are requested again. Unknown ads, and ads beyond `MAX_OPENED_ADS`, are
@@ -229,21 +241,28 @@ class ContentRequests:
         Raises: NotAllowedNow if the user has too many active requests.
         """
         # The IDs come from the user, and Postgres rejects text with a NUL character.
-        keys = {ad for ad in islice(ads, MAX_OPENED_ADS) if "\0" not in "".join(ad)}
+        keys = set()
+        for advertiser_id, creative_id in islice(ads, MAX_OPENED_ADS):
+            if "\0" not in advertiser_id and "\0" not in creative_id:
+                keys.add((advertiser_id, creative_id))
         with translate_db_errors(), self._engine.begin() as connection:
             transcribe_first(connection, domain.name, keys)
         with translate_db_errors(), self._engine.begin() as connection:
             unread = unread_among(connection, domain.name, keys)
             if not unread:
                 return False
-            if _active_job(connection, PREVIEWS, domain.name) is None:
-                _enforce_job_limit(connection, person)
+            if find_active_job(connection, PREVIEWS, domain.name) is None:
+                enforce_job_limit(connection, user_id)
             mark_opened(connection, domain.name, unread)
-            job_id = self._queue_previews(connection, domain, person)
-        return self._promote(job_id, person)
+            job_id = self._queue_previews(connection, domain, user_id)
+        if job_id is None:
+            return False
+        self._promote(job_id, user_id)
+        self._publish(job_id)
+        return True
 
     def request_details(
-        self, advertiser_id: str, creative_id: str, person: int, *, pool: Pool = Pool.INTERACTIVE
+        self, advertiser_id: str, creative_id: str, user_id: int, *, pool: Pool = Pool.INTERACTIVE
     ) -> bool:
         """Queue the download of an ad's details: countries, variants and audience.
 
@@ -251,35 +270,30 @@ class ContentRequests:
         within the last hour.
         Raises: NotFound; NotAllowedNow if the user has too many active requests.
         """
-        task = {"advertiser": advertiser_id, "creative": creative_id}
+        is_user_waiting = pool is Pool.INTERACTIVE
         with translate_db_errors(), self._engine.begin() as connection:
-            # False if the ad's details have just failed or are under a day old. No row if the ad is
-            # unknown.
-            needs_details = t"""
-                SELECT NOT EXISTS ({details_failure_sql(creative_id)}) AND NOT EXISTS (
-                    SELECT FROM ad_details
-                    WHERE advertiser_id = {advertiser_id} AND creative_id = {creative_id}
-                        AND read_at > clock_timestamp() - interval '1 day'
-                ) FROM ads WHERE advertiser_id = {advertiser_id} AND creative_id = {creative_id}
-                LIMIT 1
-            """
-            needed = run_sql(connection, needs_details).scalar()
-            if needed is None:
-                raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
-            is_awaited = pool is Pool.INTERACTIVE
-            job_id = _active_job(connection, DETAILS, creative_id) if is_awaited else None
-            if job_id is None and needed:
-                _enforce_job_limit(connection, person, pool)
-                job = NewJob(DETAILS, task, creative_id, _requester(person), pool)
-                job_id = _enqueue_once(connection, job)
-                queue_profile(connection, advertiser_id, person)
-        return self._promote(job_id, person) if is_awaited else self._publish(job_id)
+            needs_details = _needs_details(connection, advertiser_id, creative_id)
+            job_id = None
+            if is_user_waiting:
+                job_id = find_active_job(connection, DETAILS, creative_id)
+            if needs_details and job_id is None:
+                enforce_job_limit(connection, user_id, pool)
+                task = {"advertiser": advertiser_id, "creative": creative_id}
+                job = NewJob(DETAILS, task, creative_id, user_requester(user_id), pool)
+                job_id = enqueue_once(connection, job)
+                queue_profile(connection, advertiser_id, user_id)
+        if job_id is None:
+            return False
+        if is_user_waiting:
+            self._promote(job_id, user_id)
+        self._publish(job_id)
+        return True
 
     def request_many_details(
         self,
         advertiser_id: str,
         creative_ids: Iterable[str],
-        person: int,
+        user_id: int,
         *,
         pages_per_day: int | None = None,
     ) -> bool:
@@ -289,29 +303,33 @@ class ContentRequests:
         `MAX_DETAILS_ADS`, and ads in progress, are skipped. Return whether any ad was queued.
         Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
         """
-        subject, requester = f"{_BATCH_JOB_PREFIX}{advertiser_id}", _requester(person)
+        subject = f"{_BATCH_JOB_PREFIX}{advertiser_id}"
+        requester = user_requester(user_id)
         with translate_db_errors(), self._engine.begin() as connection:
-            for lock in (requester, subject):
-                _lock_subject(connection, COUNTRIES, lock)
+            lock_subject(connection, COUNTRIES, requester)  # guards the user's allowance
+            lock_subject(connection, COUNTRIES, subject)  # guards the advertiser's pending ads
             pending = set(run_sql(connection, pending_details_sql(advertiser_id)).scalars())
             ad_ids = [ad_id for ad_id in creative_ids if ad_id not in pending][:MAX_DETAILS_ADS]
             if not ad_ids:
                 return False
-            _enforce_job_limit(connection, person, Pool.BULK)
-            ad_ids = ad_ids[: _pages_left(connection, person, pages_per_day)]
-            task = {"domain": advertiser_id, "creatives": ad_ids, "person": person}
+            enforce_job_limit(connection, user_id, Pool.BULK)
+            pages_left = require_pages(connection, user_id, pages_per_day)
+            if pages_left is not None:
+                ad_ids = ad_ids[:pages_left]
+            task = {"domain": advertiser_id, "creatives": ad_ids, "person": user_id}
             limit = with_margin(len(ad_ids))
             job = NewJob(COUNTRIES, task, subject, requester, Pool.BULK, max_searches=limit)
             [job_id] = enqueue_jobs(connection, [job])
-            queue_profile(connection, advertiser_id, person)
-        return self._publish(job_id)
+            queue_profile(connection, advertiser_id, user_id)
+        self._publish(job_id)
+        return True
 
     def request_placements(
         self,
         domain: DomainName,
         placements: Sequence[str],
         ads: int,
-        person: int,
+        user_id: int,
         *,
         pages_per_day: int | None = None,
     ) -> bool:
@@ -322,116 +340,91 @@ class ContentRequests:
         Raises: BudgetUsed; NotAllowedNow if the user has too many active requests.
         """
         with translate_db_errors(), self._engine.begin() as connection:
-            jobs = _lock_placement_jobs(connection, domain.name)
-            # A placement is in progress only if its job covers at least as many ads as requested.
-            pending = {code for job in jobs if (job.ads or 0) >= ads for code in job.placements}
+            pending = set()
+            for active_job in _lock_placement_jobs(connection, domain.name):
+                # A placement is in progress only if its job covers at least as many ads.
+                if (active_job.ads or 0) >= ads:
+                    pending.update(active_job.placements)
             unknown = unknown_placements(connection, domain.name, placements, ads, again=True)
             to_search = [placement for placement in unknown if placement not in pending]
             if not to_search:
-                return bool(unknown)
-            _enforce_job_limit(connection, person, Pool.BULK)
-            require_allowance(connection, person, pages_per_day)
-            task = {"domain": domain.name, "placements": to_search, "ads": ads, "person": person}
-            requester, limit = _requester(person), len(to_search) * max_search_pages(ads)
+                return bool(unknown)  # Any unknown placement is already being searched.
+            enforce_job_limit(connection, user_id, Pool.BULK)
+            require_allowance(connection, user_id, pages_per_day)
+            task = {"domain": domain.name, "placements": to_search, "ads": ads, "person": user_id}
+            requester = user_requester(user_id)
+            limit = len(to_search) * max_search_pages(ads)
             job = NewJob(COUNTRIES, task, domain.name, requester, Pool.BULK, max_searches=limit)
             [job_id] = enqueue_jobs(connection, [job])
-        return self._publish(job_id)
+        self._publish(job_id)
+        return True
 
     def _queue_previews(
-        self, connection: Connection, domain: DomainName, person: int
+        self, connection: Connection, domain: DomainName, user_id: int
     ) -> int | None:
-        requester = _requester(person)
+        requester = user_requester(user_id)
         return queue_previews(
             connection, domain.name, self._preview_limit, requester=requester, pool=Pool.INTERACTIVE
         )
 
-    def _promote(self, job_id: int | None, person: int) -> bool:
-        """Move a job to the front for a user who is waiting for it, and publish it.
+    def _promote(self, job_id: int, user_id: int) -> None:
+        """Move a job to the front for a user who is waiting for it.
 
         This follows the commit of the request, which may have waited for a lock and then found a
         background job that was queued meanwhile.
         """
-        if job_id is not None:
-            with translate_db_errors(), self._engine.begin() as connection:
-                promote(connection, job_id, _requester(person))
-        return self._publish(job_id)
+        with translate_db_errors(), self._engine.begin() as connection:
+            promote(connection, job_id, user_requester(user_id))
 
-    def _publish(self, job_id: int | None) -> bool:
-        """Publish a job if its turn has come, and return whether there is a job.
-
-        If publishing fails, the workers' periodic sweep publishes the job later.
-        """
-        if job_id is None:
-            return False
-        publish_committed(
-            self._publisher, admit_committed(self._engine, self._stream_window, [job_id])
-        )
-        return True
+    def _publish(self, job_id: int) -> None:
+        """Publish a job if its turn has come. If this fails, the workers' sweep does it later."""
+        admitted = admit_committed(self._engine, self._stream_window, [job_id])
+        publish_committed(self._publisher, admitted)
 
 
-def _lock_subject(connection: Connection, kind: str, subject: str) -> None:
-    """Prevent duplicate jobs: lock from looking for an active job until a new one commits."""
-    run_sql(connection, t"SELECT pg_advisory_xact_lock({_lock_key_sql(kind, subject)})")
-
-
-def _lock_key_sql(kind: str, subject: str) -> Template:
-    return t"""
-        hashtextextended('ppcfetch.' || CAST({kind} AS text) || ' ' || CAST({subject} AS text), 0)
+def _needs_details(connection: Connection, advertiser_id: str, creative_id: str) -> bool:
+    """Return False if an ad's details have just failed or are under a day old. Raises: NotFound."""
+    is_this_ad = t"advertiser_id = {advertiser_id} AND creative_id = {creative_id}"
+    needs_details_query = t"""
+        SELECT NOT EXISTS ({details_failure_sql(creative_id)})
+            AND NOT EXISTS (
+                SELECT FROM ad_details
+                WHERE {is_this_ad} AND read_at > clock_timestamp() - interval '1 day'
+            )
+        FROM ads
+        WHERE {is_this_ad}
+        LIMIT 1
     """
+    needs_details: bool | None = run_sql(connection, needs_details_query).scalar()
+    if needs_details is None:
+        raise NotFound(f"there is no ad {creative_id} of advertiser {advertiser_id} here")
+    return needs_details
 
 
-def _requeue_domain(connection: Connection, domain: str, window: int) -> PendingPreviews:
+def _requeue_domain(connection: Connection, domain: str, preview_limit: int) -> PendingPreviews:
     """Return a domain's pending previews, and update its entry in the preview queue."""
-    _lock_subject(connection, PREVIEWS, domain)
-    pending = pending_previews(connection, domain, window)
+    lock_subject(connection, PREVIEWS, domain)
+    pending = pending_previews(connection, domain, preview_limit)
     enqueue_domain(connection, domain, pending)
     return pending
 
 
 def _lock_placement_jobs(connection: Connection, domain: str) -> Sequence[Row[Any]]:
     """Return a domain's active placement jobs, and block new ones until the commit."""
-    _lock_subject(connection, COUNTRIES, domain)
+    lock_subject(connection, COUNTRIES, domain)
     # `placements` and `ads` are NULL for an automatic job.
     placement_jobs_query = t"""
         SELECT task -> 'placements' AS placements, task -> 'ads' AS ads FROM jobs
-        WHERE kind = 'countries' AND subject = {domain} AND state IN ('queued', 'running')
-            AND kind <> 'walk'
+        WHERE kind = 'countries' AND subject = {domain} AND {IS_ACTIVE_JOB}
     """
     return run_sql(connection, placement_jobs_query).all()
 
 
-def _pages_left(connection: Connection, person: int, daily_limit: int | None) -> int | None:
-    """Return the user's remaining pages that no job has reserved, or None if unlimited.
-
-    Raises: BudgetUsed.
-    """
-    require_allowance(connection, person, daily_limit)
-    remaining = checks_left(connection, person, daily_limit)
-    if remaining is None:
-        return None
-    # Counts the pages that a user's jobs still need. The daily allowance has already been charged
-    # for the pages read, and for at least one per job.
-    count_reserved_pages = t"""
-        SELECT coalesce(
-            sum(jsonb_array_length(task -> 'creatives') - CAST(greatest(pages, 1) AS int)), 0
-        )
-        FROM jobs
-        WHERE pool = 'bulk' AND requester = {_requester(person)} AND state IN ('queued', 'running')
-    """
-    reserved: int = run_sql(connection, count_reserved_pages).scalar_one()
-    if remaining <= reserved:
-        raise BudgetUsed(ALLOWANCE_RESERVED)
-    return remaining - reserved
-
-
-def _requester(person: int) -> str:
-    """Return the queue requester for a user's content jobs, distinct from that of checks."""
-    return f"{PREVIEWS}:{person}"
-
-
-def _background_requester(kind: str, person: int | None) -> str:
-    """Return the queue requester for a follow-up job; `person` is None after a command."""
-    return kind if person is None else f"{kind}:{person}"
+def _background_requester(kind: str, user_id: int | None) -> str:
+    """Return the queue requester for a follow-up job; `user_id` is None after a command."""
+    if user_id is None:
+        return kind
+    return f"{kind}:{user_id}"
 
 
 def _last_check_user(connection: Connection, domain: str) -> int | None:
@@ -439,39 +432,5 @@ def _last_check_user(connection: Connection, domain: str) -> int | None:
     last_check_user_query = t"""
         SELECT asked_by FROM fetches WHERE domain = {domain} ORDER BY id DESC LIMIT 1
     """
-    person: int | None = run_sql(connection, last_check_user_query).scalar()
-    return person
-
-
-def _active_job(connection: Connection, kind: str, subject: str) -> int | None:
-    active_job_query = t"""
-        SELECT id FROM jobs
-        WHERE kind = {kind} AND subject = {subject} AND state IN ('queued', 'running')
-            AND kind <> 'walk'
-    """
-    job_id: int | None = run_sql(connection, active_job_query).scalar()
-    return job_id
-
-
-def _enqueue_once(connection: Connection, job: NewJob) -> int:
-    """Return the active job of this kind for the same subject; queue this one if there is none."""
-    _lock_subject(connection, job.kind, job.subject)
-    active = _active_job(connection, job.kind, job.subject)
-    return enqueue_jobs(connection, [job])[0] if active is None else active
-
-
-def _enforce_job_limit(connection: Connection, person: int, pool: Pool = Pool.INTERACTIVE) -> None:
-    requester = _requester(person)
-    count_user_jobs = t"""
-        SELECT count(*) FROM jobs
-        WHERE pool = {pool} AND requester = {requester} AND state IN ('queued', 'running')
-    """
-    job_count = run_sql(connection, count_user_jobs).scalar() or 0
-    if job_count >= MAX_JOBS_PER_USER:
-        raise NotAllowedNow(
-            plural(
-                job_count,
-                "{} of your requests is still being worked on. Please try again in a minute.",
-                "{} of your requests are still being worked on. Please try again in a minute.",
-            )
-        )
+    user_id: int | None = run_sql(connection, last_check_user_query).scalar()
+    return user_id

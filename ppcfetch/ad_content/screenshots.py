@@ -1,8 +1,12 @@
 """Extract text from ad pictures by OCR: a text ad's fields, or a banner's loose words.
 
-The ad archive shows many text ads only as screenshots. Wrong text is worse than none, so a text
-ad's headline and description are read completely or not at all. From any other picture, only
-high-confidence words are kept. `reader_process` runs this module in a subprocess.
+The ad archive shows many text ads only as screenshots, in which the business name and display URL
+stand above a blue headline and a grey description. Such a picture is cut into rows of text, and the
+rows are assigned to fields by colour and position. Wrong text is worse than none, so the headline
+and description are read completely or not at all.
+
+Any other picture is treated as a banner, of which only the words with a high confidence are kept.
+`reader_process` runs this module in a subprocess.
 """
 
 import re
@@ -41,7 +45,10 @@ from ppcfetch.catalogue.unread import UNCLEAR
 WIDTH = 720
 """Small letters are read best when the picture is enlarged to about this width."""
 BORDER = 20
+"""The white border around a scaled picture, in pixels."""
 MAX_HEIGHT = 1000
+"""The longest side of a scaled banner, in pixels. A text ad may be twice as tall."""
+_MAX_BANNER_SCALE = 2
 MIN_URL_CONFIDENCE = 55
 """The minimum confidence (0 to 100) in a display URL. It is low because URLs are not words."""
 MIN_LIKELIHOOD = 0.9
@@ -71,9 +78,11 @@ class PictureReader:
         return self._read_text_ad(picture) or self._read_banner(picture)
 
     def read(self, body: bytes) -> Words | None:
-        """Return the words in the screenshot of a text ad, or None if they cannot be read."""
+        """Return only the fields of a text ad; None for a banner or an unreadable picture."""
         transcript = self._read_text_ad(_decode_picture(body))
-        return transcript.found if transcript and isinstance(transcript.found, Words) else None
+        if transcript is not None and isinstance(transcript.found, Words):
+            return transcript.found
+        return None
 
     def close(self) -> None:
         """Free the memory of the models."""
@@ -97,32 +106,50 @@ class PictureReader:
         parts = detect_layout([_to_line(row) for row in rows])
         if parts is None:
             return None
-        url_words = self._read_url(rows[parts.address])
+        url_words = self._read_url(rows[parts.display_url])
         if not url_words:
             return None
-        # The headline and description decide the model. A string result is the reason for failure.
-        main_rows = [*parts.headline, *parts.description]
-        attempt = self._models.read([rows[index].picture for index in main_rows])
-        if isinstance(attempt, str):
-            return Transcript(unread=attempt)
-        words_by_row = {parts.address: url_words, **dict(zip(main_rows, attempt.rows, strict=True))}
-        # The business name (the row above the URL) and the sitelinks are dropped if illegible.
-        name_rows = [parts.address - 1] if parts.address > 0 else []
-        for index in (*name_rows, *parts.sitelinks):
-            words = self._models.row(attempt.model, rows[index].picture)
-            words_by_row[index] = words if is_legible(words, MIN_CONFIDENCE) else ()
+
+        # The headline and description decide which model reads the ad.
+        main_indexes = [*parts.headline, *parts.description]
+        attempt_or_reason = self._models.read([rows[index].picture for index in main_indexes])
+        if isinstance(attempt_or_reason, str):
+            return Transcript(unread=attempt_or_reason)
+        attempt = attempt_or_reason
+
+        words_by_row: list[Sequence[OcrWord]] = [()] * len(rows)
+        words_by_row[parts.display_url] = url_words
+        for index, words in zip(main_indexes, attempt.rows, strict=True):
+            words_by_row[index] = words
+        if parts.display_url > 0:
+            business_index = parts.display_url - 1
+            words_by_row[business_index] = self._read_optional(rows[business_index], attempt.model)
+        for index in parts.sitelinks:
+            words_by_row[index] = self._read_optional(rows[index], attempt.model)
+
         is_rtl = _is_rtl(attempt.words)
-        lines = [_to_line(row, words_by_row.get(index, ())) for index, row in enumerate(rows)]
-        fields = parse_ad_fields([replace(line, is_right_to_left=is_rtl) for line in lines])
-        if fields and confidence_in(url_words) < MIN_URL_CONFIDENCE:
+        lines = []
+        for row, words in zip(rows, words_by_row, strict=True):
+            lines.append(replace(_to_line(row, words), is_right_to_left=is_rtl))
+        fields = parse_ad_fields(lines)
+        if fields is None:
+            return Transcript(model=attempt.model)
+        if confidence_in(url_words) < MIN_URL_CONFIDENCE:
             fields = _without_doubtful_url(fields, attempt.model)
-        return Transcript(fields or "", attempt.model)
+        return Transcript(fields, attempt.model)
+
+    def _read_optional(self, row: RowImage, model: str) -> Sequence[OcrWord]:
+        """Read a row with the business name or sitelinks, which is dropped if it is illegible."""
+        words = self._models.read_row(model, row.picture)
+        if is_legible(words, MIN_CONFIDENCE):
+            return words
+        return ()
 
     def _read_url(self, row: RowImage) -> Sequence[OcrWord]:
         """Return a row's words if they form a URL, even with low confidence; else nothing."""
         best: Sequence[OcrWord] = ()
         for model in self._models.names(LATIN):
-            words = self._models.row(model, row.picture)
+            words = self._models.read_row(model, row.picture)
             if find_display_url(_to_line(row, words)):
                 best = words
             if confidence_in(best) >= MIN_URL_CONFIDENCE:
@@ -131,21 +158,28 @@ class PictureReader:
 
     def _read_banner(self, picture: Image.Image) -> Transcript:
         """Find lines with the Latin model, reread non-Latin ones, and keep confident words."""
-        large = _scale_and_pad(picture, min(2, MAX_HEIGHT / max(picture.size)))
-        model = latin_model = self._models.names(LATIN)[0]
-        texts, empty_reason = [], UNCLEAR
-        for line in self._models.load(latin_model).lines(large, is_block=False):
-            words, row = line, _crop_line(line, large)
-            writing_system = _other_writing_system(line, row)
-            if writing_system:
-                models = self._models.names(writing_system)
-                if models:
-                    model = models[0]
-                    words = self._models.row(model, row)
-                else:
-                    words, empty_reason = (), writing_system
-            texts.append(_confident_text(words))
-        return Transcript(" ".join(filter(_WORD_PATTERN.search, texts)), model, empty_reason)
+        scale = min(_MAX_BANNER_SCALE, MAX_HEIGHT / max(picture.size))
+        scaled = _scale_and_pad(picture, scale)
+        latin_model = self._models.names(LATIN)[0]
+        last_used_model = latin_model
+        missing_system = None
+        texts = []
+        for latin_words in self._models.load(latin_model).lines(scaled, is_block=False):
+            row = _crop_line(latin_words, scaled)
+            writing_system = _other_writing_system(latin_words, row)
+            if writing_system is None:
+                texts.append(_confident_text(latin_words))
+                continue
+            models = self._models.names(writing_system)
+            if models:
+                last_used_model = models[0]
+                texts.append(_confident_text(self._models.read_row(last_used_model, row)))
+            else:
+                missing_system = writing_system
+
+        banner_text = " ".join(text for text in texts if _WORD_PATTERN.search(text))
+        # If no text was found, the name of a writing system tells users which model to install.
+        return Transcript(banner_text, last_used_model, unread=missing_system or UNCLEAR)
 
 
 def _text_rows(picture: Image.Image) -> list[RowImage]:
@@ -154,7 +188,9 @@ def _text_rows(picture: Image.Image) -> list[RowImage]:
     if picture.height * scale > 2 * MAX_HEIGHT:
         return []
     cleaned = without_photos(picture)
-    return rows_of(_scale_and_pad(cleaned, scale)) if cleaned else []
+    if cleaned is None:
+        return []
+    return rows_of(_scale_and_pad(cleaned, scale))
 
 
 def _without_doubtful_url(fields: Words, model: str) -> Words:
@@ -162,8 +198,9 @@ def _without_doubtful_url(fields: Words, model: str) -> Words:
     if not fields.display_url:
         return fields
     host, slash, _path = fields.display_url.partition("/")
-    has_foreign_path = slash and model not in WRITING_SYSTEMS[LATIN]
-    return replace(fields, display_url=host if has_foreign_path else None)
+    if slash and model not in WRITING_SYSTEMS[LATIN]:
+        return replace(fields, display_url=host)
+    return replace(fields, display_url=None)
 
 
 def _other_writing_system(line: Sequence[OcrWord], row: Image.Image) -> str | None:
@@ -171,9 +208,10 @@ def _other_writing_system(line: Sequence[OcrWord], row: Image.Image) -> str | No
     if confidence_in(line) >= HIGH_CONFIDENCE or row.width < _MIN_ASPECT_RATIO * row.height:
         return None
     odds = likelihoods(row)
-    return next(
-        (name for name in WRITING_SYSTEMS if name != LATIN and odds[name] > MIN_LIKELIHOOD), None
-    )
+    for system in WRITING_SYSTEMS:
+        if system != LATIN and odds[system] > MIN_LIKELIHOOD:
+            return system
+    return None
 
 
 def _confident_text(words: Sequence[OcrWord]) -> str:
@@ -205,6 +243,7 @@ def _crop_line(words: Sequence[OcrWord], picture: Image.Image) -> Image.Image:
 
 
 def _to_line(row: RowImage, words: Sequence[OcrWord] = ()) -> OcrLine:
-    left, top, _, bottom = row.box
+    """Combine a row's look with its words, whose positions become those in the whole picture."""
+    left, top, _right, bottom = row.box
     placed = [Word(word.text, left + word.box[0], left + word.box[2]) for word in words]
     return OcrLine(placed, row.is_blue, top, bottom, row.shade, row.has_stars)

@@ -1,9 +1,16 @@
 """Store downloaded ad previews in the table `ad_content`, keeping each ad's earlier texts.
 
-A preview is either a script, which gives an ad's exact text, or a picture, which is transcribed
-later by OCR; the column `source` says where the text came from. `read_from` is the preview's
-address (its URL or another stable key), `look` is the picture's perceptual hash, and `picture_text`
-is unstructured OCR text, as from a banner. The job in `previews` is the main caller.
+An ad said "20% off" last week, and today's download says "30% off". The ad's row gets the new text,
+and the old text is appended to the column `earlier`. A download that fails only records its error,
+and leaves the stored text and picture alone.
+
+A preview is either a script, which gives an ad's exact text, or a picture, which OCR transcribes
+later. The main columns, besides the fields of `Words`, are:
+
+- `source`: whether the text came from a script or a picture.
+- `read_from`: the preview's address, which is its URL or another stable key.
+- `picture` and `look`: the picture's exact hash and its perceptual hash.
+- `picture_text`: loose words that OCR found, as in a banner.
 """
 
 import json
@@ -14,15 +21,15 @@ from datetime import datetime
 from string.templatelib import Template
 from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
-from ppcfetch.ad_content.window import DueAd, Priority, lock_advertisers
+from ppcfetch.ad_content.window import AdKey, DueAd, Priority, lock_advertisers
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, TextOrigin, Words
 from ppcfetch.catalogue.views import ContentState
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.infrastructure.database.notifications import notify
-from ppcfetch.infrastructure.database.sql import join_sql, run_sql
+from ppcfetch.infrastructure.database.sql import join_sql, render_sql, run_sql
 from ppcfetch.text.comparing.index import build_tsvector
 from ppcfetch.text.folding import wording_key
 
@@ -49,23 +56,22 @@ class PreviewResult:
 
 
 _TEXT_COLUMNS = tuple(field.name for field in fields(Words))
-_EXTRA_COLUMNS = ("display_url", "business", "call_to_action", "sitelinks", "video_id")
+_MINOR_TEXT_COLUMNS = ("display_url", "business", "call_to_action", "sitelinks", "video_id")
 _OCR_MODEL_COLUMNS = ("read_by", "unread", "tried_version", "tried_models")
-_OCR_COLUMNS = ("to_transcribe", "transcribe_at", "picture_text", *_OCR_MODEL_COLUMNS)
-_CONTENT_COLUMNS = (*_TEXT_COLUMNS, "source", "picture", "look", *_OCR_COLUMNS, "earlier")
-"""The columns that keep their values when a download fails."""
-_ATTEMPT_COLUMNS = (
-    "state",
-    "problem",
-    "tries",
-    "read_at",
-    "captured_at",
-    "read_from",
-    "asked_at",
-    "priority",
+"""The columns that record which OCR models have tried the picture, and with what success."""
+_CONTENT_COLUMNS = (
+    *_TEXT_COLUMNS,
+    *_OCR_MODEL_COLUMNS,
+    "source",
+    "picture",
+    "look",
+    "picture_text",
+    "to_transcribe",
+    "transcribe_at",
+    "earlier",
 )
-_COLUMNS = (*_CONTENT_COLUMNS, *_ATTEMPT_COLUMNS, "wording", "named_domain")
-
+"""The columns that keep their values when a download fails."""
+_KEY_COLUMNS = ("domain", "advertiser_id", "creative_id")
 
 _EMPTY_CONTENT: Mapping[str, Any] = {
     **dict.fromkeys(_CONTENT_COLUMNS),
@@ -84,7 +90,9 @@ def stored_picture(connection: Connection, address: str) -> Picture | None:
         LIMIT 1
     """
     row = run_sql(connection, picture_query).one_or_none()
-    return None if row is None else Picture(**row._mapping)  # noqa: SLF001 - part of its interface
+    if row is None:
+        return None
+    return Picture(row.body, row.width, row.height, row.hash, row.look)
 
 
 def stored_script_content(connection: Connection, address: str) -> AdContent | None:
@@ -103,74 +111,108 @@ def stored_script_content(connection: Connection, address: str) -> AdContent | N
         return None
     words = {name: getattr(row, name) for name in _TEXT_COLUMNS}
     words["sitelinks"] = tuple(row.sitelinks)
-    picture = row.hash and Picture(row.body, row.width, row.height, row.hash, row.look)
+    picture = None
+    if row.hash is not None:
+        picture = Picture(row.body, row.width, row.height, row.hash, row.look)
     return AdContent(Words(**words), picture)
 
 
 def store_pictures(connection: Connection, pictures: Sequence[Picture]) -> None:
     """Store pictures, each only once."""
-    if pictures:
-        in_order = sorted(pictures, key=lambda picture: picture.hash)
-        insert_pictures = """
-            INSERT INTO pictures (hash, body, width, height) VALUES (:hash, :body, :width, :height)
-            ON CONFLICT (hash) DO NOTHING
-        """
-        connection.execute(text(insert_pictures), [asdict(picture) for picture in in_order])
+    if not pictures:
+        return
+    insert_pictures = t"""
+        INSERT INTO pictures (hash, body, width, height)
+        SELECT * FROM unnest(
+            CAST({[picture.hash for picture in pictures]} AS bytea[]),
+            CAST({[picture.body for picture in pictures]} AS bytea[]),
+            CAST({[picture.width for picture in pictures]} AS int[]),
+            CAST({[picture.height for picture in pictures]} AS int[])
+        ) AS downloaded (hash, body, width, height)
+        ORDER BY hash -- the same order in every transaction, to avoid deadlocks
+        ON CONFLICT (hash) DO NOTHING
+    """
+    run_sql(connection, insert_pictures)
 
 
 def store_preview_results(
     connection: Connection, domain: str, results: Sequence[PreviewResult]
 ) -> None:
     """Store download results for a domain's ads, and notify OCR processes of new pictures."""
-    pictures = [
-        result.content.picture for result in results if result.content and result.content.picture
-    ]
+    pictures = []
+    for result in results:
+        if result.content and result.content.picture:
+            pictures.append(result.content.picture)
     store_pictures(connection, pictures)
     lock_advertisers(connection, (result.ad.advertiser_id for result in results))
-    creatives = [result.ad.creative_id for result in results]
-    lock_content = t"""
-        SELECT advertiser_id, creative_id, tries, read_from, asked_at,
-            {_column_list(_CONTENT_COLUMNS)}, {CAPTURED_AT} AS captured_at
-        FROM ad_content
-        WHERE domain = {domain} AND creative_id = ANY(CAST({creatives} AS text[]))
-        ORDER BY advertiser_id, creative_id
-        FOR UPDATE
-    """
-    rows = run_sql(connection, lock_content).mappings()
-    old_rows = {(row["advertiser_id"], row["creative_id"]): dict(row) for row in rows}
+    old_rows = _lock_rows(connection, domain, [result.ad.creative_id for result in results])
     now = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
+
     new_rows = []
     for result in sorted(results, key=lambda result: result.ad.key):
-        advertiser, creative = result.ad.key
-        before = old_rows.get(result.ad.key)
-        row = _build_row(before, result, now)
-        if before and before["picture"] not in {None, row["picture"]}:
-            # A picture that is locked is being pruned, and waiting for it would deadlock.
-            record_replaced_picture = t"""
-                INSERT INTO earlier_pictures
-                    (advertiser_id, creative_id, picture, captured_at, replaced_at)
-                SELECT {advertiser}, {creative}, hash, {before["captured_at"]}, {now}
-                FROM pictures WHERE hash = {before["picture"]} FOR KEY SHARE SKIP LOCKED
-                ON CONFLICT DO NOTHING
-            """
-            run_sql(connection, record_replaced_picture)
-        key = {"domain": domain, "advertiser_id": advertiser, "creative_id": creative}
-        new_rows.append({**key, **row, "named_domain": domain_named_in(row)})
-    _upsert_content(connection, new_rows)
+        old_row = old_rows.get(result.ad.key)
+        new_row = _build_row(domain, old_row, result, now)
+        if old_row and old_row["picture"] and old_row["picture"] != new_row["picture"]:
+            _record_replaced_picture(connection, old_row, now)
+        new_rows.append(new_row)
+    _upsert_rows(connection, new_rows)
     if any(row["to_transcribe"] for row in new_rows):
         notify(connection, NEW_PICTURES)
 
 
-def _upsert_content(connection: Connection, rows: Sequence[Mapping[str, Any]]) -> None:
-    names = ", ".join(_COLUMNS)
-    placeholders = ", ".join(f":{name}" for name in _COLUMNS)
-    assignments = ", ".join(f"{name} = excluded.{name}" for name in (*_COLUMNS, "search"))
-    statement = f"""
-        INSERT INTO ad_content (domain, advertiser_id, creative_id, {names}, search)
-        VALUES (:domain, :advertiser_id, :creative_id, {placeholders}, CAST(:search AS tsvector))
-        ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET {assignments}
-    """  # noqa: S608 -- our own names
-    connection.execute(text(statement), rows)
+def _lock_rows(
+    connection: Connection, domain: str, creative_ids: list[str]
+) -> dict[AdKey, dict[str, Any]]:
+    """Lock and return the existing rows of these ads."""
+    lock_content = t"""
+        SELECT advertiser_id, creative_id, tries, read_from, asked_at,
+            {_column_list(_CONTENT_COLUMNS)}, {CAPTURED_AT} AS captured_at
+        FROM ad_content
+        WHERE domain = {domain} AND creative_id = ANY(CAST({creative_ids} AS text[]))
+        ORDER BY advertiser_id, creative_id
+        FOR UPDATE
+    """
+    rows = run_sql(connection, lock_content).mappings()
+    return {(row["advertiser_id"], row["creative_id"]): dict(row) for row in rows}
+
+
+def _record_replaced_picture(
+    connection: Connection, old_row: Mapping[str, Any], now: datetime
+) -> None:
+    insert_earlier_picture = t"""
+        INSERT INTO earlier_pictures (advertiser_id, creative_id, picture, captured_at, replaced_at)
+        SELECT {old_row["advertiser_id"]}, {old_row["creative_id"]}, hash,
+            {old_row["captured_at"]}, {now}
+        FROM pictures
+        WHERE hash = {old_row["picture"]}
+        -- A picture that is locked is being pruned, and waiting for it would deadlock.
+        FOR KEY SHARE SKIP LOCKED
+        ON CONFLICT DO NOTHING
+    """
+    run_sql(connection, insert_earlier_picture)
+
+
+def _upsert_rows(connection: Connection, rows: Sequence[Mapping[str, Any]]) -> None:
+    """Write rows of `_build_row`, as one statement that the driver repeats for each row."""
+    columns = list(rows[0])
+    assignments = []
+    for name in columns:
+        if name not in _KEY_COLUMNS:
+            assignments.append(t"{name:identifier} = excluded.{name:identifier}")
+    # Each None becomes one parameter, which each row then fills with its own value.
+    placeholders = [None] * len(columns)
+    upsert_row = t"""
+        INSERT INTO ad_content ({_column_list(columns)})
+        VALUES ({join_sql(t", ", placeholders)})
+        ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE
+        SET {join_sql(t", ", assignments)}
+    """
+    sql, parameters = render_sql(upsert_row)
+    values_by_row = []
+    for row in rows:
+        values = [row[name] for name in columns]
+        values_by_row.append(dict(zip(parameters, values, strict=True)))
+    connection.exec_driver_sql(sql, values_by_row)
 
 
 def _column_list(names: Sequence[str]) -> Template:
@@ -199,102 +241,132 @@ def domain_named_in(values: Mapping[str, Any]) -> str | None:
     return domain.name if domain else None
 
 
-def says_the_same(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
+def says_the_same(first: Mapping[str, Any], second: Mapping[str, Any]) -> bool:
     """Return whether two versions of an ad have the same words.
 
     If either comes from OCR, which makes errors, only normalised text and digits are compared.
     """
-    if TextOrigin.PICTURE in {one.get("source"), other.get("source")}:
-        return _wording_and_digits(one) == _wording_and_digits(other)
-    return (one["headline"], one["description"]) == (other["headline"], other["description"])
+    if TextOrigin.PICTURE in {first.get("source"), second.get("source")}:
+        return _wording_and_digits(first) == _wording_and_digits(second)
+    return (first["headline"], first["description"]) == (second["headline"], second["description"])
 
 
 def _wording_and_digits(values: Mapping[str, Any]) -> tuple[str | None, list[str]]:
-    texts = values["headline"], values["description"]
-    return wording_key(*texts), re.findall(r"\d", " ".join(filter(None, texts)))
+    headline, description = values["headline"], values["description"]
+    digits = re.findall(r"\d", (headline or "") + (description or ""))
+    return wording_key(headline, description), digits
 
 
 def _build_row(
-    old_row: Mapping[str, Any] | None, result: PreviewResult, now: datetime
+    domain: str, old_row: Mapping[str, Any] | None, result: PreviewResult, now: datetime
 ) -> dict[str, Any]:
     """Return an ad's new column values after a download attempt."""
+    ad = result.ad
     before = old_row or _EMPTY_CONTENT
-    same_address = old_row is not None and old_row["read_from"] == result.ad.address
-    values = {name: before[name] for name in _CONTENT_COLUMNS}
-    if result.content is not None:
-        values = _merge_content(before, result.content, same_address=same_address)
-        values["earlier"] = _updated_history(before, values, now)
+    same_address = old_row is not None and old_row["read_from"] == ad.address
+
+    row = {name: before[name] for name in _CONTENT_COLUMNS}
     # `tries` counts consecutive failures at one address.
-    earlier_failures = before["tries"] if same_address else 0
-    return {
-        **values,
-        **derived_columns(values),
-        "earlier": json.dumps(values["earlier"]),
-        "state": result.state,
-        "problem": result.problem,
-        "tries": 0 if result.content else earlier_failures + 1,
-        "read_at": now,
-        "captured_at": None if result.state is ContentState.READ else before.get("captured_at"),
-        "read_from": result.ad.address,
+    if result.content is not None:
+        _apply_content(row, result.content, same_address=same_address)
+        if _has_text(before) and _has_changed(before, row):
+            row["earlier"] = [*before["earlier"], _history_entry(before, until=now)]
+        tries = 0
+    elif same_address:
+        tries = before["tries"] + 1
+    else:
+        tries = 1
+
+    # After a successful download, `read_at` dates the content. Any other attempt overwrites
+    # `read_at` too, so `captured_at` then keeps the date of the content.
+    captured_at = None
+    if result.state is not ContentState.READ:
+        captured_at = before.get("captured_at")
+
+    row.update(derived_columns(row))
+    row.update(
+        domain=domain,
+        advertiser_id=ad.advertiser_id,
+        creative_id=ad.creative_id,
+        named_domain=domain_named_in(row),
+        earlier=json.dumps(row["earlier"]),
+        state=result.state,
+        problem=result.problem,
+        tries=tries,
+        read_at=now,
+        captured_at=captured_at,
+        read_from=ad.address,
         # `asked_at` marked an ad that a user opened. Its urgency now passes on to OCR.
-        "asked_at": None,
-        "priority": int(Priority.OPENED) if before.get("asked_at") else _ocr_priority(result.ad),
-    }
+        asked_at=None,
+        priority=_ocr_priority(ad, was_opened=before.get("asked_at") is not None),
+    )
+    return row
 
 
-def _merge_content(
-    before: Mapping[str, Any], content: AdContent, *, same_address: bool
-) -> dict[str, Any]:
-    """Overwrite only what the new content replaces. A changed picture clears the old text."""
-    values = {name: before[name] for name in _CONTENT_COLUMNS}
-    words, picture = content.words, content.picture
-    if picture is not None:
+def _apply_content(row: dict[str, Any], content: AdContent, *, same_address: bool) -> None:
+    """Update an ad's stored columns in `row`, overwriting only what the new content replaces."""
+    old_landing_url = row["landing_url"]
+
+    if content.picture is not None:
         # A picture that was deleted is recognised by its address and perceptual hash.
-        looks_the_same = same_address and picture.look == before["look"]
-        is_same_picture = picture.hash == before["picture"] or looks_the_same
-        values |= {"picture": picture.hash, "look": picture.look}
+        looks_the_same = same_address and content.picture.look == row["look"]
+        is_same_picture = content.picture.hash == row["picture"] or looks_the_same
+        row.update(picture=content.picture.hash, look=content.picture.look)
         if not is_same_picture:
-            values |= words_to_columns(Words(), None)
-            values |= {"picture_text": None, "transcribe_at": None}
-    # Text without a picture keeps a stored picture only if it is from the same address.
-    elif words is not None and (not same_address or before["picture"] is None):
-        values |= {"picture": None, "look": None, "picture_text": None}
-    if words is not None:
-        values |= words_to_columns(words, TextOrigin.SCRIPT)
-    lacks_text = values["source"] is None and values["picture_text"] is None
-    if lacks_text or values["source"] == TextOrigin.SCRIPT:
-        values |= dict.fromkeys(_OCR_MODEL_COLUMNS)
-    return values | {
-        "landing_url": values["landing_url"] or before["landing_url"],
-        "to_transcribe": lacks_text and values["picture"] is not None,
-    }
+            # The stored text belongs to the old picture.
+            row.update(words_to_columns(Words(), None), picture_text=None, transcribe_at=None)
+    elif content.words is not None:
+        # Text without a picture keeps a stored picture only if it is from the same address.
+        keeps_picture = same_address and row["picture"] is not None
+        if not keeps_picture:
+            row.update(picture=None, look=None, picture_text=None)
+
+    if content.words is not None:
+        row.update(words_to_columns(content.words, TextOrigin.SCRIPT))
+    if not row["landing_url"]:
+        row["landing_url"] = old_landing_url
+
+    lacks_text = row["source"] is None and row["picture_text"] is None
+    row["to_transcribe"] = lacks_text and row["picture"] is not None
+    if lacks_text or row["source"] == TextOrigin.SCRIPT:
+        for name in _OCR_MODEL_COLUMNS:
+            row[name] = None
 
 
-def _ocr_priority(ad: DueAd) -> int:
-    """Return the priority of an ad's picture for OCR: banners come after all text ads."""
-    return ad.priority + (0 if ad.format is AdFormat.TEXT else len(Priority))
+def _ocr_priority(ad: DueAd, *, was_opened: bool) -> int:
+    """Return the priority of an ad's picture for OCR. Lower values go first."""
+    if was_opened:
+        return int(Priority.OPENED)
+    if ad.format is AdFormat.TEXT:
+        return int(ad.priority)
+    # Shift a banner beyond the last priority, so that it comes after all text ads.
+    return ad.priority + len(Priority)
 
 
-def _updated_history(
-    before: Mapping[str, Any], after: Mapping[str, Any], now: datetime
-) -> list[Any]:
-    """Return an ad's earlier versions, oldest first, adding `before` if its text was replaced."""
-    old_text = {name: before[name] for name in ("headline", "description")}
-    old_text["description"] = old_text["description"] or before["picture_text"] or None
-    had_extras = any(before[name] for name in ("landing_url", *_EXTRA_COLUMNS))
-    had_text = any(old_text.values()) or had_extras
-    if not (had_text and _has_changed(before, after)):
-        return list(before["earlier"])
-    version = {name: before[name] for name in _TEXT_COLUMNS if before[name]}
-    version["words_from"] = before["source"] or TextOrigin.PICTURE
-    version["captured_at"] = before["captured_at"] and before["captured_at"].isoformat()
-    return [*before["earlier"], {**version, **old_text, "until": now.isoformat()}]
+def _has_text(row: Mapping[str, Any]) -> bool:
+    columns = ("headline", "description", "picture_text", "landing_url", *_MINOR_TEXT_COLUMNS)
+    return any(row[name] for name in columns)
 
 
 def _has_changed(before: Mapping[str, Any], after: Mapping[str, Any]) -> bool:
     """Return whether an ad's text has changed. Filling in an empty minor column is no change."""
     minor_columns = ["landing_url", "picture_text"]
     if before["source"] == after["source"] == TextOrigin.SCRIPT:  # both are exact, not from OCR
-        minor_columns += _EXTRA_COLUMNS
-    has_replaced_value = any(before[name] and before[name] != after[name] for name in minor_columns)
-    return has_replaced_value or not says_the_same(before, after)
+        minor_columns += _MINOR_TEXT_COLUMNS
+    for name in minor_columns:
+        if before[name] and before[name] != after[name]:
+            return True
+    return not says_the_same(before, after)
+
+
+def _history_entry(row: Mapping[str, Any], *, until: datetime) -> dict[str, Any]:
+    """Return a row's text as an entry for `earlier`. A banner's words become its description."""
+    entry = {name: row[name] for name in _TEXT_COLUMNS if row[name]}
+    entry["words_from"] = row["source"] or TextOrigin.PICTURE
+    entry["captured_at"] = None
+    if row["captured_at"] is not None:
+        entry["captured_at"] = row["captured_at"].isoformat()
+    entry["headline"] = row["headline"]
+    entry["description"] = row["description"] or row["picture_text"] or None
+    entry["until"] = until.isoformat()
+    return entry

@@ -1,9 +1,13 @@
 """The OCR process's main loop: transcribe stored screenshots of text ads and banners.
 
+The ad archive shows many ads only as pictures. Workers store those pictures and set
+`ad_content.to_transcribe`. An OCR process then reads the text in them, so that users can
+search and compare the ads. When no new picture is waiting, stored pictures are transcribed again if
+the OCR code or models have improved.
+
 This does not use the job queue. Any idle process reserves the most urgent picture by setting
 `transcribe_at`, the time at which others may retry it. If the process dies, the picture is retried
-only once, so that a picture that crashes OCR cannot block the others. When no new picture is
-waiting, stored pictures are transcribed again if the OCR code or models have improved.
+only once, so that a picture that crashes OCR cannot block the others.
 """
 
 import time
@@ -22,7 +26,7 @@ from ppcfetch.ad_content.ocr.engine import Transcript
 from ppcfetch.ad_content.store import NEW_PICTURES
 from ppcfetch.ad_content.transcript import (
     cached_transcript,
-    is_outdated,
+    is_outdated_sql,
     lock_picture,
     set_tried_sql,
     store_transcript,
@@ -41,6 +45,13 @@ REPORT_SECONDS = 15.0
 REREAD_SECONDS = 3600.0
 """The delay between scans of stored pictures: a deleted picture may have been downloaded again."""
 
+_GUESSED_SECONDS = 1.0
+"""The time per picture that the heartbeat reports before any picture has been timed."""
+_TIMED_PICTURES = 20
+"""The heartbeat reports the mean time of this many recent pictures."""
+_START_OF_SCAN = b""
+"""Sorts before the hash of every picture."""
+
 _UNRESERVED_SQL = t"(transcribe_at IS NULL OR transcribe_at <= clock_timestamp())"
 _RETRY_AT_SQL = t"clock_timestamp() + interval '2 minutes'"
 
@@ -48,7 +59,7 @@ _RETRY_AT_SQL = t"clock_timestamp() + interval '2 minutes'"
 type Reader = Callable[[bytes], Words | None]
 """Returns the words in a picture, or None if they cannot be read."""
 type AnyReader = Callable[[bytes], Transcript | Words | str | None]
-"""Like `Reader`, but may also return a `Transcript`, or plain text for a banner."""
+"""Returns a picture's `Transcript`, or only its text: an ad's fields or a banner's words."""
 
 
 def transcribe_all(
@@ -57,7 +68,7 @@ def transcribe_all(
     stopping: Event,
     *,
     name: str = "OCR",
-    models: Callable[[], Sequence[str]] = tuple,
+    models: Callable[[], Sequence[str]] = lambda: (),
     when_idle: Callable[[], None] = lambda: None,
 ) -> None:
     """Transcribe pictures one at a time until `stopping` is set.
@@ -66,26 +77,36 @@ def transcribe_all(
     fast. `models` returns the OCR models that `read` can use now; without any, no picture is
     transcribed again. `when_idle` is called before each wait.
     """
-    wait, heartbeat_at = 0.0, 0.0
-    # The heartbeat reports the mean time of the last 20 pictures, starting from a guess of 1 s.
-    durations = deque([1.0], maxlen=20)
+    durations = deque([_GUESSED_SECONDS], maxlen=_TIMED_PICTURES)
     rereading = Rereading(engine, read)
-    while not stopping.wait(wait):
-        start, usable_models, wait = time.monotonic(), models(), 0.0
+    next_heartbeat_at = 0.0
+    while not stopping.is_set():
+        started_at = time.monotonic()
+        usable_models = models()
         try:
-            if start >= heartbeat_at:
+            if started_at >= next_heartbeat_at:
                 _write_heartbeat(engine, _upsert_heartbeat_sql(name, fmean(durations)))
-                heartbeat_at = start + REPORT_SECONDS
-            if transcribe_next(engine, read, usable_models):
-                durations.append(time.monotonic() - start)
-            elif not (usable_models and rereading.next(usable_models)):
-                when_idle()
-                if not wait_for_notification(engine, NEW_PICTURES, heartbeat_at - start, stopping):
-                    wait = IDLE_SECONDS
+                next_heartbeat_at = started_at + REPORT_SECONDS
+
+            # New pictures come first, then stored pictures that may now be read better.
+            has_transcribed = transcribe_next(engine, read, usable_models)
+            if has_transcribed:
+                durations.append(time.monotonic() - started_at)
+                continue
+            if usable_models:
+                is_scanning = rereading.next(usable_models)
+                if is_scanning:
+                    continue
+
+            when_idle()
+            timeout = next_heartbeat_at - started_at
+            could_listen = wait_for_notification(engine, NEW_PICTURES, timeout, stopping)
+            if not could_listen:
+                stopping.wait(IDLE_SECONDS)
         except DatabaseUnavailable as error:
             structlog.get_logger().warning("transcribe.waits", error=str(error))
             when_idle()
-            wait = IDLE_SECONDS
+            stopping.wait(IDLE_SECONDS)
     with suppress(DatabaseUnavailable):
         _write_heartbeat(engine, t"DELETE FROM facts WHERE name = 'transcriber'")
 
@@ -98,7 +119,7 @@ def sending_heartbeats(engine: Engine, name: str) -> Iterator[None]:
     def report() -> None:
         while not done.is_set():
             with suppress(DatabaseUnavailable):
-                _write_heartbeat(engine, _upsert_heartbeat_sql(name, 1))
+                _write_heartbeat(engine, _upsert_heartbeat_sql(name, _GUESSED_SECONDS))
             done.wait(REPORT_SECONDS)
 
     reporter = Thread(target=report, daemon=True)
@@ -117,32 +138,36 @@ def transcribe_next(engine: Engine, read: AnyReader, models: Sequence[str] = ())
     """
     with translate_db_errors(), engine.begin() as connection:
         picture = _reserve_next_picture(connection)
-    if picture is not None:
-        _transcribe(engine, read, picture, models)
-    return picture is not None
+    if picture is None:
+        return False
+    _transcribe(engine, read, picture, models)
+    return True
 
 
 def _reserve_next_picture(connection: Connection) -> Row[Any] | None:
-    # Picks the most urgent picture (`next`), reserves every waiting ad that shows it (`taken`), and
-    # returns the picture. A second reservation clears `to_transcribe`, so there is no third.
-    statement = t"""
-        WITH next AS MATERIALIZED (
+    """Reserve the most urgent picture for every waiting ad that shows it, and return it."""
+    reserve_picture = t"""
+        WITH most_urgent AS MATERIALIZED (
             SELECT picture FROM ad_content
             WHERE to_transcribe AND picture IS NOT NULL AND {_UNRESERVED_SQL}
-            ORDER BY priority, read_at LIMIT 1
+            ORDER BY priority, read_at
+            LIMIT 1
             FOR UPDATE SKIP LOCKED
-        ), taken AS (
+        ), reserved AS (
             UPDATE ad_content
-            SET to_transcribe = transcribe_at IS NULL, transcribe_at = {_RETRY_AT_SQL}
+            SET transcribe_at = {_RETRY_AT_SQL},
+                -- On the first try, transcribe_at is still NULL, so the ad stays queued in case the
+                -- process dies. The second try takes it out of the queue, so there is no third.
+                to_transcribe = (transcribe_at IS NULL)
             WHERE (domain, advertiser_id, creative_id) IN (
                 SELECT domain, advertiser_id, creative_id FROM ad_content
-                WHERE picture = (SELECT picture FROM next) AND to_transcribe
+                WHERE picture = (SELECT picture FROM most_urgent) AND to_transcribe
                 FOR UPDATE SKIP LOCKED
             )
         )
-        SELECT hash, body FROM pictures JOIN next ON next.picture = pictures.hash
+        SELECT hash, body FROM pictures JOIN most_urgent ON most_urgent.picture = pictures.hash
     """
-    return run_sql(connection, statement).one_or_none()
+    return run_sql(connection, reserve_picture).one_or_none()
 
 
 class Rereading:
@@ -150,71 +175,94 @@ class Rereading:
 
     def __init__(self, engine: Engine, read: AnyReader, *, step: int = 1_000) -> None:
         """Scan up to `step` ads per call of `next`."""
-        self._engine, self._read, self._step = engine, read, step
+        self._engine = engine
+        self._read = read
+        self._step = step
         self._models: Sequence[str] = ()
-        self._cursor: bytes | None = None
+        self._is_scanning = False
+        self._last_hash = _START_OF_SCAN
         self._rescan_at = 0.0
 
     def next(self, models: Sequence[str]) -> bool:
         """Transcribe at most one picture again; return False if the scan has recently finished."""
-        if models != self._models or (self._cursor is None and time.monotonic() >= self._rescan_at):
-            self._models, self._cursor = models, b""
-        if self._cursor is None:
+        is_rescan_due = not self._is_scanning and time.monotonic() >= self._rescan_at
+        if is_rescan_due or models != self._models:
+            self._models = models
+            self._is_scanning = True
+            self._last_hash = _START_OF_SCAN
+        if not self._is_scanning:
             return False
+
         with translate_db_errors(), self._engine.begin() as connection:
-            picture = _scan_for_outdated(connection, models, self._cursor, self._step)
-            lock_picture(connection, picture)
-            row = _reserve_outdated(connection, picture, models)
-            if row is not None and row.is_last_try:
-                record_last_try = t"""
-                    UPDATE ad_content SET {set_tried_sql(models)}
-                    WHERE picture = {picture} AND {is_outdated(models)}
-                        AND transcribe_at IS NOT NULL
-                """
-                run_sql(connection, record_last_try)
-        self._cursor, self._rescan_at = picture, time.monotonic() + REREAD_SECONDS
-        if row is not None:
-            _transcribe(self._engine, self._read, row, models)
-        return picture is not None
+            picture_hash = _scan_for_outdated(connection, models, self._last_hash, self._step)
+            picture = None
+            if picture_hash is not None:
+                picture = _reserve_if_outdated(connection, picture_hash, models)
+        if picture_hash is None:
+            self._is_scanning = False
+            self._rescan_at = time.monotonic() + REREAD_SECONDS
+            return False
+        self._last_hash = picture_hash
+        if picture is not None:
+            _transcribe(self._engine, self._read, picture, models)
+        return True
 
 
 def _scan_for_outdated(
     connection: Connection, models: Sequence[str], after: bytes, step: int
 ) -> bytes | None:
-    # Returns the hash of the first outdated picture among the next `step` ads: one read by older
-    # OCR code, or that a new model may read. Otherwise returns their last hash, to advance the
-    # cursor.
-    statement = t"""
-        WITH step AS NOT MATERIALIZED (
-            SELECT picture, {is_outdated(models)} AND {_UNRESERVED_SQL} AS is_due FROM ad_content
-            WHERE picture > {after} ORDER BY picture LIMIT {step}
-        )
-        (SELECT picture FROM step WHERE is_due ORDER BY picture LIMIT 1)
-        UNION ALL (SELECT picture FROM step ORDER BY picture DESC LIMIT 1)
-        LIMIT 1
+    """Look at the next `step` ads, and return the hash at which the scan stops; None at the end.
+
+    That is the first picture that older OCR code has read or that a new model may read. If there is
+    no such picture, it is the last one looked at.
     """
-    return run_sql(connection, statement).scalar()
+    next_stop_query = t"""
+        WITH next_ads AS NOT MATERIALIZED (
+            SELECT picture, {is_outdated_sql(models)} AND {_UNRESERVED_SQL} AS is_due
+            FROM ad_content
+            WHERE picture > {after}
+            ORDER BY picture
+            LIMIT {step}
+        )
+        (SELECT picture FROM next_ads WHERE is_due ORDER BY picture LIMIT 1)
+        UNION ALL
+        (SELECT picture FROM next_ads ORDER BY picture DESC LIMIT 1)
+        LIMIT 1 -- so the second SELECT runs only if the first finds nothing
+    """
+    return run_sql(connection, next_stop_query).scalar()
 
 
-def _reserve_outdated(
-    connection: Connection, picture: bytes | None, models: Sequence[str]
+def _reserve_if_outdated(
+    connection: Connection, picture_hash: bytes, models: Sequence[str]
 ) -> Row[Any] | None:
-    # Reserves and returns an outdated picture. `is_last_try` means that an earlier try never
-    # finished.
-    statement = t"""
+    """Reserve and return a picture, unless it is up to date or another process has reserved it."""
+    lock_picture(connection, picture_hash)
+    reserve_picture = t"""
         WITH due AS (
             SELECT domain, advertiser_id, creative_id, transcribe_at FROM ad_content
-            WHERE picture = {picture} AND {is_outdated(models)} AND {_UNRESERVED_SQL}
+            WHERE picture = {picture_hash} AND {is_outdated_sql(models)} AND {_UNRESERVED_SQL}
             FOR UPDATE SKIP LOCKED
-        ), taken AS (
+        ), reserved AS (
             UPDATE ad_content SET transcribe_at = {_RETRY_AT_SQL}
             WHERE (domain, advertiser_id, creative_id)
                 IN (SELECT domain, advertiser_id, creative_id FROM due)
         )
-        SELECT hash, body, EXISTS (SELECT FROM due WHERE transcribe_at IS NOT NULL) AS is_last_try
-        FROM pictures WHERE hash = {picture} AND EXISTS (SELECT FROM due)
+        SELECT hash, body,
+            -- An expired reservation means that an earlier try never finished.
+            EXISTS (SELECT FROM due WHERE transcribe_at IS NOT NULL) AS is_last_try
+        FROM pictures
+        WHERE hash = {picture_hash} AND EXISTS (SELECT FROM due)
     """
-    return run_sql(connection, statement).one_or_none()
+    picture = run_sql(connection, reserve_picture).one_or_none()
+    if picture is not None and picture.is_last_try:
+        # Record this try in advance, so that there is no further try if it crashes too.
+        record_last_try = t"""
+            UPDATE ad_content SET {set_tried_sql(models)}
+            WHERE picture = {picture_hash} AND {is_outdated_sql(models)}
+                AND transcribe_at IS NOT NULL
+        """
+        run_sql(connection, record_last_try)
+    return picture
 
 
 def read_sample(engine: Engine, read: Reader, count: int) -> list[Words | None]:
@@ -249,8 +297,12 @@ def _write_heartbeat(engine: Engine, statement: Template) -> None:
 
 def _transcribe(engine: Engine, read: AnyReader, picture: Row[Any], models: Sequence[str]) -> None:
     with translate_db_errors(), engine.begin() as connection:
-        cached = cached_transcript(connection, picture.hash, models)
-    result = cached or read(picture.body) or ""
-    transcript = result if isinstance(result, Transcript) else Transcript(result)
+        transcript = cached_transcript(connection, picture.hash, models)
+    if transcript is None:
+        result = read(picture.body)
+        if isinstance(result, Transcript):
+            transcript = result
+        else:
+            transcript = Transcript(result or "")
     with translate_db_errors(), engine.begin() as connection:
         store_transcript(connection, picture.hash, transcript, models)

@@ -1,8 +1,16 @@
 """Store a picture's transcript (its OCR result) with every ad that shows the picture.
 
-`transcribe` is the caller, and identifies pictures by hash. In `ad_content`, `source` is 'script'
-for exact text that needs no OCR, 'picture' for a text ad's fields read by OCR, and otherwise NULL.
-A banner's loose words go in `picture_text`, and `earlier` lists an ad's previous texts.
+Fifty ads may share one screenshot. `transcribe` runs OCR on it once, and this module copies the
+text to each ad's row of `ad_content`. Pictures are identified by hash. A row is in one of these
+states:
+
+- Exact text from a script, which needs no OCR: `source` is 'script'.
+- Waiting for OCR: `to_transcribe` is true. `transcribe_at` is set once a process has reserved it.
+- Read as a text ad, with a headline and other fields: `source` is 'picture'.
+- Read as a banner: `source` is NULL, and `picture_text` has the loose words.
+- Unreadable: `source` is NULL, `picture_text` is empty, and `unread` gives the reason.
+
+`tried_version` and `tried_models` record which OCR code and models have tried the picture.
 """
 
 import json
@@ -33,17 +41,19 @@ MAX_MISREAD = 2
 """The largest edit distance from the expected domain that is treated as an OCR error."""
 
 
-def is_outdated(models: Sequence[str]) -> Template:
-    """Return the condition that OCR should be run again on a row of `ad_content`.
-
-    The row is not queued for OCR and has no text from a script. Either older code has read it, or
-    no ad fields were found and some of `models` are untried.
-    """
+def is_outdated_sql(models: Sequence[str]) -> Template:
+    """Return the condition that OCR should be run again on a row of `ad_content`."""
     return t"""(
-        source IS DISTINCT FROM 'script' AND NOT to_transcribe AND (
+        source IS DISTINCT FROM 'script'
+        AND NOT to_transcribe
+        AND (
+            -- Older code has read the picture.
             coalesce(tried_version, 0) < {VERSION:literal}
-            OR tried_version = {VERSION:literal} AND source IS NULL
+            -- This code found no fields of a text ad, and some of the models are untried.
+            OR (
+                tried_version = {VERSION:literal} AND source IS NULL
                 AND NOT tried_models @> CAST({list(models)} AS text[])
+            )
         )
     )"""
 
@@ -81,7 +91,7 @@ def correct_display_url(address: str | None, domain: str) -> str | None:
     return f"{prefix}{domain}{slash}{path}"
 
 
-def lock_picture(connection: Connection, picture: bytes | None) -> None:
+def lock_picture(connection: Connection, picture: bytes) -> None:
     """Lock the advertisers whose ads show a picture, as `lock_advertisers` does."""
     advertisers_query = t"SELECT DISTINCT advertiser_id FROM ad_content WHERE picture = {picture}"
     lock_advertisers(connection, run_sql(connection, advertisers_query).scalars())
@@ -96,17 +106,19 @@ def cached_transcript(
             read_by, unread
         FROM ad_content
         WHERE picture = {picture}
-            AND (source = 'picture' OR source IS NULL AND picture_text IS NOT NULL)
+            AND (source = 'picture' OR (source IS NULL AND picture_text IS NOT NULL))
             AND tried_version = {VERSION:literal} AND transcribe_at IS NULL
-            AND NOT {is_outdated(models)}
+            AND NOT {is_outdated_sql(models)}
         LIMIT 1
     """
     ad = run_sql(connection, transcript_query).one_or_none()
     if ad is None:
         return None
-    links = tuple(ad.sitelinks)
-    fields = Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=links)
-    return Transcript(fields if ad.source else ad.picture_text, _model(ad), ad.unread or UNCLEAR)
+    found = ad.picture_text
+    if ad.source == TextOrigin.PICTURE:
+        sitelinks = tuple(ad.sitelinks)
+        found = Words(ad.headline, ad.description, ad.display_url, ad.business, sitelinks=sitelinks)
+    return Transcript(found, _model_that_read(ad), ad.unread or UNCLEAR)
 
 
 def store_transcript(
@@ -127,63 +139,68 @@ def store_transcript(
             ) AS targets
         FROM ad_content
         WHERE picture = {picture} AND source IS DISTINCT FROM 'script'
-            AND (to_transcribe OR transcribe_at IS NOT NULL OR {is_outdated(models)})
+            AND (to_transcribe OR transcribe_at IS NOT NULL OR {is_outdated_sql(models)})
         ORDER BY domain, advertiser_id, creative_id
         FOR UPDATE
     """
     for ad in run_sql(connection, lock_waiting_ads).all():
-        was_read_by_missing_model = ad.read_by and _model(ad) not in models
+        was_read_by_missing_model = ad.read_by and _model_that_read(ad) not in models
         if is_broken_text(transcript.found):
             # The archive sometimes serves an error picture in place of the ad. Undo that download.
             restore_content(connection, ad, picture)
         elif was_read_by_missing_model and not transcript.found:
-            # Keep that model's text.
+            # This process lacks the model that read the stored text, so keep that text.
             record_try = t"""
                 UPDATE ad_content SET transcribe_at = NULL, {set_tried_sql(models)}
                 WHERE {_ad_key_sql(ad)}
             """
             run_sql(connection, record_try)
         else:
-            _store_columns(connection, ad, _transcript_columns(ad, transcript), models)
+            _write_transcript(connection, ad, transcript, models)
 
 
-def _store_columns(
-    connection: Connection, ad: Row[Any], columns: dict[str, Any], models: Sequence[str]
+def _write_transcript(
+    connection: Connection, ad: Row[Any], transcript: Transcript, models: Sequence[str]
 ) -> None:
-    statement = t"""
-        UPDATE ad_content SET source = {columns["source"]}, headline = {columns["headline"]},
-            description = {columns["description"]}, business = {columns["business"]},
-            display_url = {columns["display_url"]}, sitelinks = {columns["sitelinks"]},
-            wording = {columns["wording"]}, search = CAST({columns["search"]} AS tsvector),
-            earlier = {columns["earlier"]}, picture_text = {columns["picture_text"]},
-            to_transcribe = false, transcribe_at = NULL, named_domain = {columns["named_domain"]},
-            read_by = {columns["read_by"]}, unread = {columns["unread"]}, {set_tried_sql(models)}
+    """Replace one ad's text with a transcript, and end its reservation."""
+    if isinstance(transcript.found, Words):
+        words = _with_corrected_url(transcript.found, ad.targets)
+        source = TextOrigin.PICTURE
+        banner_text = None
+    else:
+        words = Words()
+        source = None
+        banner_text = transcript.found
+    columns = words_to_columns(words, source)
+    columns["picture_text"] = banner_text
+    derived = derived_columns(columns)
+    named_domain = domain_named_in({**columns, "landing_url": ad.landing_url})
+
+    # When a download brought this picture, the ad's old text went into its history, `earlier`. If
+    # the new picture says the same, only the picture has changed, so take that entry out again.
+    earlier = list(ad.earlier)
+    if earlier and _has_same_text(earlier[-1], columns):
+        earlier.pop()
+
+    read_by = None
+    unread_reason = None
+    if not transcript.found:
+        unread_reason = transcript.unread
+    elif transcript.model:
+        read_by = f"{transcript.model}/{VERSION}"
+
+    update_ad = t"""
+        UPDATE ad_content
+        SET source = {source}, picture_text = {banner_text},
+            headline = {words.headline}, description = {words.description},
+            business = {words.business}, display_url = {words.display_url},
+            sitelinks = {list(words.sitelinks)}, named_domain = {named_domain},
+            wording = {derived["wording"]}, search = CAST({derived["search"]} AS tsvector),
+            earlier = {json.dumps(earlier)}, read_by = {read_by}, unread = {unread_reason},
+            to_transcribe = false, transcribe_at = NULL, {set_tried_sql(models)}
         WHERE {_ad_key_sql(ad)}
     """
-    run_sql(connection, statement)
-
-
-def _transcript_columns(ad: Row[Any], transcript: Transcript) -> dict[str, Any]:
-    """Return the values of `ad_content` that a transcript gives an ad."""
-    result = transcript.found
-    if isinstance(result, Words):
-        words, banner = result, None
-    else:
-        words, banner = Words(), result
-    words = _with_corrected_url(words, ad.targets)
-    source = TextOrigin.PICTURE if banner is None else None
-    values = {**words_to_columns(words, source), "picture_text": banner}
-    earlier: list[Any] = ad.earlier
-    if earlier and _has_same_text(earlier[-1], values):
-        earlier = earlier[:-1]  # only the picture has changed
-    return {
-        **values,
-        **derived_columns(values),
-        "named_domain": domain_named_in({**values, "landing_url": ad.landing_url}),
-        "earlier": json.dumps(earlier),
-        "read_by": f"{transcript.model}/{VERSION}" if result and transcript.model else None,
-        "unread": None if result else transcript.unread,
-    }
+    run_sql(connection, update_ad)
 
 
 def _with_corrected_url(words: Words, targets: Sequence[str]) -> Words:
@@ -193,12 +210,17 @@ def _with_corrected_url(words: Words, targets: Sequence[str]) -> Words:
     return replace(words, display_url=correct_display_url(words.display_url, nearest))
 
 
-def _model(ad: Row[Any]) -> str | None:
+def _model_that_read(ad: Row[Any]) -> str | None:
     """Return the model's name from a `read_by` value such as "Tesseract Latin/1"."""
-    return str(ad.read_by).partition("/")[0] if ad.read_by else None
+    if not ad.read_by:
+        return None
+    model, _slash, _version = str(ad.read_by).partition("/")
+    return model
 
 
-def _has_same_text(before: dict[str, Any], now: dict[str, Any]) -> bool:
-    if before.get("words_from") == TextOrigin.SCRIPT:
+def _has_same_text(history_entry: dict[str, Any], columns: dict[str, Any]) -> bool:
+    if history_entry.get("words_from") == TextOrigin.SCRIPT:
         return False  # keep exact text in the history: it is more reliable and may be fuller
-    return says_the_same(before, {**now, "description": now["description"] or now["picture_text"]})
+    # The history stores a banner's loose words as a description.
+    description = columns["description"] or columns["picture_text"]
+    return says_the_same(history_entry, {**columns, "description": description})

@@ -1,19 +1,19 @@
 """Choose which of a domain's ads have their previews downloaded, and in which order.
 
-A preview is the script or picture with an ad's text and appearance. Ads that a user has opened are
-always downloaded. The parameter `window` limits the automatic downloads, mainly of active ads
-(shown within 30 days); up to a quarter of it is reserved for new ads. `Priority` gives the order,
-and the module `previews` does the downloads.
+A retailer may have 50,000 ads, and the text of each costs a download of its preview, a script or
+picture. So only a limited number, `window`, is downloaded automatically. Those are mainly active
+ads (shown within 30 days), and up to a quarter of the limit is reserved for new ads. An ad that a
+user opens is always downloaded. `Priority` gives the order, and `previews` does the downloads.
 
-"Other" advertisers are those that are new or are not the domain's owner. Their ads are taken
-round-robin, so that a large advertiser cannot crowd out a small one.
+"Other" advertisers are those that are new or are not the domain's owner, such as an affiliate.
+Their ads are taken round-robin, so that a large advertiser cannot crowd out a small one.
 """
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 from enum import IntEnum
-from itertools import islice, zip_longest
+from itertools import zip_longest
 from string.templatelib import Template
 from typing import Any
 
@@ -61,14 +61,23 @@ class Priority(IntEnum):
     """All other active ads, or the final month's ads if the domain has stopped advertising."""
 
 
-# A stable key for a preview, normally its URL. The archive signs the URL of a script (kind 2)
-# differently each time, so a script is identified by its creative and version.
-_URL_KEY = rt"""
-CASE preview_kind WHEN 2 THEN coalesce(
-    substring(preview_url FROM '[?&](creativeId=[^&]*)')
-        || coalesce(substring(preview_url FROM '&versionId=[^&]*'), ''),
-    'ad=' || creative_id
-) ELSE preview_url END
+_NEWEST_FIRST = t"last_shown DESC NULLS LAST, advertiser_id, creative_id"
+
+_NO_PREVIEW = 0
+_SCRIPT_PREVIEW = 2
+"""Two values of the column `ads.preview_kind`."""
+
+# `DueAd.address` for a row of `ads`, which is normally the preview's URL. The archive signs the URL
+# of a script differently each time, so a script is identified by its creative and version.
+_PREVIEW_ADDRESS = t"""
+    CASE preview_kind
+        WHEN {_SCRIPT_PREVIEW:literal} THEN coalesce(
+            substring(preview_url FROM '[?&](creativeId=[^&]*)')
+                || coalesce(substring(preview_url FROM '&versionId=[^&]*'), ''),
+            'ad=' || creative_id
+        )
+        ELSE preview_url
+    END
 """
 
 
@@ -105,12 +114,16 @@ def newest_ads_sql(domain: str, window: int) -> Template:
     """Select a domain's `window` most recently shown ads."""
     # Each format is queried separately, because the index is ordered by format first.
     return t"""
-        SELECT found.* FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
+        SELECT of_format.*
+        FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS formats (format)
         CROSS JOIN LATERAL (
-            SELECT * FROM ads WHERE domain = {domain} AND format = wanted.format
-            ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT {window}
-        ) found
-        ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT {window}
+            SELECT * FROM ads
+            WHERE domain = {domain} AND format = formats.format
+            ORDER BY {_NEWEST_FIRST}
+            LIMIT {window}
+        ) of_format
+        ORDER BY {_NEWEST_FIRST}
+        LIMIT {window}
     """
 
 
@@ -118,9 +131,8 @@ def current_ads_sql(domain: str, window: int) -> Template:
     """Select the ads of `newest_ads_sql` that are active or on the first screen."""
     return t"""
         SELECT * FROM (
-            SELECT *, row_number() OVER (
-                ORDER BY last_shown DESC NULLS LAST, advertiser_id, creative_id
-            ) AS place FROM ({newest_ads_sql(domain, window)}) newest
+            SELECT *, row_number() OVER (ORDER BY {_NEWEST_FIRST}) AS place
+            FROM ({newest_ads_sql(domain, window)}) newest
         ) numbered
         WHERE place <= {SCREEN_ADS:literal} OR last_shown > {read_since_sql(domain)}
     """
@@ -128,18 +140,23 @@ def current_ads_sql(domain: str, window: int) -> Template:
 
 def pending_previews(connection: Connection, domain: str, window: int) -> PendingPreviews:
     """Return the ads whose previews were not read, have changed or are due for another try."""
-    automatic_ads = _choose_automatic_ads(connection, domain, window) if window else []
+    automatic_ads = []
+    if window:
+        automatic_ads = _choose_automatic_ads(connection, domain, window)
     # Ads that users have opened come first, and do not count towards the limit.
     opened_ads = t"""
-        SELECT found.* FROM ad_content named {_join_ads_sql(domain)}
-        WHERE named.domain = {domain} AND named.asked_at IS NOT NULL
+        SELECT ad.*
+        FROM ad_content
+        CROSS JOIN LATERAL ({_look_up_ad_sql(domain, "ad_content")}) ad
+        WHERE ad_content.domain = {domain} AND ad_content.asked_at IS NOT NULL
     """
-    opened = _select_states(connection, opened_ads)
-    due = {_key(row): _due_ad(row, Priority.OPENED) for row in opened}
+    due = {}
+    for key, row in _read_states(connection, opened_ads).items():
+        due[key] = _due_ad(row, Priority.OPENED)
     retry_times = []
     for row, priority in automatic_ads:
         if row.is_due:
-            due.setdefault(_key(row), _due_ad(row, priority))
+            due.setdefault((row.advertiser_id, row.creative_id), _due_ad(row, priority))
         elif row.retry_at and row.problem in {NO_RESPONSE_ERROR, FORBIDDEN_ERROR}:
             retry_times.append(row.retry_at)
     return PendingPreviews(list(due.values()), min(retry_times, default=None))
@@ -148,53 +165,68 @@ def pending_previews(connection: Connection, domain: str, window: int) -> Pendin
 def _choose_automatic_ads(
     connection: Connection, domain: str, window: int
 ) -> list[tuple[Row[Any], Priority]]:
-    """Return up to `window` rows of `_select_states`, due or not, in download order."""
-    rows = _by_key(_select_states(connection, current_ads_sql(domain, window)))
-    is_at_limit = len(rows) == window
-    # Advertisers only affect the order, so skip their query if there is nothing to order.
-    needs_order = is_at_limit or any(row.is_due for row in rows.values())
-    others = _other_advertisers(connection, domain) if needs_order else ()
-    if is_at_limit:  # The limit may have cut off new ads and other advertisers' ads.
-        first_screen = dict(islice(rows.items(), SCREEN_ADS))
-        new_ads = _by_key(_select_states(connection, _new_ads_sql(domain, window)))
+    """Return up to `window` rows of `_read_states`, due or not, in download order."""
+    states = _read_states(connection, current_ads_sql(domain, window))
+    candidates = list(states)
+    other_advertisers: Sequence[str] = ()
+    if len(states) == window:
+        # The limit may have cut off new ads and other advertisers' ads, so select those separately.
+        other_advertisers = _other_advertisers(connection, domain)
+        new_ads = _read_states(connection, _new_ads_sql(domain, window))
+        others_ads = {}
+        if other_advertisers:
+            others_ads = _read_states(
+                connection, _others_ads_sql(domain, other_advertisers, window)
+            )
         # New ads reveal what has changed, so they go right after the first screen.
-        rows = first_screen | new_ads | rows
-    if is_at_limit and others:
-        rows |= _by_key(_select_states(connection, _others_ads_sql(domain, others, window)))
-    return [(rows[key], priority) for key, priority in _prioritise(list(rows), others)[:window]]
+        candidates = [*candidates[:SCREEN_ADS], *new_ads, *candidates[SCREEN_ADS:], *others_ads]
+        candidates = list(dict.fromkeys(candidates))  # An ad keeps only its first place.
+        states = new_ads | states | others_ads
+    elif any(row.is_due for row in states.values()):
+        # Advertisers only affect the order, so their query is skipped if nothing is due.
+        other_advertisers = _other_advertisers(connection, domain)
+
+    chosen = _prioritise(candidates, other_advertisers)[:window]
+    return [(states[key], priority) for key, priority in chosen]
 
 
 def _new_ads_sql(domain: str, window: int) -> Template:
-    # The ads that began in the last week, up to a quarter of the limit.
+    """Select the ads that began in the last week, up to a quarter of `window`."""
     return t"""
-        SELECT found.* FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
+        SELECT of_format.*
+        FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS formats (format)
         CROSS JOIN LATERAL (
             SELECT * FROM ads
-            WHERE domain = {domain} AND format = wanted.format
+            WHERE domain = {domain} AND format = formats.format
                 AND first_shown > now() - {RECENT_PERIOD:literal}
-            ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id LIMIT {window} / 4
-        ) found
-        ORDER BY first_shown DESC, advertiser_id, creative_id LIMIT {window} / 4
+            ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id
+            LIMIT {window} / 4
+        ) of_format
+        ORDER BY first_shown DESC, advertiser_id, creative_id
+        LIMIT {window} / 4
     """
 
 
-def _others_ads_sql(domain: str, others: Sequence[str], window: int) -> Template:
-    # The active ads of the advertisers `others`.
+def _others_ads_sql(domain: str, advertiser_ids: Sequence[str], window: int) -> Template:
+    """Select up to `window` active ads of these advertisers, taking from each in turn."""
     return t"""
-        SELECT found.* FROM (
+        SELECT active_ads.*
+        FROM (
             SELECT advertiser_id, sum(ads) OVER (ORDER BY ads, advertiser_id) AS running_total
             FROM domain_advertisers
-            WHERE domain = {domain} AND advertiser_id = ANY(CAST({others} AS text[]))
+            WHERE domain = {domain} AND advertiser_id = ANY(CAST({advertiser_ids} AS text[]))
         ) others
         CROSS JOIN LATERAL (
-            SELECT *, row_number() OVER (ORDER BY last_shown DESC, creative_id) AS place FROM ads
+            SELECT *, row_number() OVER (ORDER BY last_shown DESC, creative_id) AS place
+            FROM ads
             WHERE domain = {domain} AND advertiser_id = others.advertiser_id
                 AND last_shown > {read_since_sql(domain)}
-        ) found
+        ) active_ads
         -- If there are too many ads to scan, the largest advertisers are left out.
         WHERE running_total <= {MAX_SEARCHED:literal}
         -- Round-robin: the first ad of every advertiser, then the second, and so on.
-        ORDER BY place, found.advertiser_id LIMIT {window}
+        ORDER BY place, active_ads.advertiser_id
+        LIMIT {window}
     """
 
 
@@ -205,13 +237,14 @@ def due_ads(connection: Connection, domain: str, window: int) -> Sequence[DueAd]
 
 def unread_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
     """Filter `ads` to those whose preview is due, or whose picture was deleted."""
-    rows = _select_states_by_key(connection, domain, ads)
-    return [_key(row) for row in rows if row.is_due or row.is_pruned]
+    states = _read_states(connection, _ads_by_key_sql(domain, ads))
+    return [key for key, row in states.items() if row.is_due or row.is_pruned]
 
 
 def due_among(connection: Connection, domain: str, ads: Collection[AdKey]) -> Sequence[AdKey]:
     """Filter `ads` to those whose preview is due."""
-    return [_key(row) for row in _select_states_by_key(connection, domain, ads) if row.is_due]
+    states = _read_states(connection, _ads_by_key_sql(domain, ads))
+    return [key for key, row in states.items() if row.is_due]
 
 
 def lock_advertisers(connection: Connection, advertisers: Iterable[str]) -> None:
@@ -227,7 +260,8 @@ def mark_opened(connection: Connection, domain: str, ads: Collection[AdKey]) -> 
     lock_advertisers(connection, (advertiser for advertiser, _creative in ads))
     statement = t"""
         INSERT INTO ad_content (domain, advertiser_id, creative_id, asked_at)
-        SELECT {domain}, advertiser_id, creative_id, now() FROM {_ad_keys_sql(ads)}
+        SELECT {domain}, advertiser_id, creative_id, now()
+        FROM {ad_keys_sql(ads)} AS opened (advertiser_id, creative_id)
         ORDER BY advertiser_id, creative_id
         ON CONFLICT (domain, advertiser_id, creative_id) DO UPDATE SET asked_at = now()
     """
@@ -252,8 +286,8 @@ def transcribe_first(connection: Connection, domain: str, ads: Collection[AdKey]
 
 def request_deleted_pictures(connection: Connection, domain: str) -> None:
     """Request again the first screen's pictures that were deleted to free space."""
-    rows = _select_states(connection, newest_ads_sql(domain, SCREEN_ADS))
-    mark_opened(connection, domain, [_key(row) for row in rows if row.is_pruned])
+    states = _read_states(connection, newest_ads_sql(domain, SCREEN_ADS))
+    mark_opened(connection, domain, [key for key, row in states.items() if row.is_pruned])
 
 
 def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
@@ -276,16 +310,19 @@ def _other_advertisers(connection: Connection, domain: str) -> Sequence[str]:
     rows = run_sql(connection, active_advertisers_query).all()
     records = read_records(connection, [(domain, row.advertiser_id) for row in rows])
     owners = [row for row in rows if records[domain, row.advertiser_id].proof]
-    if not owners:
-        owners = sorted(rows, key=lambda row: row.ads)[-1:]
+    if rows and not owners:
+        smallest_first = sorted(rows, key=lambda row: row.ads)
+        owners = [smallest_first[-1]]
     return [row.advertiser_id for row in rows if row.is_new or row not in owners]
 
 
 def _prioritise(newest: Sequence[AdKey], others: Sequence[str]) -> Sequence[tuple[AdKey, Priority]]:
     """Return the ads in download order, each with the most urgent priority that applies to it."""
     others_ads = _round_robin(newest, others)
-    # Ad texts are compared only once all active ads are read, so do not leave a few for later.
-    first_screen = newest if len(newest) <= SCREEN_ADS + SCREEN_ADS // 2 else newest[:SCREEN_ADS]
+    first_screen = newest[:SCREEN_ADS]
+    if len(newest) <= SCREEN_ADS + SCREEN_ADS // 2:
+        # Ad texts are compared only once all active ads are read, so do not leave a few for later.
+        first_screen = newest
     ranked: dict[AdKey, Priority] = {}
     for priority, keys in (
         (Priority.FIRST_OF_OTHERS, others_ads[:SCREEN_ADS]),
@@ -304,37 +341,39 @@ def _round_robin(ads: Sequence[AdKey], advertisers: Sequence[str]) -> list[AdKey
     for advertiser, creative in ads:
         if advertiser in ads_by_advertiser:
             ads_by_advertiser[advertiser].append((advertiser, creative))
-    rounds = zip_longest(*ads_by_advertiser.values())
-    return [ad for ads_of_round in rounds for ad in ads_of_round if ad is not None]
+    in_turns = []
+    for ads_of_round in zip_longest(*ads_by_advertiser.values()):
+        in_turns += [ad for ad in ads_of_round if ad is not None]
+    return in_turns
 
 
-def _select_states(connection: Connection, ads: Template) -> Sequence[Row[Any]]:
-    # One row per ad of the subquery `ads`: must its preview be downloaded?
-    query = t"""
+def _read_states(connection: Connection, ads: Template) -> dict[AdKey, Row[Any]]:
+    """Return each ad's preview and whether it is due, for the rows of `ads` that a query selects.
+
+    Opened ads come first, and then the most recently shown.
+    """
+    states_query = t"""
         WITH chosen AS MATERIALIZED ({ads})
-        SELECT chosen.advertiser_id, chosen.creative_id, format, latest.preview_kind,
-            latest.preview_width, latest.preview_height, address, stored.problem, stored.is_pruned,
-            stored.retry_at, is_due,
-            CASE WHEN is_due THEN latest.preview_url END AS preview_url
+        SELECT chosen.advertiser_id, chosen.creative_id, chosen.format,
+            latest.preview_kind, latest.preview_width, latest.preview_height, latest.address,
+            stored.problem, stored.is_pruned, stored.retry_at, due.is_due,
+            CASE WHEN due.is_due THEN latest.preview_url END AS preview_url
         FROM chosen
-        -- The latest preview (kind 0 means none). An ad can be listed under several domains and its
-        -- advertiser, whose checks would otherwise alternate between an old and a new preview.
+        -- The latest preview. An ad can be listed under several domains and its advertiser, whose
+        -- checks would otherwise alternate between an old and a new preview.
         CROSS JOIN LATERAL (
-            SELECT preview_kind, preview_url, preview_width, preview_height, {_URL_KEY} AS address
+            SELECT preview_kind, preview_url, preview_width, preview_height,
+                {_PREVIEW_ADDRESS} AS address
             FROM ads
             WHERE advertiser_id = chosen.advertiser_id AND creative_id = chosen.creative_id
-            ORDER BY preview_kind = 0, last_fetch_id DESC LIMIT 1
+            ORDER BY preview_kind = {_NO_PREVIEW:literal}, last_fetch_id DESC
+            LIMIT 1
         ) latest
         -- The outcome of the last download.
         LEFT JOIN LATERAL (
-            SELECT state, problem, read_from, asked_at,
+            SELECT state, problem, read_from, asked_at, {_retry_at_sql()} AS retry_at,
                 -- Only a picture that was deleted leaves its perceptual hash (look) behind.
-                state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned,
-                CASE WHEN state IN ('failed', 'gone')
-                        AND (tries < {MAX_TRIES:literal}
-                            OR problem IN ({NO_RESPONSE_ERROR}, {FORBIDDEN_ERROR}))
-                    THEN read_at + CAST({FIRST_DELAY} AS interval) * power(6, tries - 1) END
-                        AS retry_at
+                state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_pruned
             FROM ad_content
             WHERE domain = chosen.domain AND advertiser_id = chosen.advertiser_id
                 AND creative_id = chosen.creative_id
@@ -343,48 +382,48 @@ def _select_states(connection: Connection, ads: Template) -> Sequence[Row[Any]]:
         CROSS JOIN LATERAL (
             SELECT stored.state IS NULL OR stored.state = 'waiting' -- never downloaded
                 OR stored.asked_at IS NOT NULL -- opened by a user
-                OR stored.read_from IS DISTINCT FROM address -- changed since the download
+                OR stored.read_from IS DISTINCT FROM latest.address -- changed since the download
                 OR coalesce(stored.retry_at <= statement_timestamp(), false) AS is_due
         ) due
-        ORDER BY stored.asked_at DESC NULLS LAST, last_shown DESC NULLS LAST, chosen.advertiser_id,
-            chosen.creative_id
+        ORDER BY stored.asked_at DESC NULLS LAST, chosen.last_shown DESC NULLS LAST,
+            chosen.advertiser_id, chosen.creative_id
     """
-    return run_sql(connection, query).all()
+    return {(row.advertiser_id, row.creative_id): row for row in run_sql(connection, states_query)}
 
 
-def _select_states_by_key(
-    connection: Connection, domain: str, ads: Collection[AdKey]
-) -> Sequence[Row[Any]]:
-    named_ads = t"SELECT found.* FROM {_ad_keys_sql(ads)} {_join_ads_sql(domain)}"
-    return _select_states(connection, named_ads)
+def _retry_at_sql() -> Template:
+    """Return SQL for when to retry the failed download in a row of `ad_content`; else NULL."""
+    return t"""
+        CASE WHEN state IN ('failed', 'gone')
+            AND (tries < {MAX_TRIES:literal} OR problem IN ({NO_RESPONSE_ERROR}, {FORBIDDEN_ERROR}))
+        THEN read_at + CAST({FIRST_DELAY} AS interval) * power(6, tries - 1)
+        END
+    """
 
 
-def _ad_keys_sql(ads: Collection[AdKey]) -> Template:
+def ad_keys_sql(ads: Collection[AdKey]) -> Template:
+    """Return a table for a FROM clause, with the advertiser ID and creative ID of each ad."""
     advertisers = [advertiser for advertiser, _creative in ads]
     creatives = [creative for _advertiser, creative in ads]
+    return t"unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))"
+
+
+def _ads_by_key_sql(domain: str, ads: Collection[AdKey]) -> Template:
     return t"""
-        unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))
-            AS named (advertiser_id, creative_id)
+        SELECT ad.*
+        FROM {ad_keys_sql(ads)} AS wanted (advertiser_id, creative_id)
+        CROSS JOIN LATERAL ({_look_up_ad_sql(domain, "wanted")}) ad
     """
 
 
-def _join_ads_sql(domain: str) -> Template:
-    # Loads the row of `ads` for each key in `named`.
+def _look_up_ad_sql(domain: str, outer_table: str) -> Template:
+    """Select the row of `ads` that has the same two IDs as the current row of `outer_table`."""
     return t"""
-        CROSS JOIN LATERAL (
-            SELECT * FROM ads WHERE domain = {domain} AND advertiser_id = named.advertiser_id
-                AND creative_id = named.creative_id
-            OFFSET 0
-        ) found
+        SELECT * FROM ads
+        WHERE ads.domain = {domain} AND ads.advertiser_id = {outer_table:identifier}.advertiser_id
+            AND ads.creative_id = {outer_table:identifier}.creative_id
+        OFFSET 0 -- makes Postgres look up each ad by its key
     """
-
-
-def _key(row: Row[Any]) -> AdKey:
-    return row.advertiser_id, row.creative_id
-
-
-def _by_key(rows: Iterable[Row[Any]]) -> dict[AdKey, Row[Any]]:
-    return {_key(row): row for row in rows}
 
 
 def _due_ad(row: Row[Any], priority: Priority) -> DueAd:

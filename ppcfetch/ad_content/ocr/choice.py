@@ -1,12 +1,16 @@
 """Choose the OCR model for the rows of text in an ad's screenshot, and validate its result.
 
 Each model reads only certain writing systems: a Latin model turns a Russian headline into nonsense.
-So `likelihoods` estimates the writing system from the pixels, and models are tried in that order
-until one is confident. A row is one line of text, and confidences run from 0 to 100.
+So `likelihoods` estimates the writing system from the pixels, and models are tried in that order.
+For the Russian headline, that means the Cyrillic model first, and the Latin models if it fails.
+
+A model's result is dropped if any row (one line of text) is illegible. Otherwise it is accepted at
+once if its confidence is high. If no result is that good, the best one is taken, provided that it
+reaches `MIN_CONFIDENCE`. Confidences run from 0 to 100, and likelihoods from 0 to 1.
 """
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from statistics import fmean
@@ -14,7 +18,7 @@ from unicodedata import normalize
 
 from PIL import Image
 
-from ppcfetch.ad_content.model import RAPID, WRITING_SYSTEMS, installed_models
+from ppcfetch.ad_content.model import RAPID, TESSERACT, WRITING_SYSTEMS, installed_models
 from ppcfetch.ad_content.ocr.engine import SKIPPED_TEXT, OcrEngine, OcrWord, confidence_in
 from ppcfetch.ad_content.ocr.rapid import Rapid
 from ppcfetch.ad_content.ocr.rows import descends
@@ -27,10 +31,13 @@ HIGH_CONFIDENCE = 88
 MIN_CONFIDENCE = 80
 """The minimum confidence over all rows together."""
 MIN_ROW_CONFIDENCE = 65
+"""Below this mean confidence a row counts as illegible."""
 MIN_WORD_CONFIDENCE = 25
 """Below this confidence a word counts as unreadable."""
-# The probabilities at which a writing system is worth trying, and is considered present.
-POSSIBLE, LIKELY = 0.05, 0.6
+POSSIBLE = 0.05
+"""The likelihood at which a writing system is worth trying."""
+LIKELY = 0.6
+"""The likelihood above which a writing system is considered present in a row."""
 MAX_TRIED = 3
 """How many writing systems are tried besides Latin."""
 DEADLINE_MS = 60_000
@@ -47,6 +54,8 @@ _DISTINCTIVE_LETTERS = {
 # These share characters, so if either is the likeliest, both are tried.
 _HAN = ["Japanese", "Chinese"]
 _MIN_LATIN_LETTERS = 3
+_MAX_ICON_ASPECT_RATIO = 1.5
+"""An unreadable word with a lower ratio of width to height may be an icon."""
 _MODELS_WITHOUT_LATIN = {f"Tesseract {name}" for name in ("Cyrillic", "Greek", "Arabic", "Hebrew")}
 """These models often or always misread Latin words as letters of their own alphabet."""
 
@@ -72,7 +81,9 @@ class OcrAttempt:
     def has_doubts(self) -> bool:
         """Whether a word's confidence is so low that it may be in another writing system."""
         for word in self.words:
-            required = HIGH_CONFIDENCE if _ACCENT_PATTERN.search(word.text) else MIN_CONFIDENCE
+            required = MIN_CONFIDENCE
+            if _ACCENT_PATTERN.search(word.text):
+                required = HIGH_CONFIDENCE
             if word.confidence < required and _TWO_LETTERS_PATTERN.search(word.text):
                 return True
         return False
@@ -89,21 +100,50 @@ class OcrAttempt:
 
     def is_plausible_for(self, writing_system: str) -> bool:
         """Return whether all rows are legible, and the text seems to be in the writing system."""
-        return all(map(is_legible, self.rows)) and self.shows(writing_system)
+        all_rows_legible = all(is_legible(words) for words in self.rows)
+        return all_rows_legible and self._has_distinctive_letter(writing_system)
 
     def is_certain_for(self, writing_system: str) -> bool:
         """Return whether the result is so confident that no other model needs to be tried."""
         is_doubtful_latin = writing_system == LATIN and self.has_doubts
         return self.confidence >= HIGH_CONFIDENCE and not is_doubtful_latin
 
-    def shows(self, writing_system: str) -> bool:
+    def _has_distinctive_letter(self, writing_system: str) -> bool:
         """Return whether a confident word has a letter peculiar to the writing system.
 
         Always true for writing systems that Latin text cannot be mistaken for.
         """
         pattern = _DISTINCTIVE_LETTERS.get(writing_system)
-        texts = (word.text for word in self.words if word.confidence >= HIGH_CONFIDENCE)
-        return pattern is None or any(re.search(pattern, text, re.IGNORECASE) for text in texts)
+        if pattern is None:
+            return True
+        for word in self.words:
+            if word.confidence >= HIGH_CONFIDENCE and re.search(pattern, word.text, re.IGNORECASE):
+                return True
+        return False
+
+
+@dataclass(slots=True)
+class _Candidates:
+    """The writing systems that one ad may be in. A Latin model's result can reveal further ones."""
+
+    ranked: list[str]
+    """The systems to try, the likeliest first."""
+    present: list[str]
+    """The systems that appear to be in the ad, so that it matters if their models are missing."""
+    tried_count: int = 0
+
+    def take_next(self) -> str | None:
+        """Return the next system to try, or None if all have been tried."""
+        if self.tried_count == len(self.ranked):
+            return None
+        system = self.ranked[self.tried_count]
+        self.tried_count += 1
+        return system
+
+    def add(self, system: str) -> None:
+        """Try a system last, unless it is a candidate already."""
+        if system not in self.ranked:
+            self.ranked.append(system)
 
 
 class Models:
@@ -118,8 +158,9 @@ class Models:
     def names(self, writing_system: str | None = None) -> list[str]:
         """Return the names of the installed models: all, or those for one writing system."""
         installed = [name for name in installed_models() if name.startswith(self._engine)]
-        wanted = installed if writing_system is None else WRITING_SYSTEMS.get(writing_system, ())
-        return [name for name in wanted if name in installed]
+        if writing_system is None:
+            return installed
+        return [name for name in WRITING_SYSTEMS.get(writing_system, ()) if name in installed]
 
     def load(self, name: str) -> OcrEngine:
         """Return the engine for the named model, loading it on first use."""
@@ -138,99 +179,117 @@ class Models:
 
         The reason is `UNCLEAR`, `UNSUPPORTED`, or a writing system whose model is not installed.
         """
-        to_try, present = _guess_writing_systems(rows)
-        attempts: list[OcrAttempt] = []
-        for system in to_try:  # A Latin result can reveal another system, which is then appended.
-            is_unlikely = system not in {*present, LATIN, VIETNAMESE}
-            if is_unlikely and _any_confident(attempts):
+        candidates = _guess_writing_systems(rows)
+        plausible_attempts: list[OcrAttempt] = []
+        while system := candidates.take_next():
+            is_unlikely = system not in {*candidates.present, LATIN, VIETNAMESE}
+            if is_unlikely and _any_confident(plausible_attempts):
                 continue  # one doubtful word is no reason to try a system seen in no row
-            for model in self.names(system):
-                attempt = self._attempt(model, rows)
-                if system == LATIN:
-                    misread_system = _non_latin_system(attempt, rows, likeliest=to_try[0])
-                    if misread_system:
-                        _append_if_new(to_try, misread_system)
-                        present.append(misread_system)
-                        continue
-                    if attempt.may_be_vietnamese:
-                        _append_if_new(to_try, VIETNAMESE)
-                if not attempt.is_plausible_for(system):
-                    continue
+            for attempt in self._try_models(system, rows, candidates):
                 if attempt.is_certain_for(system):
                     return attempt
-                attempts.append(attempt)
-        return self._best_or_reason(attempts, present)
+                plausible_attempts.append(attempt)
+        return self._best_or_reason(plausible_attempts, candidates.present)
+
+    def _try_models(
+        self, system: str, rows: Sequence[Image.Image], candidates: _Candidates
+    ) -> Iterator[OcrAttempt]:
+        """Yield the plausible results of a system's models; add any system that they reveal."""
+        for model in self.names(system):
+            attempt = self._attempt(model, rows)
+            if system == LATIN:
+                misread_system = _non_latin_system(attempt, rows, likeliest=candidates.ranked[0])
+                if misread_system:
+                    candidates.add(misread_system)
+                    candidates.present.append(misread_system)
+                    continue
+                if attempt.may_be_vietnamese:
+                    candidates.add(VIETNAMESE)
+            if attempt.is_plausible_for(system):
+                yield attempt
 
     def _best_or_reason(self, attempts: list[OcrAttempt], present: list[str]) -> OcrAttempt | str:
         """Report a missing model for a `present` system, or else settle for the best attempt."""
         for system in present:
+            if system not in WRITING_SYSTEMS:
+                return UNSUPPORTED
             if not self.names(system):
-                return system if system in WRITING_SYSTEMS else UNSUPPORTED
-        usable = (attempt for attempt in attempts if attempt.confidence >= MIN_CONFIDENCE)
-        return max(usable, key=lambda attempt: attempt.confidence, default=None) or UNCLEAR
+                return system
+        usable = [attempt for attempt in attempts if attempt.confidence >= MIN_CONFIDENCE]
+        if not usable:
+            return UNCLEAR
+        return max(usable, key=lambda attempt: attempt.confidence)
 
-    def row(self, model: str, row: Image.Image) -> Sequence[OcrWord]:
+    def read_row(self, model: str, row: Image.Image) -> Sequence[OcrWord]:
         """Read one row with a model, using a Latin model for embedded Latin words if needed."""
         words = self.load(model).row(row)
         if model in WRITING_SYSTEMS[LATIN]:
             return [_as_bar_or_letter(word, row) for word in words]
         if model not in _MODELS_WITHOUT_LATIN:
             return words
-        latin = self.row(self.names(LATIN)[0], row)
-        lowest_confidence = min((word.confidence for word in latin), default=0)
+        latin_words = self.read_row(self.names(LATIN)[0], row)
+        lowest_confidence = min((word.confidence for word in latin_words), default=0)
         if lowest_confidence >= HIGH_CONFIDENCE and likelihoods(row)[LATIN] > LIKELY:
-            return latin
+            return latin_words
         # The row mixes alphabets, so choose between the two models word by word.
-        return [_latin_replacement(word, latin) or word for word in words]
+        return [_better_reading(word, latin_words) for word in words]
 
     def _attempt(self, model: str, rows: Sequence[Image.Image]) -> OcrAttempt:
         """Read rows with one model, stopping after the first illegible row."""
         words_by_row = []
         for row in rows:
-            words_by_row.append(self.row(model, row))
-            if not is_legible(words_by_row[-1]):
+            words = self.read_row(model, row)
+            words_by_row.append(words)
+            if not is_legible(words):
                 break
         return OcrAttempt(model, words_by_row)
 
 
-def is_legible(row: Sequence[OcrWord], least: float = MIN_ROW_CONFIDENCE) -> bool:
-    """Return whether a row's confidence reaches `least`, with no gap or long unreadable word."""
-    return confidence_in(row) >= least and not any(map(_is_missing_text, row))
+def is_legible(words: Sequence[OcrWord], min_confidence: float = MIN_ROW_CONFIDENCE) -> bool:
+    """Return whether a row's words are confident enough, with no gap or long unreadable word."""
+    if confidence_in(words) < min_confidence:
+        return False
+    return not any(_is_missing_text(word) for word in words)
 
 
 def _is_missing_text(word: OcrWord) -> bool:
     left, top, right, bottom = word.box
-    may_be_icon = right - left < 1.5 * (bottom - top)
+    may_be_icon = right - left < _MAX_ICON_ASPECT_RATIO * (bottom - top)
     is_unreadable = word.confidence < MIN_WORD_CONFIDENCE
     return word.text == SKIPPED_TEXT or (is_unreadable and not may_be_icon)
-
-
-def _append_if_new(systems: list[str], system: str) -> None:
-    if system not in systems:
-        systems.append(system)
 
 
 def _any_confident(attempts: Sequence[OcrAttempt]) -> bool:
     return any(attempt.confidence >= HIGH_CONFIDENCE for attempt in attempts)
 
 
-def _guess_writing_systems(rows: Sequence[Image.Image]) -> tuple[list[str], list[str]]:
-    """Return the writing systems to try, and those of them that appear to be present."""
-    odds = [likelihoods(row) for row in rows]
-    to_try = _rank_writing_systems(odds, [row.width for row in rows])
-    likely_in_a_row = [name for name in to_try if any(row[name] > LIKELY for row in odds)]
-    # Vietnamese is left out, because French has the same shapes.
-    return to_try, [name for name in (to_try[0], *likely_in_a_row) if name != VIETNAMESE]
+def _guess_writing_systems(rows: Sequence[Image.Image]) -> _Candidates:
+    """Estimate an ad's writing systems from the shapes in its rows, before any model reads them."""
+    odds_by_row = [likelihoods(row) for row in rows]
+    ranked = _rank_writing_systems(odds_by_row, [row.width for row in rows])
+    present = []
+    for system in ranked:
+        if system == VIETNAMESE:
+            continue  # French has the same shapes.
+        is_likely_in_a_row = any(odds[system] > LIKELY for odds in odds_by_row)
+        if system == ranked[0] or is_likely_in_a_row:
+            present.append(system)
+    return _Candidates(ranked, present)
 
 
-def _rank_writing_systems(odds: Sequence[Mapping[str, float]], widths: Sequence[int]) -> list[str]:
-    """Return the writing systems that are worth a try, the likeliest first."""
-    means = {name: fmean([row[name] for row in odds], widths) for name in SYSTEM_NAMES}
-    ranked = sorted(SYSTEM_NAMES, key=means.__getitem__, reverse=True)
-    others = [name for name in ranked if name != LATIN and means[name] >= POSSIBLE][:MAX_TRIED]
+def _rank_writing_systems(
+    odds_by_row: Sequence[Mapping[str, float]], widths: Sequence[int]
+) -> list[str]:
+    """Return the writing systems that are worth a try, the likeliest first. Latin always is."""
+    mean_odds = {}
+    for system in SYSTEM_NAMES:
+        mean_odds[system] = fmean([odds[system] for odds in odds_by_row], weights=widths)
+    ranked = sorted(SYSTEM_NAMES, key=lambda system: mean_odds[system], reverse=True)
+    possible = [system for system in ranked if system != LATIN and mean_odds[system] >= POSSIBLE]
+    chosen = {LATIN, *possible[:MAX_TRIED]}
     if ranked[0] in _HAN:
-        others += _HAN
-    return [name for name in ranked if name == LATIN or name in others]
+        chosen.update(_HAN)
+    return [system for system in ranked if system in chosen]
 
 
 def _non_latin_system(
@@ -246,16 +305,16 @@ def _non_latin_system(
             if word.confidence < MIN_CONFIDENCE and is_wide_enough_to_classify:
                 odds = likelihoods(row.crop((left, 0, right, row.height)))
                 if odds[LATIN] + odds[VIETNAMESE] < POSSIBLE:
-                    return max(odds, key=odds.__getitem__)
+                    return max(odds, key=lambda system: odds[system])
     return None
 
 
-def _latin_replacement(word: OcrWord, latin_words: Sequence[OcrWord]) -> OcrWord | None:
-    """Return the Latin model's word at the position of `word`, if it is the better reading."""
+def _better_reading(word: OcrWord, latin_words: Sequence[OcrWord]) -> OcrWord:
+    """Return `word`, or the Latin model's word at the same position if that reading is better."""
     for latin in latin_words:
         if _overlap(latin, word) and _prefer_latin(latin, word):
             return latin
-    return None
+    return word
 
 
 def _overlap(first: OcrWord, second: OcrWord) -> bool:
@@ -279,9 +338,12 @@ def _as_bar_or_letter(word: OcrWord, row: Image.Image) -> OcrWord:
     """Distinguish the separator "|" from the word "I": the bar extends below the baseline."""
     if word.text not in {"I", "l", "|"}:
         return word
-    letter = "I" if word.text == "|" else word.text
     left, _top, right, _bottom = word.box
-    return replace(word, text="|" if descends(row, left, right) else letter)
+    if descends(row, left, right):
+        return replace(word, text="|")
+    if word.text == "|":
+        return replace(word, text="I")
+    return word
 
 
 def _load_engine(name: str, rapid_models: Path | None) -> OcrEngine:
@@ -289,4 +351,4 @@ def _load_engine(name: str, rapid_models: Path | None) -> OcrEngine:
         return Rapid(rapid_models)
     from ppcfetch.ad_content.ocr.tesseract import Tesseract  # noqa: PLC0415 - may not be installed
 
-    return Tesseract(DEADLINE_MS, name.split()[1])
+    return Tesseract(DEADLINE_MS, name.removeprefix(f"{TESSERACT} "))

@@ -35,7 +35,9 @@ class Tesseract:
 
     def lines(self, picture: Image.Image, *, is_block: bool) -> Sequence[Sequence[OcrWord]]:
         """Return the lines, or none if the deadline passes."""
-        return self._read(picture, PSM.SINGLE_BLOCK if is_block else PSM.SPARSE_TEXT)
+        if is_block:
+            return self._read(picture, PSM.SINGLE_BLOCK)
+        return self._read(picture, PSM.SPARSE_TEXT)
 
     def row(self, picture: Image.Image) -> Sequence[OcrWord]:
         """Return the words, or none if the deadline passes."""
@@ -77,8 +79,11 @@ class Tesseract:
                     row[11].strip(), (left, top, left + width, top + height), float(row[10])
                 )
                 # In a fragmenting model, a piece with no blank before it continues the last word.
-                is_joined = not next(blanks) and self._splits_words and words
-                words.append([*words.pop(), piece] if is_joined else [piece])
+                follows_blank = next(blanks)
+                if self._splits_words and words and not follows_blank:
+                    words[-1].append(piece)
+                else:
+                    words.append([piece])
             lines.append([word for word in map(_join_pieces, words) if word.text])
         return [line for line in lines if line]
 

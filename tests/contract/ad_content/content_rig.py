@@ -111,7 +111,7 @@ class Content:
         after_walk = (
             partial(queue_content, previews=window, with_countries=False)
             if in_line
-            else partial(queue_previews, window=window)
+            else partial(queue_previews, preview_limit=window)
         )
         self.pages = PostgresPages(postgres.engine, after_walk)
         self.bell = Bell()

@@ -7,8 +7,9 @@ import pytest
 
 from ppcfetch.ad_content.countries import read_countries
 from ppcfetch.ad_content.details import read_details, read_many_details, store_details
+from ppcfetch.ad_content.job_guards import MAX_JOBS_PER_USER
 from ppcfetch.ad_content.placements import max_search_pages
-from ppcfetch.ad_content.request import COUNTRIES, MAX_JOBS_PER_USER, queue_countries
+from ppcfetch.ad_content.request import COUNTRIES, queue_countries
 from ppcfetch.archive.ad import ArchivePage
 from ppcfetch.archive.details import AdDetails, Exposure, Impressions, Platform
 from ppcfetch.checks.billing.user_limits import BudgetUsed, pages_read

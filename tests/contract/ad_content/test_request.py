@@ -5,7 +5,8 @@ from datetime import timedelta
 
 import pytest
 
-from ppcfetch.ad_content.request import MAX_JOBS_PER_USER, queue_previews
+from ppcfetch.ad_content.job_guards import MAX_JOBS_PER_USER
+from ppcfetch.ad_content.request import queue_previews
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow, NotFound
 from ppcfetch.pool import Pool
