@@ -31,8 +31,10 @@ def folded_words(text: str) -> Iterator[tuple[str, int, int]]:
     for index, letter in enumerate(f"{text} "):
         for character in _normalise_letter(letter):
             if character != " ":
-                begin = begin if word else index
-                word, end = word + character, index + 1
+                if not word:
+                    begin = index
+                word += character
+                end = index + 1
             elif word:
                 yield word, begin, end
                 word = ""

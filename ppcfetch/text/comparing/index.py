@@ -1,9 +1,12 @@
 """Build PostgreSQL full-text values: a `tsvector` for an ad, a `tsquery` for a search term.
 
-The vector has each word (or syllable, in scripts without spaces) with its position. It also has,
-without positions, words with umlauts written out and hyphenated words joined up ("zipzap"). So the
-index can find the texts that certainly contain a term, and those that possibly do. Only the term's
-regular expression can decide the latter.
+Somebody searches for "zip zap", and should also find the ads that say "Zip-Zap" or "ZipZap". Only
+the term's regular expression (see `terms`) can decide that, but it is too slow for all ads. So the
+index finds the texts that certainly contain the term, and the *candidates* that possibly do.
+
+The vector has each word with its position. It also has, without positions, words with umlauts
+written out and *compounds*: hyphenated words joined up ("zipzap"). Scripts such as Thai and Chinese
+are not *spaced*. They are indexed by syllables, and their compounds are pairs of syllables.
 
 Vectors are stored, so changing these rules needs a migration that rewrites them.
 """
@@ -27,9 +30,13 @@ MAX_LEXEME_LENGTH = 100
 """Indexed words are truncated to this many characters."""
 MAX_COMPOUNDS = 2_000
 """The limit on joined-up words per text. Long hyphen chains yield too many for PostgreSQL."""
+_MAX_UNPOSITIONED = 2 * MAX_COMPOUNDS
+"""The limit on all words without a position, over all texts of an ad."""
 
 _WORD_PATTERN = re.compile(f"{LETTER}+|{UNSPACED}{VOWEL_MARK}*|&")
+"""Matches a word, a syllable of an unspaced script, or an ampersand."""
 _HYPHENATED_PATTERN = re.compile(f"(?<!{LETTER}){LETTER}++(?:[{ZERO_WIDTH}-]++{LETTER}++)+")
+"""Matches a chain such as "zip-zap". `++` never backtracks, which keeps long words quick."""
 _SYLLABLES_PATTERN = re.compile(f"(?:{UNSPACED}{VOWEL_MARK}*{WORD_JOINERS})+")
 
 
@@ -47,30 +54,37 @@ def words_of_term(typed: str) -> list[str]:
 def build_tsvector(*texts: str | None) -> str:
     """Return an ad's texts as a `tsvector`, spaced so that no phrase matches across two texts."""
     positioned: list[str] = []
-    unpositioned: dict[str, None] = {}
+    unpositioned: list[str] = []
     position = 0
-    for text in filter(None, texts):
+    for text in texts:
+        if not text:
+            continue
         plain, *written_out = (form.casefold() for form in normalised_forms(text))
-        end = 0
+
+        previous_end = 0
         for match in _WORD_PATTERN.finditer(plain):
-            # Skip a position, so that separated syllables do not match as one word.
-            follows_gap = not is_spaced(match[0]) and match.start() > end
-            position += 2 if follows_gap else 1
-            end = match.end()
+            position += 1
+            if not is_spaced(match[0]) and match.start() > previous_end:
+                position += 1  # Skip one, so that separated syllables do not match as one word.
+            previous_end = match.end()
             positioned.append(f"{_to_lexeme(match[0])}:{position}")
-        position += 1
+        position += 1  # Leave a gap before the next text.
+
         for form in (plain, *written_out):
-            unpositioned |= dict.fromkeys(islice(_compounds(form), MAX_COMPOUNDS))
-        unpositioned |= dict.fromkeys(
-            word for form in written_out for word in _split_into_lexemes(form)
-        )
-    return " ".join([*positioned, *islice(unpositioned, 2 * MAX_COMPOUNDS)])
+            unpositioned += islice(_compounds(form), MAX_COMPOUNDS)
+        for form in written_out:
+            unpositioned += _split_into_lexemes(form)
+
+    distinct_unpositioned = list(dict.fromkeys(unpositioned))
+    return " ".join(positioned + distinct_unpositioned[:_MAX_UNPOSITIONED])
 
 
 def exact_tsquery(term: SearchTerm) -> str:
     """Return a `tsquery` without false positives: the term's words, adjacent and in order."""
     phrase = " <-> ".join(f"'{word}'" for word in words_of_term(term.typed))
-    return f"{phrase}:*" if term.is_open else phrase
+    if term.is_open:
+        phrase += ":*"  # The last word may be a prefix, so that "tent" finds "tents".
+    return phrase
 
 
 def candidate_tsquery(term: SearchTerm) -> str:
@@ -79,28 +93,44 @@ def candidate_tsquery(term: SearchTerm) -> str:
 
 
 def _spelling_query(spelling: Spelling, *, is_open: bool) -> str:
-    """Return a `tsquery` for a spelling's words, whether separate or run together.
+    """Return a `tsquery` for one normalised form of a term, with its words separate or joined.
 
-    "copper kettle" gives `('copper' & 'kettle' | 'copperkettle':*)`. Words after the first pair
-    that is run together are not required.
+    "copper kettle" gives `('copper' & 'kettle' | 'copperkettle':*)`, where `:*` matches a prefix.
+    Words after the first pair that is run together are not required.
     """
-    last_word = _and_query(_lexemes_of_part(spelling.parts[-1]))
-    query = f"{last_word}:*" if is_open else last_word
-    # Work backwards from the last word. `:*` matches a prefix. Where the term has "&" or "and", the
-    # text may attach that to either word: "pikeand perch", "pike andperch".
-    joints = zip(pairwise(spelling.parts), spelling.joints, strict=True)
-    for (part, following), joint in reversed(list(joints)):
-        and_words = () if joint is Joint.PLAIN else JOINABLE_AND_WORDS
-        and_prefixed = _prefix_queries(and_words, [following]) if is_spaced(following) else []
-        separate = f"{_and_query(_lexemes_of_part(part))} & {_or_query([query, *and_prefixed])}"
-        ends = (*and_words, following) if is_spaced(following) else and_words
-        run_together = _prefix_queries([part], ends) if is_spaced(part) else []
-        query = _or_query([separate, *run_together])
+    # The query grows from the last word to the first, because each word encloses the rest.
+    query = _and_query(_lexemes_of_part(spelling.parts[-1]))
+    if is_open:
+        query += ":*"
+    for index in reversed(range(len(spelling.joints))):
+        word, next_word = spelling.parts[index], spelling.parts[index + 1]
+        query = _prepend_word(word, spelling.joints[index], next_word, query)
     return query
 
 
-def _prefix_queries(starts: Iterable[str], ends: Sequence[str]) -> list[str]:
-    return [f"'{_to_lexeme(start + end)}':*" for start in starts for end in ends]
+def _prepend_word(word: str, joint: Joint, next_word: str, rest_query: str) -> str:
+    """Extend `rest_query`, which matches a term from `next_word` on, by the word before that."""
+    # If the term is "pike & perch" or "pike and perch", the text may attach "and" to either word.
+    and_words: Sequence[str] = ()
+    if joint is not Joint.PLAIN:
+        and_words = JOINABLE_AND_WORDS
+
+    rest_alternatives = [rest_query]
+    attachable_words = list(and_words)
+    if is_spaced(next_word):
+        rest_alternatives += [_prefix_query(and_word + next_word) for and_word in and_words]
+        attachable_words.append(next_word)
+
+    # The word stands alone: "pike perch", "pike andperch".
+    alternatives = [f"{_and_query(_lexemes_of_part(word))} & {_or_query(rest_alternatives)}"]
+    if is_spaced(word):
+        # It is run together with what follows: "pikeand perch", "pikeperch".
+        alternatives += [_prefix_query(word + attached) for attached in attachable_words]
+    return _or_query(alternatives)
+
+
+def _prefix_query(prefix: str) -> str:
+    return f"'{_to_lexeme(prefix)}':*"
 
 
 def _lexemes_of_part(part: str) -> Sequence[str]:
@@ -142,4 +172,6 @@ def _and_query(lexemes: Iterable[str]) -> str:
 
 def _or_query(queries: Iterable[str]) -> str:
     alternatives = list(queries)
-    return alternatives[0] if len(alternatives) == 1 else f"({' | '.join(alternatives)})"
+    if len(alternatives) == 1:
+        return alternatives[0]
+    return f"({' | '.join(alternatives)})"

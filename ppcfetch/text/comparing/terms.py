@@ -9,6 +9,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 from functools import lru_cache
+from itertools import pairwise
 
 from ppcfetch.text.comparing.letters import (
     LETTER_RUN_PATTERN,
@@ -69,8 +70,12 @@ class Spelling:
 
         `starts` and `ends` require a word boundary before and after the match.
         """
-        start_boundary = _NOT_AFTER_LETTER if starts and is_spaced(self.parts[0]) else ""
-        end_boundary = _NOT_BEFORE_LETTER if ends and is_spaced(self.parts[-1]) else ""
+        start_boundary = end_boundary = ""
+        if starts and is_spaced(self.parts[0]):
+            start_boundary = _NOT_AFTER_LETTER
+        if ends and is_spaced(self.parts[-1]):
+            end_boundary = _NOT_BEFORE_LETTER
+
         if self.parts == ("and",):  # The term "and" also finds "&".
             return f"(?:&|{_NOT_AFTER_LETTER}{_word_regex('and', letter_regex)}{end_boundary})"
         is_short = self.letters <= SHORT_TERM_LETTERS and all(map(is_spaced, self.parts))
@@ -119,22 +124,26 @@ def _parse_spellings(typed: str) -> Sequence[Spelling]:
 
 def _parse_spelling(form: str) -> Spelling:
     words = list(LETTER_RUN_PATTERN.finditer(form))
-    parts: list[str] = []
-    joints: list[Joint] = []
-    follows_and, end = False, 0
-    for word in words:
-        gap = form[end : word.start()]
-        end = word.end()
-        # An "and" between two words is a separator. At either end it is an ordinary word.
-        if parts and word[0] in AND_WORDS and not follows_and and word is not words[-1]:
-            follows_and = True
-            continue
+    if not words:
+        return Spelling(())
+
+    parts = [words[0][0]]
+    joints = []
+    follows_and = False
+    for previous, word in pairwise(words):
+        gap = form[previous.end() : word.start()]
         if follows_and:
             joints.append(Joint.AND)
-        elif parts:
-            joints.append(Joint.SIGN if "&" in gap or "+" in gap else Joint.PLAIN)
+            follows_and = False
+        elif word[0] in AND_WORDS and word is not words[-1]:
+            # An "and" between two words is a separator. At either end it is an ordinary word.
+            follows_and = True
+            continue
+        elif "&" in gap or "+" in gap:
+            joints.append(Joint.SIGN)
+        else:
+            joints.append(Joint.PLAIN)
         parts.append(word[0])
-        follows_and = False
     return Spelling(tuple(parts), tuple(joints))
 
 
@@ -142,24 +151,36 @@ def _parse_spelling(form: str) -> Spelling:
 def _compile_term(term: SearchTerm) -> re.Pattern[str]:
     alternatives = [spelling.pattern(ends=not term.is_open) for spelling in term.spellings]
     regex = "|".join(alternatives) or "(?!)"  # A term without letters matches nothing.
-    return re.compile(f"(?:{regex}){_LETTER}*" if term.is_open else regex)
+    if term.is_open:
+        regex = f"(?:{regex}){_LETTER}*"  # Include the rest of the last word in the match.
+    return re.compile(regex)
 
 
 def _word_regex(part: str, letter_regex: LetterRegex) -> str:
     """Return a regex for a word that allows hyphens and invisible characters inside it."""
     if is_spaced(part):
         return WORD_JOINERS.join(map(letter_regex, part))
-    syllables = (letter_regex(syllable[0]) + syllable[1:] for syllable in SYLLABLE.findall(part))
+    # A syllable is a letter with its vowel marks. A further mark would make the last another one.
+    syllables = []
+    for syllable in SYLLABLE.findall(part):
+        letter, vowel_marks = syllable[0], syllable[1:]
+        syllables.append(letter_regex(letter) + vowel_marks)
     return WORD_JOINERS.join(syllables) + f"(?!{VOWEL_MARK})"
 
 
 def _joint_regex(joint: Joint, *, is_short: bool) -> str:
     """Return a regex for the text between two words; in a short term it may not be empty."""
     if joint is Joint.PLAIN:
-        return _NOT_BEFORE_LETTER + _SEPARATOR if is_short else _SEPARATOR
+        if is_short:
+            return _NOT_BEFORE_LETTER + _SEPARATOR
+        return _SEPARATOR
+
     and_word = f"{_NOT_AFTER_LETTER}(?i:{'|'.join(AND_WORDS)}){_NOT_BEFORE_LETTER}"
     if not is_short:
         and_word += f"|(?i:{'|'.join(JOINABLE_AND_WORDS)})"
-    # The text may omit a typed "&" ("PikePerch") unless the term is short, but never a typed "and".
-    and_sign = "" if joint is Joint.SIGN and not is_short else _UP_TO_AND_SIGN
-    return f"(?:{_SEPARATOR}(?:{and_word})|{and_sign}){_SEPARATOR}"
+    up_to_and_word = f"{_SEPARATOR}(?:{and_word})"
+
+    if joint is Joint.SIGN and not is_short:
+        # The text may omit a typed "&": "Pike & Perch" finds "PikePerch".
+        return f"(?:{up_to_and_word})?{_SEPARATOR}"
+    return f"(?:{up_to_and_word}|{_UP_TO_AND_SIGN}){_SEPARATOR}"

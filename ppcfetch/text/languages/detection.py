@@ -1,8 +1,11 @@
 """Detect the language of an ad's phrase, so that offers are parsed with the right vocabulary.
 
-Each supported language has a TOML file of letters and typical words (see `loader`).
-`OTHER_LANGUAGES` is a pseudo-language with a few words of many unsupported ones. In doubt, the
-language is unknown.
+A phrase is often too short to tell. "Zelte ab 80 €" has a typical German word, but "Oakly 80 €"
+needs the rest of its ad, or a *hint* such as its currency. In doubt, the language is unknown.
+
+Each supported language has a TOML file of letters and typical words (see `loader`). A text's
+*score* for a language is its number of typical words, less a penalty for foreign letters.
+`OTHER_LANGUAGES` is a pseudo-language with a few words of many unsupported ones.
 """
 
 import re
@@ -34,15 +37,30 @@ def language_of(text: str, context: str = "") -> str:
 
     The text's words decide; failing that, `context` (the whole ad), then hints such as a currency.
     """
-    candidates = _top_languages(text)
-    # A single English word, such as "just" or "weekend", is used in many languages.
-    if _score_text(text)[ENGLISH] <= 1 and _score_text(context)[ENGLISH] < 0:
-        candidates = tuple(code for code in candidates if code != ENGLISH)
+    candidates = list(_top_languages(text))
+    if ENGLISH in candidates and _is_borrowed_english(text, context):
+        candidates.remove(ENGLISH)
     if not candidates:
         return _guess_language(text, context)
     if OTHER_LANGUAGES in candidates:
         return ""
-    return next((code for code in candidates if code in _top_languages(context)), candidates[0])
+
+    # The whole ad breaks a tie.
+    for code in candidates:
+        if code in _top_languages(context):
+            return code
+    return candidates[0]
+
+
+def _is_borrowed_english(text: str, ad: str) -> bool:
+    """Return whether a text has a single English word, such as "weekend", in a foreign ad."""
+    has_several_english_words = _score_text(text)[ENGLISH] > 1
+    return not has_several_english_words and _is_too_foreign_for_english(ad)
+
+
+def _is_too_foreign_for_english(ad: str) -> bool:
+    """Return whether the penalty for an ad's foreign letters outweighs its English words."""
+    return _score_text(ad)[ENGLISH] < 0
 
 
 def _guess_language(text: str, ad: str) -> str:
@@ -51,18 +69,24 @@ def _guess_language(text: str, ad: str) -> str:
     if OTHER_LANGUAGES in ad_languages:
         return ""
     lowered = lower_unaccented(text)
-    hinted = [code for code in vocabularies() if _weak_hints(code).search(lowered)]
+    hinted_languages = [code for code in vocabularies() if _weak_hints(code).search(lowered)]
+    hints_only_at_english = hinted_languages == [ENGLISH]
     # Ads in every language have some English, and many countries have a dollar.
-    may_be_english = _is_english_name(text) and _score_text(ad)[ENGLISH] >= 0
-    for code in (*ad_languages, *hinted):
+    may_be_english = _is_english_name(text) and not _is_too_foreign_for_english(ad)
+
+    for code in (*ad_languages, *hinted_languages):
         if code == ENGLISH and not may_be_english:
             continue
-        # If only English is hinted at, a few chance words in the ad do not decide the language.
-        if hinted == [ENGLISH] and _has_too_few_words_of(code, ad):
+        if hints_only_at_english and _has_too_few_words_of(code, ad):
             continue
-        if not any(map(_foreign_letters(code).search, _WORD_PATTERN.findall(text.lower()))):
+        if not _has_foreign_letters(text, code):
             return code
     return ""
+
+
+def _has_foreign_letters(text: str, code: str) -> bool:
+    words = _WORD_PATTERN.findall(text.lower())
+    return any(_foreign_letters(code).search(word) for word in words)
 
 
 @lru_cache(maxsize=1_000)
@@ -78,7 +102,9 @@ def _score_text(text: str) -> Counter[str]:
 def _top_languages(text: str) -> tuple[str, ...]:
     """Return the codes of the languages with the highest positive score, the likeliest first."""
     scores = _score_text(text)
-    best = max([1, *scores.values()])
+    best = max(scores.values(), default=0)
+    if best <= 0:
+        return ()
     leaders = [code for code in vocabularies() if scores[code] == best]
     if len(leaders) > 1:  # Related languages share many words. Break the tie by vocabulary.
         leaders.sort(key=lambda code: -_vocabulary_coverage(lower_unaccented(text), code))
@@ -89,7 +115,10 @@ def _vocabulary_coverage(text: str, code: str) -> int:
     """Return the total length of a text's matches in a language's general vocabulary."""
     parts = ("stop_words", "perks", "discount_words", "sale")
     patterns = [vocab_pattern(code, part) for part in parts] + [_weak_hints(code)]
-    return sum(len(match[0]) for pattern in patterns for match in pattern.finditer(text))
+    length = 0
+    for pattern in patterns:
+        length += sum(len(match[0]) for match in pattern.finditer(text))
+    return length
 
 
 @lru_cache(maxsize=20_000)
@@ -97,8 +126,11 @@ def _score_word(word: str) -> Mapping[str, int]:
     """Return a word's scores by language: 1 if it is typical, a penalty for foreign letters."""
     if _NON_LATIN_PATTERN.search(word):
         penalty = _FOREIGN_SCRIPT_SCORE
-    else:  # A capitalised name such as "Málaga" fits any language.
-        penalty = _FOREIGN_ACCENT_SCORE if word.islower() else 0
+    elif word.islower():
+        penalty = _FOREIGN_ACCENT_SCORE
+    else:
+        penalty = 0  # A capitalised name such as "Málaga" fits any language.
+
     scores = {}
     for code in vocabularies():
         if _foreign_letters(code).search(word.lower()):
@@ -110,8 +142,12 @@ def _score_word(word: str) -> Mapping[str, int]:
 
 def _is_english_name(text: str) -> bool:
     """Return whether a text is like "Garden chairs", and not like a sentence of unknown words."""
-    words = (word for word in _WORD_PATTERN.findall(text) if word.islower() and len(word) > 1)
-    return sum(not vocab_pattern(ENGLISH, "stop_words").fullmatch(word) for word in words) <= 1
+    stop_words = vocab_pattern(ENGLISH, "stop_words")
+    unknown_words = 0
+    for word in _WORD_PATTERN.findall(text):
+        if word.islower() and len(word) > 1 and not stop_words.fullmatch(word):
+            unknown_words += 1
+    return unknown_words <= 1
 
 
 def _has_too_few_words_of(code: str, ad: str) -> bool:
@@ -124,7 +160,9 @@ def _has_too_few_words_of(code: str, ad: str) -> bool:
 
 @cache
 def _foreign_letters(code: str) -> re.Pattern[str]:
-    return re.compile(f"[^a-zªºµ²³½{vocabularies()[code]['letters']}]")
+    signs = "ªºµ²³½"  # `_WORD_PATTERN` takes these for letters, but every language uses them.
+    own_letters = vocabularies()[code]["letters"]
+    return re.compile(f"[^a-z{signs}{own_letters}]")
 
 
 @cache
@@ -134,4 +172,5 @@ def _typical_words(code: str) -> re.Pattern[str]:
 
 @cache
 def _weak_hints(code: str) -> re.Pattern[str]:
-    return re.compile("|".join(split_entries(vocabularies()[code].get("hints", ""))) or "(?!)")
+    hints = split_entries(vocabularies()[code].get("hints", ""))
+    return re.compile("|".join(hints) or "(?!)")  # (?!) never matches.

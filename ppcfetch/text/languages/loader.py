@@ -1,6 +1,9 @@
 r"""Load the advertising vocabulary in this folder's TOML files, and compile it to regexes.
 
-To add a language, copy `en.toml`, which explains each *part* (key), to `<ISO 639-1 code>.toml` and
+To recognise "Save $10" and "10 € Rabatt" alike, the parser asks for the *part* "discount" of the
+ad's language, and gets one regex for all the expressions that are listed under that key.
+
+To add a language, copy `en.toml`, which explains each part, to `<ISO 639-1 code>.toml` and
 fill it in. The tests find the file, require each part, and run its examples.
 `further.toml` has a few words of many more languages, which do not count as supported. Remove a new
 language's words and examples from it, since a text that fits both files has no language.
@@ -27,11 +30,22 @@ from typing import Any
 
 ENGLISH = "en"
 OTHER_LANGUAGES = "further"
-_SPACED_LETTER = "[a-z\u00df-\u052f\u1e00-\u1eff]"
+"""The stand-in for a language code with which `further.toml` is used."""
+
+_SPACED_LETTER = "[a-z\u00df-\u052f\u1e00-\u1eff]"  # Latin, Greek or Cyrillic.
 _WORD_BOUNDARY = f"(?!(?<={_SPACED_LETTER}){_SPACED_LETTER})"
-_REPEAT_PATTERN = re.compile(r"(?<=\\[wWdsS])[*+]")  # the + of \w+
+"""Matches anywhere but between two such letters. So it never rejects a match in Chinese or Thai."""
 _CAPTURE_PATTERN = re.compile(r"(?<!\\)\((?!\?)")  # the ( of a capturing group
-_ACCENTED_PATTERN = re.compile("[\u00a0-\u052f\u1e00-\u1eff\u2019\u202f\u3000\uff01-\uff5e]")
+_STAR_PATTERN = re.compile(r"(?<=\\[wWdsS])\*")  # the * of \w*
+_PLUS_PATTERN = re.compile(r"(?<=\\[wWdsS])\+")  # the + of \w+
+_REFERENCE_PATTERN = re.compile(r"<(\w+)>")  # such as <free>
+_ACCENTED_PATTERN = re.compile(
+    "["
+    "\u00a0-\u052f\u1e00-\u1eff"  # Latin beyond ASCII, Greek and Cyrillic
+    "\u2019\u202f\u3000"  # the curly apostrophe, and narrow and wide spaces
+    "\uff01-\uff5e"  # full-width ASCII
+    "]"
+)
 
 
 @cache
@@ -57,7 +71,8 @@ def lower_unaccented(text: str) -> str:
 
 def split_entries(part: str) -> list[str]:
     """Split the value of a part into its expressions, the longest first."""
-    return sorted(filter(None, re.split(r",\s+|,?\n", part.strip())), key=len, reverse=True)
+    entries = re.split(r",\s+|,?\n", part.strip())
+    return sorted(filter(None, entries), key=len, reverse=True)
 
 
 @cache
@@ -70,26 +85,39 @@ def vocab_pattern(language: str, part: str, name: str = "") -> re.Pattern[str]:
     codes = _applicable_codes(language)
     expressions = (_expand_part(vocabularies()[code], part, name) for code in codes)
     regex = _unaccented("|".join(filter(None, expressions))) or "(?!)"  # (?!) never matches.
-    # Apply the extra syntax: optional spaces, bounded repeats, and a `\W` that excludes amounts.
+
     regex = regex.replace(" ", r"[\s-]?")
-    regex = _REPEAT_PATTERN.sub(lambda match: "{0,24}" if match[0] == "*" else "{1,24}", regex)
-    regex = _CAPTURE_PATTERN.sub("(?:", regex).replace(r"\W", r"[^\w#%¤]")
+    # Bound the repeats while `\W` is still there to be recognised.
+    regex = _STAR_PATTERN.sub("{0,24}", regex)
+    regex = _PLUS_PATTERN.sub("{1,24}", regex)
+    regex = regex.replace(r"\W", r"[^\w#%¤]")
+    # Without capturing groups, `findall` returns whole matches.
+    regex = _CAPTURE_PATTERN.sub("(?:", regex)
     return re.compile(f"{_WORD_BOUNDARY}(?:{regex}){_WORD_BOUNDARY}")
 
 
 @cache
 def vocab_table(language: str, part: str) -> Mapping[str, Any]:
     """Return a part that is a TOML table, merged from the same languages as in `vocab_pattern`."""
-    tables = (vocabularies()[code].get(part, {}).items() for code in _applicable_codes(language))
-    return {lower_unaccented(name): value for items in tables for name, value in items}
+    table = {}
+    for code in _applicable_codes(language):
+        for name, value in vocabularies()[code].get(part, {}).items():
+            table[lower_unaccented(name)] = value
+    return table
 
 
 def named_matches(language: str, part: str, text: str) -> Iterator[tuple[str, re.Match[str]]]:
     """Yield (entry name, match) for all matches of a table's entries in normalised text."""
-    tables = (vocabularies()[code].get(part, {}) for code in _applicable_codes(language))
-    for name in dict.fromkeys(name for table in tables for name in table):
+    for name in _entry_names(language, part):
         for match in vocab_pattern(language, part, name).finditer(text):
             yield name, match
+
+
+def _entry_names(language: str, part: str) -> list[str]:
+    names = []
+    for code in _applicable_codes(language):
+        names += vocabularies()[code].get(part, {})
+    return list(dict.fromkeys(names))
 
 
 def _applicable_codes(language: str) -> list[str]:
@@ -98,15 +126,25 @@ def _applicable_codes(language: str) -> list[str]:
     return [code for code, parts in vocabularies().items() if parts["has_alphabet"]]
 
 
-def _expand_part(parts: Mapping[str, Any], part: str, name: str = "") -> str:
+def _expand_part(vocabulary: Mapping[str, Any], part: str, name: str = "") -> str:
     """Join a part's expressions into one regex, expanding references such as `<free>`."""
     if part == "number":
-        return "|".join([r"\d+", *sorted(parts.get("numerals", ()), key=len, reverse=True)])
-    words = parts.get(part, "")
-    if isinstance(words, dict):
-        words = words.get(name, "") if name else "\n".join(words.values())
-    regex = "|".join(split_entries(words))
-    return re.sub(r"<(\w+)>", lambda match: f"({_expand_part(parts, match[1])})", regex)
+        numerals = sorted(vocabulary.get("numerals", ()), key=len, reverse=True)
+        return "|".join([r"\d+", *numerals])
+
+    # A part is either one list of expressions, or a table of named lists.
+    value = vocabulary.get(part, "")
+    if not isinstance(value, dict):
+        expressions = value
+    elif name:
+        expressions = value.get(name, "")
+    else:
+        expressions = "\n".join(value.values())
+
+    def expand_reference(reference: re.Match[str]) -> str:
+        return f"({_expand_part(vocabulary, reference[1])})"
+
+    return _REFERENCE_PATTERN.sub(expand_reference, "|".join(split_entries(expressions)))
 
 
 def _unaccented(text: str) -> str:

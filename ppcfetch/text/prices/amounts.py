@@ -1,7 +1,16 @@
-"""Find the prices and percentages in an ad's text, such as "$80", "1.299,00 €" or "20%".
+"""Find the prices and percentages in an ad's text, however its country writes them.
 
-`terms` calls `find_amounts`, and then decides what each amount means. Currency symbols are copied
-from Babel into a file, because loading all its locales would take 100 MiB in every process.
+For "Tents from $80, now 20% off", `find_amounts` yields $80 and 20%. `terms` then decides what each
+amount means. There are five notations, each with a regex of its own:
+
+- the unit first: "$80k", "%20";
+- coins: "50p", "99¢";
+- Chinese, Japanese or Korean numbers: "2만9천원";
+- the number first: "1.299,00 €", "20%", "9€99";
+- Swedish kronor: "80:-".
+
+Currency symbols are copied from Babel into a file, because loading all its locales would take
+100 MiB in every process.
 """
 
 import re
@@ -40,21 +49,26 @@ _THREE_DECIMAL_UNITS = frozenset(
 )
 _COMMON_LENGTHS = frozenset({"100", "150", "200", "250", "300", "500", "1000"})
 """With these numbers, Ft more often means feet than forints."""
+_MAX_SHORT_UNIT_LETTERS = 2
+_MAX_SHORT_NUMBER_LENGTH = 2
+"""A number as short as that of "R15" or "10 Ft" is more often a model or a size than a price."""
 _NUMBER_LOCALES = ("en", "de", "en_IN")
 """Locales whose number formats cover all others, once spaces and apostrophes are gone."""
 
 _MYRIAD = 10_000
 """Chinese, Japanese and Korean count in groups of this size."""
 
-_LETTER = "[A-Za-z\u00c0-\u052f]"
-_SPACE = "[ \u00a0\u202f]"
+_LETTER = "[A-Za-z\u00c0-\u052f]"  # Latin, Greek or Cyrillic.
+_SPACE = "[ \u00a0\u202f]"  # An ordinary or a non-breaking space.
 # Matches "1 299", but not "24 899" in "S24 899 €", where the first digits end a name.
 _SPACED_THOUSANDS = (
     rf"(?:(?<![A-Za-z])|(?<=Rp|Rs|RM|kr))\d{{1,3}}(?:(?:{_SPACE}|['’])\d{{3}})+(?!\d)"
 )
 # A full-width comma also ends clauses, with no space after it, so require exactly three digits.
 _WIDE_COMMA = r"(?<!\d{4})\uff0c\d{3}(?!\d)"
-_NUMBER = rf"(?<!\d)(?<!\d[.,])(?:{_SPACED_THOUSANDS}|\d+)(?:[.,٫٬\uff0e]\d+|{_WIDE_COMMA})*"
+_NOT_INSIDE_NUMBER = r"(?<!\d)(?<!\d[.,])"
+_FURTHER_DIGITS = rf"(?:[.,٫٬\uff0e]\d+|{_WIDE_COMMA})*"  # The ".299,00" of "1.299,00".
+_NUMBER = rf"{_NOT_INSIDE_NUMBER}(?:{_SPACED_THOUSANDS}|\d+){_FURTHER_DIGITS}"
 _NO_CENTS = r"(?:[.,:][-–]{1,2}(?!\d))?"  # The ",-" of "80,- €".
 _PERCENT_SIGN = "[%٪％]"
 # Matches "50p", "99¢" or "30 ct/kWh". "ct" needs a unit after it, as it also means carats or count.
@@ -98,8 +112,10 @@ def find_amounts(text: str) -> Iterator[Amount]:
             return
         amount = _parse_match(match)
         if amount is None:
-            # Skip only the first half of a rejected match: the second may begin a real amount.
-            position = max(match.end("leading_unit"), match.end("before_unit"), match.start() + 1)
+            # Skip only the first half of a rejected match, because the second may begin a real
+            # amount: "TOP 10 €" has one. A group that took no part in the match ends at -1.
+            first_half_end = max(match.end("leading_unit"), match.end("number_before_unit"))
+            position = max(first_half_end, match.start() + 1)
         elif model_length := _model_number_length(text, amount):
             position = amount.start + model_length
         else:
@@ -109,28 +125,39 @@ def find_amounts(text: str) -> Iterator[Amount]:
 
 def _parse_match(match: re.Match[str]) -> Amount | None:
     """Convert a match of `_amount_pattern` to an amount, or to None if it is implausible."""
+    written = match[0]
+    start, end = match.span()
     if match["coin_count"]:
         coins = Decimal(match["coin_count"].replace(",", "."))
         if currency := _CURRENCY_BY_COIN.get(match["coin"][-1]):
-            return Amount(match[0], coins / 100, currency, *match.span())
-        return Amount(match[0], coins, "ct", *match.span())
-    if cjk_number := match["cjk_number"]:
-        return Amount(match[0], _parse_cjk_number(cjk_number), match["cjk_unit"], *match.span())
-    number = match["after_unit"] or match["before_unit"] or match["kronor"]
-    unit = match["leading_unit"] or match["trailing_unit"] or ":-"
+            return Amount(written, coins / 100, currency, start, end)
+        return Amount(written, coins, "ct", start, end)
+    if match["cjk_number"]:
+        return Amount(
+            written, _parse_cjk_number(match["cjk_number"]), match["cjk_unit"], start, end
+        )
+
+    if match["leading_unit"]:
+        number, unit = match["number_after_unit"], match["leading_unit"]
+    elif match["trailing_unit"]:
+        number, unit = match["number_before_unit"], match["trailing_unit"]
+    else:
+        number, unit = match["kronor"], ":-"
     if _canonical_currency(unit) == PERCENT:
         unit = PERCENT
-    if cents := match["cents"]:
+    if cents := match["cents"]:  # "9€99" means "9,99 €".
         number = f"{number.replace('.', '')},{cents}"
+
     value = _parse_number(number, unit)
     if value is None or not _is_plausible(number, unit, unit_leads=bool(match["leading_unit"])):
         return None
-    if _MODEL_NAME_PATTERN.fullmatch(match[0]):
+    if _MODEL_NAME_PATTERN.fullmatch(written):
         return None
-    if factor := match["final_factor"] or match["inner_factor"]:
+    factor = match["final_factor"] or match["inner_factor"]
+    if factor:
         value *= _number_words("multiples").get(factor.strip().lower(), 1)
-        value = Decimal(f"{value.normalize():f}")
-    return Amount(match[0], value, unit, *match.span())
+        value = _without_trailing_zeros(value)
+    return Amount(written, value, unit, start, end)
 
 
 def _model_number_length(text: str, amount: Amount) -> int:
@@ -139,33 +166,45 @@ def _model_number_length(text: str, amount: Amount) -> int:
     if prefix is None or amount.currency not in {"$", "£", "€", "CHF"}:
         return 0
     words_before = lower_unaccented(text[: amount.start]).split()
-    follows_model = words_before and vocab_pattern(ENGLISH, "models").fullmatch(words_before[-1])
-    return prefix.end() if follows_model else 0
+    if words_before and vocab_pattern(ENGLISH, "models").fullmatch(words_before[-1]):
+        return prefix.end()
+    return 0
 
 
 def _parse_cjk_number(number: str) -> Decimal:
-    """Parse a number such as `2만9천` (29,000) or `1億2000万`."""
-    total = group = digits = Decimal(0)
-    for part in re.findall(r"\d[\d.,]*|\S", number):
-        factor = _number_words("multiples").get(part)
+    """Parse a number such as `2만9천`, which is 2 times 10,000 plus 9 times 1,000.
+
+    A small factor (ten, hundred, thousand) multiplies the digits before it. A large factor, from
+    10,000 up, multiplies the whole group before it: `2천5백만` is (2,000 + 500) times 10,000.
+    """
+    total = Decimal(0)  # The groups that a large factor has closed.
+    group = Decimal(0)  # The open group, without its last digits.
+    digits = Decimal(0)  # The digits that no factor has followed yet.
+    for token in re.findall(r"\d[\d.,]*|\S", number):
+        factor = _number_words("multiples").get(token)
         if factor is None:
-            digits = Decimal(_number_words("numerals").get(part) or _parse_number(part, "") or 0)
+            digits = Decimal(_number_words("numerals").get(token) or _parse_number(token, "") or 0)
         elif factor < _MYRIAD:
-            group, digits = group + (digits or 1) * factor, Decimal(0)
+            group += (digits or 1) * factor  # A factor without digits counts once.
+            digits = Decimal(0)
         else:
-            total += (group + digits or 1) * factor
+            total += ((group + digits) or 1) * factor
             group = digits = Decimal(0)
-    return Decimal(f"{(total + group + digits).normalize():f}")
+    return _without_trailing_zeros(total + group + digits)
+
+
+def _without_trailing_zeros(value: Decimal) -> Decimal:
+    """Turn 1500.0 into 1500. `normalize` alone would give 1.5E+3."""
+    return Decimal(f"{value.normalize():f}")
 
 
 @cache
 def _number_words(part: str) -> Mapping[str, int]:
     """Return the values of all languages' "numerals" ("two") or "multiples" ("k")."""
-    return {
-        word: value
-        for file in vocabularies().values()
-        for word, value in file.get(part, {}).items()
-    }
+    values: dict[str, int] = {}
+    for vocabulary in vocabularies().values():
+        values.update(vocabulary.get(part, {}))
+    return values
 
 
 def _cjk_characters(part: str) -> str:
@@ -182,8 +221,11 @@ def _numeral_pattern() -> re.Pattern[str]:
 @cache
 def _currency_words() -> Sequence[tuple[str, str]]:
     """Return (currency, regex for its names) pairs from all languages."""
-    lines = (line for parts in vocabularies().values() for line in parts["currencies"].items())
-    return [(currency, "|".join(split_entries(names))) for currency, names in lines]
+    pairs = []
+    for vocabulary in vocabularies().values():
+        for currency, names in vocabulary["currencies"].items():
+            pairs.append((currency, "|".join(split_entries(names))))
+    return pairs
 
 
 @lru_cache(maxsize=1_000)
@@ -199,29 +241,59 @@ def _amount_pattern() -> re.Pattern[str]:
     """Compile one regex for all notations. Its named groups show which notation matched."""
     symbol = "|".join(map(_symbol_regex, _currency_symbols()))
     names = "|".join(regex for _currency, regex in _currency_words())
-    currency_name = f"(?i:{names})(?!(?<={_LETTER}){_LETTER})"
-    # A factor multiplies the number before it, like the k of "$80k" or the 천 of "3천원".
-    cjk_factor = f"[{_cjk_characters('multiples')}]"
-    multiples = "|".join(map(re.escape, sorted(_number_words("multiples"), key=len, reverse=True)))
-    factor = rf"(?: (?=\w\w))?(?i:{multiples})(?![^\W\d]|²)|{cjk_factor}"
+    not_inside_word = f"(?!(?<={_LETTER}){_LETTER})"
+    currency_name = f"(?i:{names}){not_inside_word}"
 
-    # Matches "$80k" or "%20". A currency's name cannot come first: "Euro 2028" is no price.
-    unit_first = (
+    notations = [
+        _unit_first_notation(symbol),
+        _COIN_NOTATION,
+        _cjk_notation(currency_name),
+        _number_first_notation(symbol, currency_name),
+        _KRONOR_NOTATION,
+    ]
+    return re.compile("|".join(notations))
+
+
+def _unit_first_notation(symbol: str) -> str:
+    """Match "$80k" or "%20". A currency's name cannot come first: "Euro 2028" is no price."""
+    return (
         rf"(?P<leading_unit>{symbol}|{_PERCENT_SIGN}(?=\d)){_SPACE}?"
-        rf"(?P<after_unit>{_NUMBER})(?:(?P<final_factor>{factor})|{_NO_CENTS})"
+        rf"(?P<number_after_unit>{_NUMBER})"
+        rf"(?:(?P<final_factor>{_factor_regex()})|{_NO_CENTS})"
     )
-    # Matches "80k €", "20%" or "9€99".
-    number_first = (
+
+
+def _number_first_notation(symbol: str, currency_name: str) -> str:
+    """Match "80k €", "20%" or "9€99"."""
+    return (
         r"(?:(?<![A-Z])|(?=\d\d?%))"  # After a capital, as in "S24", accept only a percentage.
-        rf"(?P<before_unit>{_NUMBER})(?:(?P<inner_factor>{factor})|{_NO_CENTS}){_SPACE}?"
-        rf"(?P<trailing_unit>{symbol}|{currency_name}|{_PERCENT_SIGN})(?:(?<=\d€)(?P<cents>\d\d))?"
-        r"(?!(?<![\u4e00-\ud7af])\d)"  # In "3 for 2 $5", the sign belongs to the next number.
+        rf"(?P<number_before_unit>{_NUMBER})"
+        rf"(?:(?P<inner_factor>{_factor_regex()})|{_NO_CENTS}){_SPACE}?"
+        rf"(?P<trailing_unit>{symbol}|{currency_name}|{_PERCENT_SIGN})"
+        r"(?:(?<=\d€)(?P<cents>\d\d))?"
+        # No digit may follow, except after a Chinese or Korean unit. In "3 for 2 $5", the sign
+        # belongs to the next number.
+        r"(?!(?<![\u4e00-\ud7af])\d)"
     )
-    # Matches "3천원". Without a digit before it, "만" may end a word, as in "오늘만" (today only).
+
+
+def _cjk_notation(currency_name: str) -> str:
+    """Match "3천원": one to six factors with optional digits, and then a currency."""
     digits = rf"(?:\d{{1,4}}(?:[.,]\d{{1,3}})?|[{_cjk_characters('numerals')}])"
-    cjk_number = rf"(?:(?<![\d.,])(?=\d)|(?<!\w))(?:{digits}?{cjk_factor} ?){{1,6}}{digits}?"
-    cjk = f"(?P<cjk_number>{cjk_number})(?P<cjk_unit>{currency_name})"
-    return re.compile(f"{unit_first}|{_COIN_NOTATION}|{cjk}|{number_first}|{_KRONOR_NOTATION}")
+    factor = f"[{_cjk_characters('multiples')}]"
+    # Without a digit before it, the factor "만" may end a word, as in "오늘만" (today only).
+    at_start_of_number_or_word = r"(?:(?<![\d.,])(?=\d)|(?<!\w))"
+    number = rf"{at_start_of_number_or_word}(?:{digits}?{factor} ?){{1,6}}{digits}?"
+    return f"(?P<cjk_number>{number})(?P<cjk_unit>{currency_name})"
+
+
+def _factor_regex() -> str:
+    """Match what multiplies the number before it, like the k of "$80k" or the 천 of "3천원"."""
+    words = sorted(_number_words("multiples"), key=len, reverse=True)
+    any_word = "|".join(map(re.escape, words))
+    space_before_long_word = r"(?: (?=\w\w))?"  # "$2 million", but not "$2 m".
+    end_of_word = r"(?![^\W\d]|²)"  # Neither "$5km" nor "$5m²".
+    return f"{space_before_long_word}(?i:{any_word}){end_of_word}|[{_cjk_characters('multiples')}]"
 
 
 def _currency_symbols() -> list[str]:
@@ -240,35 +312,58 @@ def _symbol_regex(symbol: str) -> str:
         return symbol
     # Chinese may touch "NT$", so list Latin letters. A Chinese range takes a second to compile.
     letter = "[A-Za-z\u00c0-\u017f]" if symbol.isascii() else r"[^\W\d_]"
+
     # The lookbehind follows the first character, so that most symbols fail immediately.
-    before = f"(?<!{letter}.)" if symbol[0].isalpha() else ""
+    before = ""
     if re.fullmatch(r"[A-Z]{2}\$", symbol):  # A feed may glue it to a word: "BlueNZ$89".
         before = "(?<![A-Z].)"
-    after = f"(?!{letter})" if symbol[-1].isalpha() else ""
+    elif symbol[0].isalpha():
+        before = f"(?<!{letter}.)"
+    after = ""
+    if symbol[-1].isalpha():
+        after = f"(?!{letter})"
     return f"{re.escape(symbol[0])}{before}{re.escape(symbol[1:])}{after}"
 
 
 def _is_plausible(number: str, unit: str, *, unit_leads: bool) -> bool:
     """Return whether a number and unit are likely money, unlike `4K`, `10 Ft` or `TOP 10`."""
-    letters = unit.removesuffix(".")
-    is_short = letters.isascii() and letters.isalpha() and len(letters) < len("USD")
-    is_ambiguous_short = is_short and letters not in _UNAMBIGUOUS_SHORT_UNITS and unit != "Fr."
-    if not is_ambiguous_short and unit not in _AMBIGUOUS_CODES:
+    if not _is_ambiguous(unit):
         return True
-    # The unit is ambiguous, so the number must look like money: "R 150", but not "R15".
-    if unit == "CAD" or (unit == "R" and unit_leads):
-        return len(number) > len("15") or (unit == "CAD" and not unit_leads)
-    if unit == "Ft" and len(number) > len("99") and not unit_leads:
-        return number[-1] in "09" and number not in _COMMON_LENGTHS
-    is_size = not unit_leads and (len(letters) == 1 or letters == "KM")
-    return not is_size and bool(_HAS_CENTS_OR_THOUSANDS.search(number))
+
+    is_long_number = len(number) > _MAX_SHORT_NUMBER_LENGTH
+    if unit_leads:
+        if unit in {"CAD", "R"}:  # "R 150", but not "R15".
+            return is_long_number
+    else:
+        if unit == "CAD":
+            return True
+        if unit == "Ft" and is_long_number:  # Prices in forints end in 0 or 9.
+            return number[-1] in "09" and number not in _COMMON_LENGTHS
+        letters = unit.removesuffix(".")
+        if len(letters) == 1 or letters == "KM":  # A size or a distance, such as "1.50 L".
+            return False
+    return bool(_HAS_CENTS_OR_THOUSANDS.search(number))
+
+
+def _is_ambiguous(unit: str) -> bool:
+    """Return whether a currency's symbol is also a common word or abbreviation."""
+    if unit in _AMBIGUOUS_CODES:
+        return True
+    letters = unit.removesuffix(".")
+    if letters in _UNAMBIGUOUS_SHORT_UNITS or unit == "Fr.":
+        return False
+    return letters.isascii() and letters.isalpha() and len(letters) <= _MAX_SHORT_UNIT_LETTERS
 
 
 def _parse_number(number: str, unit: str) -> Decimal | None:
     """Parse a number, or return None. "1.299" and "1,299" usually both mean 1299."""
-    digits = "".join(
-        str(int(char)) if char.isdigit() else char for char in number.translate(_ASCII_SEPARATORS)
-    )
+    digits = ""
+    for character in number.translate(_ASCII_SEPARATORS):
+        if character.isdigit():
+            digits += str(int(character))  # This converts the digits of other scripts.
+        else:
+            digits += character
+
     has_thousandths = unit in _THREE_DECIMAL_UNITS or unit == PERCENT or digits.startswith("0")
     if re.fullmatch(r"\d{1,3}[.,]\d{3}", digits) and not has_thousandths:
         return Decimal(re.sub("[.,]", "", digits))

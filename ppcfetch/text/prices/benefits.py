@@ -34,11 +34,14 @@ def measure_terms(terms: Terms | None) -> _Measure:
     if terms is None:
         return _Measure()
     if prices := terms.of_role(AmountRole.PRICE):
-        return _measure_amounts(Benefit.PRICE, prices, f"/{terms.detail}" if terms.detail else "")
-    if (discounts := terms.of_role(AmountRole.DISCOUNT)) or terms.kind is OfferKind.BUNDLE:
+        per_unit = f"/{terms.detail}" if terms.detail else ""
+        return _measure_amounts(Benefit.PRICE, prices, per_unit)
+    discounts = terms.of_role(AmountRole.DISCOUNT)
+    if discounts or terms.kind is OfferKind.BUNDLE:
         return _measure_amounts(Benefit.DISCOUNT, discounts, "")
     if terms.kind is OfferKind.TRIAL:
-        return _Measure(Benefit.TRIAL, Decimal(terms.detail) if terms.detail else None, "days")
+        days = Decimal(terms.detail) if terms.detail else None
+        return _Measure(Benefit.TRIAL, days, "days")
     # A threshold is the condition of something free, as in "Free delivery over £50".
     is_perk = terms.kind is OfferKind.PERK or terms.of_role(AmountRole.THRESHOLD)
     if is_perk and not terms.of_role(AmountRole.UNKNOWN):

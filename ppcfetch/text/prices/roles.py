@@ -1,5 +1,8 @@
 """Classify an amount in an ad as a price, a discount or a spending threshold.
 
+$50 is a price in "Tents from $50", a discount in "Save $50", and a threshold in "Free delivery from
+$50". In "Win $50" it is no part of an offer, and has no role at all.
+
 `terms` calls `role_of` for each amount in a phrase. The rules search the nearby text for *parts*:
 named lists of expressions, such as "discount", in the files of `ppcfetch.text.languages`. In
 the nearby text, `#` replaces the sum being classified: "From $49" becomes "from #".
@@ -23,8 +26,11 @@ from ppcfetch.text.languages.loader import (
 from ppcfetch.text.prices.amounts import PERCENT, Amount
 
 _WORD_START = r"(?<![^\s|])"
+_WORD_BEFORE = rf"{_WORD_START}[^\s|]+\s+"
+_PERCENTAGE = rf"{_WORD_START}[^\s|]*%\s*"
+_WORD_AFTER = r"[^\s|,.:!–-]+\s*"  # Punctuation ends the words that belong to the percentage.
 _NEAR_PERCENT_PATTERN = re.compile(
-    rf"(?:{_WORD_START}[^\s|]+\s+){{0,5}}{_WORD_START}[^\s|]*%\s*(?:[^\s|,.:!–-]+\s*){{0,2}}"
+    f"(?:{_WORD_BEFORE}){{0,5}}{_PERCENTAGE}(?:{_WORD_AFTER}){{0,2}}"
 )
 """Matches a percentage with up to five words before it and two after it."""
 _CLAUSE_END_PATTERN = re.compile(r"(?:[,;!|·]|\s[-–+&]\s)(?!.*#)")  # only after the sum
@@ -73,8 +79,10 @@ class AmountInContext:
 
     def matching_entry(self, part: str) -> str:
         """Return the first entry of a part that matches the amount, such as "deposit", or ""."""
-        matches = named_matches(self.language, part, self.nearby)
-        return next((name for name, match in matches if "#" in match[0] or "%" in match[0]), "")
+        for name, match in named_matches(self.language, part, self.nearby):
+            if "#" in match[0] or "%" in match[0]:
+                return name
+        return ""
 
 
 def role_of(mention: AmountInContext) -> AmountRole | None:
@@ -107,31 +115,39 @@ def _role_of_sum(mention: AmountInContext) -> AmountRole | None:
     if _is_marked_as_price(mention):  # Only $49; From $49; $49 a month
         return AmountRole.PRICE
     if mention.promises_benefit:
-        is_condition = mention.find("price_from") and mention.find("free")  # Free delivery from $50
-        return AmountRole.THRESHOLD if is_condition else AmountRole.UNKNOWN
+        if mention.find("price_from") and mention.find("free"):  # Free delivery from $50
+            return AmountRole.THRESHOLD
+        return AmountRole.UNKNOWN
     if _is_round_sum_in_sentence(mention):  # We helped our clients get $40,000
         return None
-    return AmountRole.PRICE if _is_beside_product(mention) else AmountRole.UNKNOWN  # Tents $49
+    if _is_beside_product(mention):  # Tents $49
+        return AmountRole.PRICE
+    return AmountRole.UNKNOWN
 
 
 def _role_of_percentage(mention: AmountInContext) -> AmountRole | None:
     if _is_percent_discount(mention) and not mention.find("no_offer"):  # 20% off
         return AmountRole.DISCOUNT
     is_fee = mention.find("fee") and mention.amount.value <= _MAX_FEE_PERCENT  # 1.5% fee
-    return AmountRole.PRICE if is_fee and not mention.find("earned_fee") else None
+    if is_fee and not mention.find("earned_fee"):
+        return AmountRole.PRICE
+    return None
 
 
 def _is_beside_product(mention: AmountInContext) -> bool:
     """Return whether the text is like "Tents $40", not "See what $40 can do for a family"."""
-    words = [word for word in mention.nearby.split() if any(map(str.isalpha, word))]
+    words = [word for word in mention.nearby.split() if _has_letters(word)]
     if not words:
         return mention.has_product_phrase
     if not mention.language:
         return False
+
     is_round = _has_few_digits(mention.amount) and mention.amount.value % 5 == 0
     is_in_mid_clause = not _SUM_AT_CLAUSE_EDGE_PATTERN.search(mention.nearby)
-    is_in_sentence = len(words) > _MAX_NAME_WORDS and is_in_mid_clause
-    return not (is_round and is_in_sentence) or bool(mention.find("sold_for"))
+    if is_round and is_in_mid_clause and len(words) > _MAX_NAME_WORDS:
+        # A round sum in the middle of a sentence needs words that say that it buys something.
+        return bool(mention.find("sold_for"))
+    return True
 
 
 def _is_percent_discount(mention: AmountInContext) -> bool:
@@ -146,6 +162,7 @@ def _is_percent_discount(mention: AmountInContext) -> bool:
 
 
 def _is_not_paid_by_buyer(mention: AmountInContext) -> bool:
+    """Return whether a sum is a loan, a limit or other money that is not the price."""
     is_limit = mention.find("up_to") and not mention.promises_benefit
     is_other_sum = _is_large(mention) and mention.find("large_sums")
     return bool(mention.find("other_money") or is_limit or is_other_sum)
@@ -158,10 +175,11 @@ def _may_be_wage_or_prize(mention: AmountInContext) -> bool:
     remainder = mention.nearby
     for part in ("units", "per", "stop_words"):
         remainder = vocab_pattern(mention.language, part).sub("", remainder)
-    return not any(map(str.isalpha, remainder))
+    return not _has_letters(remainder)
 
 
 def _is_large(mention: AmountInContext) -> bool:
+    """Return whether an amount is large for its currency, by the table in its language's file."""
     threshold = vocabularies()[mention.language or ENGLISH]["large"].get(mention.amount.currency)
     return threshold is not None and mention.amount.value >= threshold
 
@@ -178,22 +196,37 @@ def _has_few_digits(amount: Amount) -> bool:
 
 def _is_marked_as_price(mention: AmountInContext) -> bool:
     """Return whether words such as "only", "from" or "a month" mark the amount as a price."""
-    if mention.matching_entry("units") not in {"", "hour"}:  # By the hour, it may be a wage.
+    unit = mention.matching_entry("units")
+    if unit and unit != "hour":  # By the hour, it may be a wage.
         return True
-    # An unknown language may share a word such as "od" or "da" with a known one.
-    language = mention.language or OTHER_LANGUAGES
-    if match := vocab_pattern(language, "price").search(mention.nearby):
-        text_before = mention.nearby[: match.start()]
+
+    # An unknown language may share a word such as "od" or "da" with a known one. So only the
+    # words that are listed for unsupported languages, and English, can mark its prices.
+    marker_language = mention.language or OTHER_LANGUAGES
+
+    # "Only $49" is a price, unless something free is promised before it.
+    if marker := vocab_pattern(marker_language, "price").search(mention.nearby):
+        text_before = mention.nearby[: marker.start()]
         return not vocab_pattern(mention.language, "free").search(text_before)
-    patterns = vocab_pattern(language, "price_from"), vocab_pattern(language, "per")
-    if not any(pattern.search(mention.nearby) for pattern in patterns):
-        return False
-    return not mention.promises_benefit or _has_separate_promise(mention)
+
+    # "From $49" and "$49 a month" are prices, unless they may be the condition of a promise.
+    for part in ("price_from", "per"):
+        if vocab_pattern(marker_language, part).search(mention.nearby):
+            return not mention.promises_benefit or _has_separate_promise(mention)
+    return False
 
 
 def _has_separate_promise(mention: AmountInContext) -> bool:
     """Return whether the text is like "Sofas from $499, free delivery", not "From $50, free…"."""
-    language, clause = mention.language, _CLAUSE_END_PATTERN.split(mention.nearby)[0]
-    names_product = any(map(str.isalpha, vocab_pattern(language, "stop_words").sub("", clause)))
-    is_later = has_promise(mention.nearby, language) and not has_promise(clause, language)
-    return bool(language) and names_product and is_later
+    language = mention.language
+    if not language:
+        return False
+    clause_with_sum = _CLAUSE_END_PATTERN.split(mention.nearby)[0]
+    product_name = vocab_pattern(language, "stop_words").sub("", clause_with_sum)
+    if not _has_letters(product_name):
+        return False
+    return has_promise(mention.nearby, language) and not has_promise(clause_with_sum, language)
+
+
+def _has_letters(text: str) -> bool:
+    return any(map(str.isalpha, text))

@@ -32,7 +32,10 @@ _MAX_PERK_GAP = 24
 _MAX_BUNDLE_RATIO = 3
 """A bundle is implausible if the buyer gets over this many times what is paid for."""
 _PERIOD_DAYS = {"day": 1, "week": 7, "month": 30, "year": 365}
+_UNNAMED_PERK = "other"
+"""The entry of the vocabulary's "perks" for anything free that has no entry of its own."""
 _MARKER_PATTERN = re.compile("[#%¤]")
+"""Matches the signs that stand for amounts in the text near an amount; see `_nearby_text`."""
 _GROUPED_INTEGER = r"[1-9]\d{0,2}(?:[, ]\d{3}){1,3}"  # 1,500 or 1 500
 _PLAIN_INTEGER = r"[1-9]\d{1,6}"  # 1500
 _INTEGER_PATTERN = re.compile(rf"(?<![\d.,])(?:{_GROUPED_INTEGER}|{_PLAIN_INTEGER})(?![.,]?\d)")
@@ -66,8 +69,13 @@ class Terms:
     kind: OfferKind
     amounts: tuple[OfferTerm, ...] = ()
     detail: str = ""
-    """For amounts, a period, a unit, `finance` or `deposit`. For a trial, its days. For a bundle,
-    a value such as `3/2`. For a perk, its name."""
+    """What tells offers of one kind apart, or "". Its meaning depends on `kind`:
+
+    - AMOUNT: the period or unit of a price (`month`), or else `finance` or `deposit`;
+    - TRIAL: its length in days (`30`);
+    - BUNDLE: the items received and paid for (`3/2`), or a part of the price (`half`);
+    - PERK: its name in the vocabulary (`setup`).
+    """
     former: Amount | None = None
     """An earlier price or list price stated in the phrase, as in "Was $80, Now $60"."""
     is_up_to: bool = False
@@ -97,21 +105,28 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
     language = language_of(text, context)
     normalised = _normalise(text, language)
     free_perk = _find_perk(normalised, language)
-    mentions = [
-        replace(mention, ad=context)
-        for mention in _find_mentions(
-            text, normalised, language, has_perk=bool(free_perk), is_named=is_named
-        )
-    ]
-    # The first kind of offer that fits wins.
-    if terms := _amount_terms([mention for mention in mentions if not _perk_of_zero(mention)]):
+    mentions = _find_mentions(
+        text, normalised, language, has_perk=bool(free_perk), is_named=is_named
+    )
+    mentions = [replace(mention, ad=context) for mention in mentions]
+
+    # The first kind of offer that fits wins. A zero, as in "0% Finance", is a perk and no amount.
+    amount_mentions = []
+    zero_perk = ""
+    for mention in mentions:
+        if perk := _perk_of_zero(mention):
+            zero_perk = zero_perk or perk
+        else:
+            amount_mentions.append(mention)
+    if terms := _amount_terms(amount_mentions):
         return terms
     if bundle := _parse_bundle(normalised, language):
         return Terms(OfferKind.BUNDLE, detail=bundle, language=language)
     if vocab_pattern(language, "trial").search(normalised):
         return Terms(OfferKind.TRIAL, detail=_trial_days(normalised, language), language=language)
-    zero_perk = _first_non_empty(_perk_of_zero(mention) for mention in mentions)
-    if perk := _payment_perk(text, language) or free_perk or zero_perk:
+    # A perk is like "No Money Down", "Free Delivery" or "$0 Visit", in that order of preference.
+    perk = _payment_perk(text, language) or free_perk or zero_perk
+    if perk:
         return Terms(OfferKind.PERK, detail=perk, language=language)
     if vocab_pattern(language, "sale").search(normalised) and not _is_vague(normalised, language):
         return Terms(OfferKind.SALE, language=language)
@@ -120,12 +135,12 @@ def read_terms(text: str, *, context: str = "", is_named: bool = True) -> Terms 
 
 def changed_terms(old: Terms, new: Terms) -> list[tuple[OfferTerm, OfferTerm]]:
     """Return (old, new) amounts of equal role and currency but different value, prices first."""
-    return [
-        (OfferTerm(role, before), OfferTerm(role, after))
-        for role in AmountRole
-        for before, after in zip(old.of_role(role), new.of_role(role), strict=False)
-        if before.currency == after.currency and before.value != after.value
-    ]
+    changes = []
+    for role in AmountRole:
+        for before, after in zip(old.of_role(role), new.of_role(role), strict=False):
+            if before.currency == after.currency and before.value != after.value:
+                changes.append((OfferTerm(role, before), OfferTerm(role, after)))
+    return changes
 
 
 def _normalise(text: str, language: str) -> str:
@@ -151,9 +166,11 @@ def _find_mentions(
     if not amounts:
         return []
     nearby_texts = [_nearby_text(normalised, amount, amounts) for amount in amounts]
+    # The vocabulary counts "$0" as a word for "free", but an amount is no promise about itself.
+    without_zeros = normalised.replace("0", "_")
     promises_benefit = (
         has_perk
-        or has_promise(normalised.replace("0", "_"), language)
+        or has_promise(without_zeros, language)
         or any(vocab_pattern(language, "discount").search(nearby) for nearby in nearby_texts)
     )
     return [
@@ -208,7 +225,7 @@ def _amount_terms(mentions: Sequence[AmountInContext]) -> Terms | None:
     if roles == {AmountRole.THRESHOLD} and language and not mentions[0].promises_benefit:
         return None  # A minimum order that earns nothing.
     if roles == {AmountRole.UNKNOWN}:
-        detail = _first_non_empty(mention.matching_entry("payment") for mention in mentions)
+        detail = _kind_of_payment(mentions)
     return Terms(
         OfferKind.AMOUNT,
         amounts=tuple(terms),
@@ -218,6 +235,14 @@ def _amount_terms(mentions: Sequence[AmountInContext]) -> Terms | None:
         language=language,
         says_was=any(mention.amount is former and mention.find("was") for mention in mentions),
     )
+
+
+def _kind_of_payment(mentions: Iterable[AmountInContext]) -> str:
+    """Return `deposit` for "5% Deposit", `finance` for "6.9% APR", or ""."""
+    for mention in mentions:
+        if kind := mention.matching_entry("payment"):
+            return kind
+    return ""
 
 
 def _period_or_unit(price: AmountInContext, *, previous: str) -> str:
@@ -231,15 +256,18 @@ def _perk_of_zero(mention: AmountInContext) -> str:
     """Return the perk that a zero stands for, as in "0% Finance" or "$0 Visit", or ""."""
     if mention.amount.value:
         return ""
-    return mention.matching_entry("payment") or (
-        "other" if role_of(mention) is AmountRole.PRICE else ""
-    )
+    if kind_of_payment := mention.matching_entry("payment"):
+        return kind_of_payment
+    if role_of(mention) is AmountRole.PRICE:
+        return _UNNAMED_PERK
+    return ""
 
 
 def _payment_perk(text: str, language: str) -> str:
     """Return `finance` for "Interest-Free Credit", `deposit` for "No Money Down", or ""."""
-    matches = named_matches(language, "free_payment", lower_unaccented(text))
-    return next((name for name, _match in matches), "")
+    for name, _match in named_matches(language, "free_payment", lower_unaccented(text)):
+        return name
+    return ""
 
 
 def _is_vague(normalised: str, language: str) -> bool:
@@ -256,9 +284,10 @@ def _is_former_price(mention: AmountInContext, following: AmountInContext | None
     match = mention.find("was") or mention.find("former")
     if match is None:
         return False
-    if not match[0].endswith("¤"):
+    ends_with_next_amount = match[0].endswith("¤")
+    if not ends_with_next_amount:
         return True
-    # The matching words include the next amount, so that must be a lower price.
+    # Words like those of "$80, now $60" only mark a former price if the next one is lower.
     return (
         following is not None
         and following.amount.currency == mention.amount.currency
@@ -272,17 +301,19 @@ def _parse_bundle(normalised: str, language: str) -> str:
     if match := vocab_pattern(language, "pay_for").search(normalised):
         counts = _parse_numbers(match[0], language)[:2]
         received = max(counts, default=2)
-        paid = min(counts) if len(counts) > 1 else received - 1  # By default, one item is free.
+        paid = received - 1  # By default, one item is free.
+        if len(counts) > 1:
+            paid = min(counts)
         if paid < received <= _MAX_BUNDLE_RATIO * paid:
             return f"{received}/{paid}"
     if match := vocab_pattern(language, "get_more").search(normalised):
-        counts = _parse_numbers(match[0], language)
-        paid = counts[0] if counts else 1
-        free = counts[1] if len(counts) > 1 else 1
+        # A number that is left out means one.
+        paid, free, *_rest = [*_parse_numbers(match[0], language), 1, 1]
         return f"{paid + free}/{paid}"
     if match := vocab_pattern(language, "part_price").search(normalised):
-        is_fraction = match[0][0].isnumeric()
-        return match[0].replace(" ", "") if is_fraction else "half"
+        if match[0][0].isnumeric():  # A fraction, such as "1/3".
+            return match[0].replace(" ", "")
+        return "half"
     return ""
 
 
@@ -308,8 +339,13 @@ def _parse_period(normalised: str, language: str) -> str:
 def _parse_numbers(normalised: str, language: str) -> list[int]:
     """Return the numbers in a text, in digits or in words. Digits after the fourth are dropped."""
     numerals = vocab_table(language, "numerals")
-    numbers = vocab_pattern(language, "number").findall(normalised)
-    return [int(number[:4]) if number.isdecimal() else numerals[number] for number in numbers]
+    numbers = []
+    for word in vocab_pattern(language, "number").findall(normalised):
+        if word.isdecimal():
+            numbers.append(int(word[:4]))
+        else:
+            numbers.append(numerals[word])
+    return numbers
 
 
 def _find_perk(normalised: str, language: str) -> str:
@@ -318,20 +354,19 @@ def _find_perk(normalised: str, language: str) -> str:
     if free is None:
         return ""
     perk = _nearest_perk(free, named_matches(language, "perks", normalised))
-    if perk == "other":
+    if perk == _UNNAMED_PERK:
         return _nearest_perk(free, named_matches(language, "amenities", normalised)) or perk
     return perk
 
 
 def _nearest_perk(free: re.Match[str], matches: Iterable[tuple[str, re.Match[str]]]) -> str:
-    """Return the name of the match nearest to `free`, preferring any name to "other"."""
+    """Return the name of the match nearest to `free`, preferring any to `_UNNAMED_PERK`."""
     ranked = []
     for name, match in matches:
         gap = max(match.start() - free.end(), free.start() - match.end(), 0)
         if gap <= _MAX_PERK_GAP:
-            ranked.append((name == "other", gap, name))
-    return min(ranked)[-1] if ranked else ""
-
-
-def _first_non_empty(names: Iterable[str]) -> str:
-    return next((name for name in names if name), "")
+            ranked.append((name == _UNNAMED_PERK, gap, name))
+    if not ranked:
+        return ""
+    _is_unnamed, _gap, nearest = min(ranked)
+    return nearest
