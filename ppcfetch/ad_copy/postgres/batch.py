@@ -1,6 +1,10 @@
-"""What the steps of `detection` share: the state of a domain, and a detector for some of its ads.
+"""The state that the steps of `detection` share while they work on one domain.
 
-A *version* is an ad's text over a range of days. It is *pending* until it has been evaluated.
+Each step works in the same way. It picks some *versions*, each of which is an ad's text over a
+range of days. It has the `Batch` load them, with the earlier ads that say something similar. It
+asks the detector what has changed, such as a price from $80 to $60, and saves the events.
+
+A version is *pending* until it has been evaluated in that way.
 """
 
 from collections.abc import Mapping, Sequence
@@ -27,28 +31,38 @@ class LoadedVersions(NamedTuple):
     """Versions by ID, with as much of the domain's history as is needed to evaluate them."""
 
     versions: Mapping[int, AdVersion]
-    topics: set[int]  # The phrases affected. Equivalent phrases share a topic ID.
+    topics: set[int]
+    """The phrases that the versions affect. Equivalent phrases share a topic ID."""
     history: PhraseHistory
+    """The evaluated versions that show the same or similar phrases."""
     detector: CopyChangeDetector
-    store: StoredHistory
+    loader: StoredHistory
+    """What has read all this from the database."""
 
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """One transaction's work on a domain. Each step handles up to `limit` versions."""
+    """One transaction's work on a domain."""
 
     connection: Connection
     limit: int
+    """The most versions that one step may handle."""
     domain: str
     now: datetime
     checked_at: datetime
+    """The time up to which the ads' dates are reliable: normally that of the last check."""
     tracked_from: date
+    """The day of the domain's first check."""
     first_check_id: int
     last_check_id: int
-    has_read_all_running: bool  # Whether any check so far has found all running ads.
-    gap_before: datetime | None  # Ads that stopped before this time may be missing.
-    is_taken_down: bool  # Whether almost all the domain's ads have vanished from the archive.
-    read_ad_count: int | None = None  # How many active ads had their text read, if not all.
+    has_read_all_running: bool
+    """Whether any check so far has found all running ads."""
+    gap_before: datetime | None
+    """Ads that stopped before this time may be missing."""
+    is_taken_down: bool
+    """Whether almost all the domain's ads have vanished from the archive."""
+    read_ad_count: int | None = None
+    """How many active ads had their text read, if not all. `detection` sets it for new events."""
 
     @property
     def today(self) -> date:
@@ -57,25 +71,28 @@ class Batch:
 
     @property
     def origin(self) -> Origin:
-        """The default origin of new events."""
+        """The check and the time with which new events are stored by default."""
         return Origin(self.last_check_id, self.now)
 
     def is_in_gap(self, day: date) -> bool:
         """Return whether ads that no check has found may have run around a day."""
+        # Allow a margin of `ARCHIVE_LAG`, the days by which the archive's dates may be late.
         return self.gap_before is not None and day - ARCHIVE_LAG <= archive_day(self.gap_before)
 
     def load_pending(self, ids: Sequence[int]) -> LoadedVersions:
-        """Load pending versions. An edit also affects the text that it has replaced."""
-        store = StoredHistory(self.connection, self.domain, self.today)
-        versions = store.quote_offers(store.read_versions(ids))
-        replaced = store.read_ads({version.ad for version in versions.values() if version.is_edit})
-        return self._with_history(store, versions, [*versions.values(), *replaced.values()])
+        """Load pending versions, and store the form in which news will quote their offers."""
+        loader = StoredHistory(self.connection, self.domain, self.today)
+        versions = loader.quote_offers(loader.read_versions(ids))
+        # An edit also affects the text that it has replaced.
+        edited_ads = {version.ad for version in versions.values() if version.is_edit}
+        replaced = loader.read_ads(edited_ads)
+        return self._with_history(loader, versions, [*versions.values(), *replaced.values()])
 
     def load_evaluated(self, ids: Sequence[int]) -> LoadedVersions:
         """Load versions that are no longer pending."""
-        store = StoredHistory(self.connection, self.domain, self.today)
-        versions = store.read_versions(ids)
-        return self._with_history(store, versions, [*versions.values()])
+        loader = StoredHistory(self.connection, self.domain, self.today)
+        versions = loader.read_versions(ids)
+        return self._with_history(loader, versions, list(versions.values()))
 
     def save(
         self, loaded: LoadedVersions, *, changed: Sequence[CopyEvent], new: Sequence[NewEvent]
@@ -87,23 +104,25 @@ class Batch:
 
     def mark_evaluated(self, loaded: LoadedVersions) -> None:
         """Add pending versions to the stored history."""
-        loaded.store.store_first_day(loaded.history)
+        loaded.loader.store_first_day(loaded.history)
         sightings.mark_evaluated(self.connection, self.domain, loaded.history, loaded.versions)
 
     def _with_history(
-        self, store: StoredHistory, versions: Mapping[int, AdVersion], affected: list[AdVersion]
+        self, loader: StoredHistory, versions: Mapping[int, AdVersion], affected: list[AdVersion]
     ) -> LoadedVersions:
-        history, log = store.load_around(affected)
-        detector = CopyChangeDetector(history, log, first_day=self.tracked_from - BACKFILL_PERIOD)
-        return LoadedVersions(versions, store.topics_in(affected), history, detector, store)
+        history, stored_events = loader.load_around(affected)
+        first_day = self.tracked_from - BACKFILL_PERIOD
+        detector = CopyChangeDetector(history, stored_events, first_day=first_day)
+        return LoadedVersions(versions, loader.topics_in(affected), history, detector, loader)
 
 
 def begin_batch(connection: Connection, domain: str, limit: int) -> Batch | None:
     """Read a domain's state. Return None if it is not tracked yet."""
     domain_query = t"""
-        SELECT domain, clock_timestamp() AS now, {DATES_AS_OF_SQL} AS checked_at,
+        SELECT clock_timestamp() AS now, {DATES_AS_OF_SQL} AS checked_at,
             began.day AS tracked_from, began.fetch_id AS first_check_id,
             complete_fetch_id AS last_check_id, gap_before,
+            -- Either the latest checks have missed no running ads, or an earlier check found all.
             gap_after IS NULL OR {ALL_RUNNING_READ_AT_SQL} IS NOT NULL AS has_read_all_running,
             EXISTS (SELECT FROM takedowns WHERE domain = {domain}) AS is_taken_down
         FROM domains JOIN events began USING (domain)
@@ -111,4 +130,18 @@ def begin_batch(connection: Connection, domain: str, limit: int) -> Batch | None
         LIMIT 1
     """
     row = run_sql(connection, domain_query).one_or_none()
-    return Batch(connection, limit, **row._asdict()) if row else None
+    if row is None:
+        return None
+    return Batch(
+        connection,
+        limit,
+        domain,
+        now=row.now,
+        checked_at=row.checked_at,
+        tracked_from=row.tracked_from,
+        first_check_id=row.first_check_id,
+        last_check_id=row.last_check_id,
+        has_read_all_running=row.has_read_all_running,
+        gap_before=row.gap_before,
+        is_taken_down=row.is_taken_down,
+    )

@@ -1,15 +1,17 @@
 """Detect the changes in a domain's ad text, such as price cuts, in batches of one transaction.
 
+A check or OCR has brought new text, say "Tents From $60" where ads used to say $80. This module
+takes the steps that turn it into events, and then updates the domain's lists of offers. The unit of
+work is a *version*: one ad's text over a range of days. An ad is *read* once we have its text.
+
 Workers call `write_copy_changes` for each domain in `event_queue`, until it returns `FINISHED`.
 `UNFINISHED` means that the batch was full, and `WAITING` that ads must first be read or checked.
-The unit of work is a *version*: one ad's text over a range of days.
 """
 
 from dataclasses import replace
 from datetime import date, datetime
-from functools import partial
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.history import PhraseHistory
 from ppcfetch.ad_copy.postgres import offer_store, sightings
@@ -26,11 +28,8 @@ from ppcfetch.ad_copy.postgres.redetection import continue_upgrade
 from ppcfetch.ad_copy.postgres.review import review_stopped
 from ppcfetch.ad_copy.postgres.rules_upgrade import read_rules
 from ppcfetch.ad_copy.postgres.stored_history import StoredHistory
-from ppcfetch.days import ACTIVE_PERIOD, archive_day
-from ppcfetch.events.checks import PHRASE_END_AGE
 from ppcfetch.events.day_queue import Progress, QueuedDays
-
-_UPDATE_DATED_AT = text("UPDATE phrase_rules SET dated_at = :checked_at WHERE domain = :domain")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def write_copy_changes(connection: Connection, queued: QueuedDays, limit: int = 2_000) -> Progress:
@@ -46,7 +45,8 @@ def write_copy_changes(connection: Connection, queued: QueuedDays, limit: int = 
     if progress is Progress.WAITING and has_unrecorded(connection, batch.domain):
         return progress
     max_ads = 2 * limit  # A version affects its own ad, and perhaps an ad that it has replaced.
-    if not offer_store.store_offers(connection, batch.domain, batch.today, max_ads):
+    are_offers_stored = offer_store.store_offers(connection, batch.domain, batch.today, max_ads)
+    if not are_offers_stored:
         return Progress.UNFINISHED
     if progress is Progress.FINISHED:
         offer_store.mark_all_read(connection, batch.domain, batch.today)
@@ -55,6 +55,7 @@ def write_copy_changes(connection: Connection, queued: QueuedDays, limit: int = 
 
 def _write_events(batch: Batch, news_from: date | None) -> Progress:
     """Take the steps in order, and stop at the first that fills the batch or has to wait."""
+    # If the detection rules have changed, the stored text must be processed again first.
     rules = read_rules(batch.connection, batch.domain)
     if rules.is_upgrading and continue_upgrade(batch, rules) is Progress.UNFINISHED:
         return Progress.UNFINISHED
@@ -68,6 +69,7 @@ def _write_events(batch: Batch, news_from: date | None) -> Progress:
     if not batch.has_read_all_running:
         return Progress.WAITING  # If an $80 ad was missed, a new $60 ad would look like a cut.
 
+    # Store the events of new text, and then those of ads that have stopped or resumed.
     batch = replace(batch, read_ad_count=ready.read_ads)
     if evaluate_pending(batch, ready.groups) is Progress.UNFINISHED:
         return Progress.UNFINISHED
@@ -91,13 +93,17 @@ def _index_ocr_corrections(batch: Batch) -> Progress:
 def _update_shown_dates(batch: Batch, dated_at: datetime | None, active_count: int) -> None:
     """Update each version's last day. The stored days are as of the check at `dated_at`."""
     connection, domain, today = batch.connection, batch.domain, batch.today
-    update = partial(sightings.update_shown_dates, connection, domain, today, active=active_count)
     if dated_at == batch.checked_at:
-        update()  # Without a new check, no ad has stopped or resumed. Only edits end versions.
+        # Without a new check, no ad has stopped or resumed. Only edits end versions.
+        sightings.update_awaiting_review(connection, domain, today)
         return
-    if dated_at and dated_at < batch.checked_at:
-        update(since=archive_day(dated_at) - PHRASE_END_AGE, dated_at=dated_at)
-    else:  # This is the first check, or the clock was set back. Look at all active ads.
-        update(since=today - ACTIVE_PERIOD)
+
+    if dated_at and dated_at > batch.checked_at:
+        dated_at = None  # The clock was set back. Look at all active ads, as after a first check.
+    sightings.update_after_check(
+        connection, domain, today, previous_check_at=dated_at, active_count=active_count
+    )
     offer_store.queue_pending_ads(connection, domain)
-    connection.execute(_UPDATE_DATED_AT, {"domain": domain, "checked_at": batch.checked_at})
+    run_sql(
+        connection, t"UPDATE phrase_rules SET dated_at = {batch.checked_at} WHERE domain = {domain}"
+    )

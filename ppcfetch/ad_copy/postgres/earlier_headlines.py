@@ -2,70 +2,74 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import date
+from typing import Any
 
 import msgspec
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.postgres.phrase_store import read_phrases
 from ppcfetch.catalogue.wordings import SameAds
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.text.prices.terms import changed_terms
 
 _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
-
-# One row per requested ad and confirmed change to one of its current offers, oldest first. `place`
-# is the ad's index in the arrays, and `topic` an offer's ID. `domain || ''` and `OFFSET 0` make
-# PostgreSQL look up the events in the index by topic.
-_SELECT_CHANGES = planned_once("""
-SELECT place - 1 AS place, creative_ids, CAST(move AS text) AS move
-FROM unnest(CAST(:advertisers AS text[]), CAST(:creatives AS text[]))
-    WITH ORDINALITY AS requested (advertiser, creative, place)
-CROSS JOIN LATERAL (
-    SELECT unnest(offer_topics) AS topic FROM ad_versions
-    WHERE domain = :domain AND advertiser_id = advertiser AND creative_id = creative
-        AND replaced_on IS NULL
-) offer
-CROSS JOIN LATERAL (
-    SELECT * FROM events WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
-    OFFSET 0
-) change
-WHERE advertiser_id = advertiser AND day <= :day AND old_creative_id IS NOT NULL
-    AND NOT (is_withdrawn OR is_doubted)
-ORDER BY day, id
-""")
 
 
 def read_earlier_headlines(
     connection: Connection, domain: DomainName, wordings: Sequence[SameAds], day: date
 ) -> Mapping[int, str]:
     """Return headlines with their old amounts, by index in `wordings` (groups of equal ads)."""
-    # `face` is the ad that represents its group.
-    ads = [wording.face.ad for wording in wordings]
-    parameters = {
-        "domain": domain.name,
-        "day": day,
-        "advertisers": [ad.advertiser_id for ad in ads],
-        "creatives": [ad.creative_id for ad in ads],
-    }
     # Keep the changes with a proven direction (level 1) that name one of the group's ads.
     changes = []
-    for row in connection.execute(_SELECT_CHANGES, parameters):
+    phrase_ids = set()
+    for row in _select_changes(connection, domain.name, wordings, day):
         copy_change = _COPY_CHANGE_DECODER.decode(row.move)
         names_group = not set(row.creative_ids).isdisjoint(wordings[row.place].ids)
         if copy_change.level == 1 and copy_change.old_phrase_id and names_group:
             changes.append((row.place, copy_change.old_phrase_id, copy_change.phrase_id))
-    phrases = read_phrases(connection, domain.name, {key for _, *ids in changes for key in ids})
-    headlines = [wording.content.words.headline or "" for wording in wordings]
-    return {
-        index: headlines[index].replace(
-            phrases[new].text, _with_old_amount(phrases[old], phrases[new])
-        )
-        for index, old, new in changes
-        if phrases[new].text in headlines[index]
-    }
+            phrase_ids.update([copy_change.old_phrase_id, copy_change.phrase_id])
+    phrases = read_phrases(connection, domain.name, phrase_ids)
+
+    earlier_headlines = {}
+    for index, old_id, new_id in changes:
+        old, new = phrases[old_id], phrases[new_id]
+        headline = wordings[index].content.words.headline or ""
+        if new.text in headline:
+            earlier_headlines[index] = headline.replace(new.text, _with_old_amount(old, new))
+    return earlier_headlines
+
+
+def _select_changes(
+    connection: Connection, domain: str, wordings: Sequence[SameAds], day: date
+) -> Sequence[Row[Any]]:
+    """Return a row for each group and confirmed change to a current offer of it, oldest first."""
+    # `face` is the ad that represents its group.
+    advertisers = [wording.face.ad.advertiser_id for wording in wordings]
+    creatives = [wording.face.ad.creative_id for wording in wordings]
+    query = t"""
+        SELECT place - 1 AS place, -- The group's index in `wordings`.
+            creative_ids, CAST(move AS text) AS move
+        FROM unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))
+            WITH ORDINALITY AS requested (advertiser, creative, place)
+        CROSS JOIN LATERAL (
+            SELECT unnest(offer_topics) AS topic FROM ad_versions
+            WHERE domain = {domain} AND advertiser_id = advertiser AND creative_id = creative
+                AND replaced_on IS NULL
+        ) offer
+        CROSS JOIN LATERAL (
+            -- The concatenation and OFFSET 0 make PostgreSQL use the index by topic (offer ID).
+            SELECT * FROM events
+            WHERE domain || '' = {domain} AND CAST(move ->> 'topic' AS integer) = topic
+            OFFSET 0
+        ) change
+        WHERE advertiser_id = advertiser AND day <= {day} AND old_creative_id IS NOT NULL
+            AND NOT (is_withdrawn OR is_doubted)
+        ORDER BY day, id
+    """
+    return run_sql(connection, query, plan_once=True).all()
 
 
 def _with_old_amount(old: Phrase, new: Phrase) -> str:

@@ -12,19 +12,13 @@ only appear in a domain's history. That depends on why the versions are pending:
 from collections.abc import Sequence
 from itertools import chain
 
-from sqlalchemy import text
-
 from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.history import PhraseHistory
 from ppcfetch.ad_copy.postgres.batch import Batch
 from ppcfetch.ad_copy.postgres.event_store import NewEvent, Origin
 from ppcfetch.ad_copy.postgres.pending import INFERRED, PendingGroup, read_pending_ids
 from ppcfetch.events.day_queue import Progress
-
-# A position is an event's serial number in the news. This finds the highest one at a past time.
-_SELECT_POSITION_AT = text("""
-SELECT coalesce(max(position), 0) FROM events WHERE domain = :domain AND is_news AND known_at <= :at
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def evaluate_pending(batch: Batch, groups: Sequence[PendingGroup]) -> Progress:
@@ -64,7 +58,10 @@ def _origin(batch: Batch, group: PendingGroup) -> Origin:
         return Origin(group.check_id, batch.now)
     # Backdate the events to their check, so that whoever was notified then is not notified again.
     found_at = group.found_at or batch.now
-    position = batch.connection.scalar(
-        _SELECT_POSITION_AT, {"domain": batch.domain, "at": found_at}
-    )
+    # A position is an event's serial number in the news. Take the highest one at that time.
+    position_query = t"""
+        SELECT coalesce(max(position), 0) FROM events
+        WHERE domain = {batch.domain} AND is_news AND known_at <= {found_at}
+    """
+    position = run_sql(batch.connection, position_query).scalar()
     return Origin(group.check_id, found_at, position)

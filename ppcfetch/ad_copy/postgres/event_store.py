@@ -1,85 +1,39 @@
 """Read and write copy changes, such as a price cut, as rows of `events`.
 
-The column `move` holds a `CopyChange` as JSON. Its `topic` identifies the phrase or offer that the
-copy change leads to, and `old_topic` the one replaced. Only endings have `away_since`.
+The column `move` holds a `CopyChange` as JSON. A *topic* is the ID that equivalent phrases share.
+For a cut from $80 to $60, `topic` identifies the $60 offer and `old_topic` the $80 offer. Only
+endings have `away_since`, the last day on which the phrase was shown.
 """
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any, NamedTuple
 
 import msgspec
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.copy_changes import ENDINGS, CopyChange
 from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.phrase import Phrase
+from ppcfetch.ad_copy.postgres.many_rows import run_for_each_row
 from ppcfetch.events.kinds import MAX_AD_IDS
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import CopyChangeKind, Kind
 
 _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 _MAX_EVENTS_PER_TOPIC = 2_000
 
-# One row per event. `domain || ''` matches only the indexes by topic, so stale statistics cannot
-# favour another.
-_SELECT_TOPIC_EVENTS = text(f"""
-SELECT CAST(move AS text), day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
+EVENT_COLUMNS = t"""
+    CAST(move AS text) AS move, day, advertiser_id, ads, creative_ids, old_creative_id, is_doubted,
     away_since, id
-FROM unnest(CAST(:topics AS integer[])) AS topic
-CROSS JOIN LATERAL (
-    (
-        -- The latest start of the topic. A `variant` (a known phrase for another product) is no
-        -- start if its `family` is the topic itself.
-        SELECT * FROM events
-        WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
-            AND away_since IS NULL AND (
-                move ->> 'kind' <> '{CopyChangeKind.VARIANT}'
-                OR move -> 'family' IS DISTINCT FROM move -> 'topic'
-            )
-        ORDER BY day DESC, id DESC LIMIT 1
-    ) UNION ALL (
-        -- Its latest ending.
-        SELECT * FROM events
-        WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
-            AND away_since IS NOT NULL
-        ORDER BY day DESC LIMIT 1
-    ) UNION ALL (
-        -- Its latest replacement. A `variant` replaces nothing.
-        SELECT * FROM events
-        WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
-            AND move ->> 'kind' <> '{CopyChangeKind.VARIANT}'
-        ORDER BY day DESC LIMIT 1
-    ) UNION ALL (
-        -- Products with one price share a topic, so add the other recent events from and to it.
-        SELECT * FROM events
-        WHERE domain || '' = :domain AND CAST(move ->> 'old_topic' AS integer) = topic
-            AND :with_unsettled
-        ORDER BY day DESC LIMIT {_MAX_EVENTS_PER_TOPIC}
-    ) UNION ALL (
-        SELECT * FROM events
-        WHERE domain || '' = :domain AND CAST(move ->> 'topic' AS integer) = topic
-            AND away_since IS NULL AND :with_unsettled
-        ORDER BY day DESC, id DESC LIMIT {_MAX_EVENTS_PER_TOPIC}
-    )
-) last
-""")
-
-_INSERT_EVENT = text("""
-INSERT INTO events (
-    domain, kind, fetch_id, known_at, position, is_news, day, away_since, advertiser_id, ads,
-    creative_ids, old_creative_id, read_ads, is_offer, is_doubted, move
-) VALUES (
-    :domain, :kind, :check_id, :known_at, :position, :is_news, :day, :away_since, :advertiser, :ads,
-    CAST(:creatives AS text[]), :old, :read_ads, :is_offer, :is_doubted, CAST(:move AS jsonb)
-)
-""")
-
-_UPDATE_EVENT = text("""
-UPDATE events SET kind = :kind, day = :day, away_since = :away_since, advertiser_id = :advertiser,
-    ads = :ads, creative_ids = CAST(:creatives AS text[]), old_creative_id = :old,
-    is_offer = :is_offer, is_doubted = :is_doubted, move = CAST(:move AS jsonb)
-WHERE id = :id
-""")
+"""
+"""The columns that `event_from_row` needs."""
+_CHANGE_COLUMNS = t"""
+    kind, day, away_since, advertiser_id, ads, creative_ids, old_creative_id, is_offer, is_doubted,
+    move
+"""
+"""The columns that describe the copy change itself, and that a revision may alter."""
 
 
 class Origin(NamedTuple):
@@ -101,15 +55,65 @@ class NewEvent(NamedTuple):
 def read_topic_events(
     connection: Connection, domain: str, topics: Collection[int], *, with_unsettled: bool = False
 ) -> list[CopyEvent]:
-    """Return the topics' latest events; `with_unsettled` adds all that may still be revised."""
-    parameters = {"domain": domain, "topics": list(topics)}
-    rows = connection.execute(_SELECT_TOPIC_EVENTS, parameters | {"with_unsettled": with_unsettled})
-    return list(map(event_from_row, {row.id: row for row in rows}.values()))
+    """Return each topic's latest start, ending and replacement.
+
+    `with_unsettled` adds its other recent starts and changes, which may still be revised. Products
+    with the same price share a topic, so the latest event need not be about the right product.
+    """
+    # Only the indexes by topic match `domain || ''`, so stale statistics cannot favour another.
+    to_topic = t"domain || '' = {domain} AND CAST(move ->> 'topic' AS integer) = topic"
+    from_topic = t"domain || '' = {domain} AND CAST(move ->> 'old_topic' AS integer) = topic"
+    # A variant is a known phrase for another product. It replaces nothing, and only counts as a
+    # start if it belongs to the family (group of similar changes) of another topic.
+    is_not_variant = t"move ->> 'kind' <> {CopyChangeKind.VARIANT}"
+
+    latest_start = t"""
+        SELECT * FROM events
+        WHERE {to_topic} AND away_since IS NULL
+            AND ({is_not_variant} OR move -> 'family' IS DISTINCT FROM move -> 'topic')
+        ORDER BY day DESC, id DESC LIMIT 1
+    """
+    latest_ending = t"""
+        SELECT * FROM events WHERE {to_topic} AND away_since IS NOT NULL
+        ORDER BY day DESC LIMIT 1
+    """
+    latest_replacement = t"""
+        SELECT * FROM events WHERE {from_topic} AND {is_not_variant}
+        ORDER BY day DESC LIMIT 1
+    """
+    recent_changes = t"""
+        SELECT * FROM events WHERE {from_topic} AND {with_unsettled}
+        ORDER BY day DESC LIMIT {_MAX_EVENTS_PER_TOPIC:literal}
+    """
+    recent_starts = t"""
+        SELECT * FROM events WHERE {to_topic} AND away_since IS NULL AND {with_unsettled}
+        ORDER BY day DESC, id DESC LIMIT {_MAX_EVENTS_PER_TOPIC:literal}
+    """
+    query = t"""
+        SELECT {EVENT_COLUMNS}
+        FROM unnest(CAST({list(topics)} AS integer[])) AS topic
+        CROSS JOIN LATERAL (
+            ({latest_start}) UNION ALL ({latest_ending}) UNION ALL ({latest_replacement})
+            UNION ALL ({recent_changes}) UNION ALL ({recent_starts})
+        ) topic_events
+    """
+    rows_by_id = {row.id: row for row in run_sql(connection, query)}
+    return [event_from_row(row) for row in rows_by_id.values()]
 
 
-def event_from_row(row: Sequence[Any]) -> CopyEvent:
-    """Build a `CopyEvent` from a row of its fields in order, with the copy change as JSON."""
-    return CopyEvent(_COPY_CHANGE_DECODER.decode(row[0]), *row[1:])
+def event_from_row(row: Row[*tuple[Any, ...]]) -> CopyEvent:
+    """Build an event from a row that has `EVENT_COLUMNS`."""
+    return CopyEvent(
+        change=_COPY_CHANGE_DECODER.decode(row.move),
+        day=row.day,
+        advertiser_id=row.advertiser_id,
+        ads=row.ads,
+        creative_ids=row.creative_ids,
+        old_creative_id=row.old_creative_id,
+        is_doubted=row.is_doubted,
+        away_since=row.away_since,
+        event_id=row.id,
+    )
 
 
 def insert_events(
@@ -121,35 +125,47 @@ def insert_events(
     read_ads: int | None,
 ) -> None:
     """Insert events. `read_ads` is how many of the domain's active ads were read, if not all."""
-    shared = {"domain": domain, "read_ads": read_ads}
-    if rows := [
-        _event_parameters(event, phrases) | origin._asdict() | shared | {"is_news": is_news}
+    inserts = [
+        t"""
+        INSERT INTO events (
+            domain, fetch_id, known_at, position, is_news, read_ads, {_CHANGE_COLUMNS}
+        ) VALUES (
+            {domain}, {origin.check_id}, {origin.known_at}, {origin.position}, {is_news},
+            {read_ads}, {_change_values(event, phrases)}
+        )
+        """
         for event, is_news, origin in events
-    ]:
-        connection.execute(_INSERT_EVENT, rows)
+    ]
+    run_for_each_row(connection, inserts)
 
 
 def update_events(
     connection: Connection, events: Iterable[CopyEvent], phrases: Mapping[int, Phrase]
 ) -> None:
     """Update stored copy changes. Each keeps its position in the news, so it is not sent again."""
-    if rows := [_event_parameters(event, phrases) for event in events]:
-        connection.execute(_UPDATE_EVENT, rows)
+    updates = [
+        t"""
+        UPDATE events SET ({_CHANGE_COLUMNS}) = ({_change_values(event, phrases)})
+        WHERE id = {event.event_id}
+        """
+        for event in events
+    ]
+    run_for_each_row(connection, updates)
 
 
-def _event_parameters(event: CopyEvent, phrases: Mapping[int, Phrase]) -> dict[str, Any]:
-    copy_change = event.change
-    kind = Kind.WORDING_CHANGED if copy_change.old_phrase_id else Kind.WORDING_NEW
-    return {
-        "id": event.event_id,
-        "kind": (Kind.WORDING_ENDED if copy_change.kind in ENDINGS else kind).value,
-        "day": event.day,
-        "away_since": event.away_since,
-        "advertiser": event.advertiser_id,
-        "ads": event.ads,
-        "creatives": list(event.creative_ids[:MAX_AD_IDS]),
-        "old": event.old_creative_id,
-        "is_offer": phrases[copy_change.phrase_id].terms is not None,
-        "is_doubted": event.is_doubted,
-        "move": msgspec.json.encode(copy_change).decode(),
-    }
+def _change_values(event: CopyEvent, phrases: Mapping[int, Phrase]) -> Template:
+    """Return an event's values for `_CHANGE_COLUMNS`."""
+    if event.change.kind in ENDINGS:
+        kind = Kind.WORDING_ENDED
+    elif event.change.old_phrase_id:
+        kind = Kind.WORDING_CHANGED
+    else:
+        kind = Kind.WORDING_NEW
+    creative_ids = list(event.creative_ids[:MAX_AD_IDS])
+    is_offer = phrases[event.change.phrase_id].terms is not None
+    change_json = msgspec.json.encode(event.change).decode()
+    return t"""
+        {kind.value}, {event.day}, {event.away_since}, {event.advertiser_id}, {event.ads},
+        CAST({creative_ids} AS text[]), {event.old_creative_id}, {is_offer}, {event.is_doubted},
+        CAST({change_json} AS jsonb)
+    """

@@ -1,15 +1,22 @@
-"""Compute the rows of `offer_runs` for `offer_store`, from an offer's ads and copy changes.
+"""Compute the rows of `offer_runs`, from which lists and reports select, count and rank offers.
 
-A *run* is a period in which an offer was shown (see `ad_copy.runs`). Its row adds what SQL needs to
-select, count and rank the offers of any period. Its events (launches, changes and endings) are
-ranked by their *impact*: size times fraction of ads. `topic` is the offer's ID.
+Suppose that three ads say "Tents From $80" from 1 May, two more from 5 May, and all five change to
+$60 on 11 May. The $80 offer gets one row: it ran from 1 to 10 May, first in three ads and then in
+five, and was replaced.
+
+Terms:
+
+- A *topic* is the ID that equivalent phrases share. Here it identifies the offer.
+- A *run* is a period in which any ad showed the offer; see `ad_copy.runs`.
+- An *arrival* is an event that begins the offer: its launch, or a change from another amount.
+- An event's *impact* is the size of the change times the fraction of the ads that show it.
 """
 
 from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
-from itertools import accumulate
+from itertools import accumulate, pairwise
 from typing import NamedTuple
 
 from ppcfetch.ad_copy.copy_changes import (
@@ -26,7 +33,7 @@ from ppcfetch.news_kinds import CopyChangeKind
 _DAY = timedelta(days=1)
 
 
-class AdDays(NamedTuple):
+class Cohort(NamedTuple):
     """The ads that began to show an offer on one day. `run` lasts until the last one stops."""
 
     run: OfferRun
@@ -54,6 +61,7 @@ class OfferEvent(NamedTuple):
 class _RankedEvent:
     id: int
     points: float
+    """The impact, together with that of similar events within a week."""
     is_change: bool
     is_minor: bool
 
@@ -80,60 +88,68 @@ class _RunRow:
     """How many ads still show the offer."""
     move_days: Sequence[date]
     moves: Sequence[_RankedEvent]
-    """For each of `move_days`, the launch of the offer or a change to its amount."""
+    """The arrivals, one for each of `move_days`."""
     ending: _RankedEvent | None
 
 
 def rows_of_offer(
-    topic: int, ads: Sequence[AdDays], stops: Mapping[date, int], events: Sequence[OfferEvent]
+    topic: int,
+    cohorts: Sequence[Cohort],
+    ads_by_last_day: Mapping[date, int],
+    events: Sequence[OfferEvent],
 ) -> Iterator[_RunRow]:
-    """Yield a row for each run of one advertiser's offer. `stops` counts ads by last day."""
-    runs = join_runs(cohort.run for cohort in ads)
-    # Ads and events belong to a run until the next run starts.
-    starts = [date.min, *(run.first_day for run in runs[1:]), date.max]
+    """Yield a row for each run of one advertiser's offer."""
+    runs = join_runs(cohort.run for cohort in cohorts)
     events = sorted(events, key=lambda event: (event.day, _impact(event), event.id))
-    for run, start, end in zip(runs, starts, starts[1:], strict=False):
-        yield _build_row(
-            topic,
-            run,
-            [cohort for cohort in ads if start <= cohort.run.first_day < end],
-            [event for event in events if start <= (event.away_since or event.day) < end],
-            stopped=Counter({day + _DAY: n for day, n in stops.items() if start <= day < end}),
-        )
+    # Ads and events belong to a run until the next run starts.
+    later_starts = [run.first_day for run in runs[1:]]
+    periods = pairwise([date.min, *later_starts, date.max])
+    for run, (start, end) in zip(runs, periods, strict=False):
+        run_cohorts = [cohort for cohort in cohorts if start <= cohort.run.first_day < end]
+        run_events = [event for event in events if start <= (event.away_since or event.day) < end]
+        stopped = Counter[date]()
+        for last_day, ad_count in ads_by_last_day.items():
+            if start <= last_day < end:
+                stopped[last_day + _DAY] = ad_count
+        yield _build_row(topic, run, run_cohorts, run_events, stopped=stopped)
 
 
 def _build_row(
     topic: int,
     run: OfferRun,
-    ads: Sequence[AdDays],
+    cohorts: Sequence[Cohort],
     events: Sequence[OfferEvent],
     *,
     stopped: Counter[date],
 ) -> _RunRow:
     """Build one run's row. `stopped` counts ads by their first day without the offer."""
-    is_shown = any(cohort.is_shown for cohort in ads)
-    arrivals = [event for event in events if event.change.topic == topic and _begins_offer(event)]
-    # A change to another amount only counts near the run's end, and not before its last arrival.
-    since = max([run.last_day - REPLACEMENT_GRACE, *(event.day for event in arrivals)])
-    replacements = (
-        event
-        for event in events
-        if event.change.old_topic == topic and event.change.kind in REPLACING_KINDS
-    )
-    change_days = [event.day for event in replacements if event.day >= since]
-    replaced_on = None if is_shown else min(change_days, default=None)
-    recent = (day for day in change_days if is_shown and day > run.last_day - ARCHIVE_LAG)
-    # A replacement ends the run early, but never before the day after its last showing.
-    ends_on = min(run.ends_on, max(replaced_on or date.max, run.last_day + _DAY))
-    started = Counter({cohort.run.first_day: cohort.ads for cohort in ads})
+    arrivals = [event for event in events if _is_arrival(event, topic)]
+    change_days = _days_of_replacements(topic, run, events, arrivals)
+
+    last_day = ends_on = changed_on = None
+    is_replaced = False
+    if any(cohort.is_shown for cohort in cohorts):
+        # Google reports late, so after a very recent change the old ads still count as shown.
+        recent_change_days = [day for day in change_days if day > run.last_day - ARCHIVE_LAG]
+        changed_on = max(recent_change_days, default=None)
+    else:
+        last_day = run.last_day
+        ends_on = run.ends_on
+        if change_days:
+            # A replacement ends the run early, but never before the day after its last showing.
+            is_replaced = True
+            replaced_on = max(min(change_days), run.last_day + _DAY)
+            ends_on = min(ends_on, replaced_on)
+
+    started = Counter({cohort.run.first_day: cohort.ads for cohort in cohorts})
     days = sorted({*started, *stopped})
     endings = [event for event in events if event.away_since == run.last_day]
     return _RunRow(
         first_day=run.first_day,
-        last_day=None if is_shown else run.last_day,
-        ends_on=None if is_shown else ends_on,
-        changed_on=max(recent, default=None),
-        is_replaced=replaced_on is not None,
+        last_day=last_day,
+        ends_on=ends_on,
+        changed_on=changed_on,
+        is_replaced=is_replaced,
         is_doubted=bool(arrivals) and arrivals[-1].is_doubted,
         days=days,
         started=list(accumulate(started[day] for day in days)),
@@ -145,11 +161,29 @@ def _build_row(
     )
 
 
-def _begins_offer(event: OfferEvent) -> bool:
-    is_extension = (
-        event.change.kind is CopyChangeKind.OFFER_SPREAD or event.change.is_further_subject
-    )
-    return not (event.away_since or is_extension)
+def _is_arrival(event: OfferEvent, topic: int) -> bool:
+    if event.change.topic != topic or event.away_since:
+        return False
+    # An offer that spreads to more ads or products has begun before.
+    if event.change.kind is CopyChangeKind.OFFER_SPREAD:
+        return False
+    return not event.change.is_further_subject
+
+
+def _days_of_replacements(
+    topic: int, run: OfferRun, events: Sequence[OfferEvent], arrivals: Sequence[OfferEvent]
+) -> list[date]:
+    """Return the days of changes to another amount: near the run's end, and since all arrivals."""
+    earliest = run.last_day - REPLACEMENT_GRACE
+    for arrival in arrivals:
+        earliest = max(earliest, arrival.day)
+
+    days = []
+    for event in events:
+        replaces_offer = event.change.old_topic == topic and event.change.kind in REPLACING_KINDS
+        if replaces_offer and event.day >= earliest:
+            days.append(event.day)
+    return days
 
 
 def _impact(event: OfferEvent) -> float:

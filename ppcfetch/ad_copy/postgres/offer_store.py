@@ -1,10 +1,19 @@
-"""Maintain the tables that list a domain's offers, such as "20% off", and when they ran.
+"""Keep the tables that say which offers a domain's ads have made, and when.
 
-`offer_ads` has the days on which each ad showed an offer; `offer_runs` merges those over all ads.
-An offer's key is its advertiser and topic ID. Triggers put an ad into `offer_queue` when its text
-versions or events change, and `store_offers` rewrites its rows.
-
+Suppose that one ad says "20% off" from 1 to 10 May, and another from 5 to 20 May. `offer_ads` has a
+row for each ad. `offer_runs` has one row, from 1 to 20 May, which lists and reports show. Triggers
+put an ad into `offer_queue` when its text or events change, and `store_offers` rewrites its rows.
 Neither table has ad text, advertiser verdicts or takedowns: `reports.offers` adds those on reading.
+
+Terms:
+
+- A *topic* is the ID that equivalent phrases share. An *offer* is one advertiser's topic.
+- A *run* is a period in which any of the advertiser's ads showed the offer.
+- A *version* is an ad's text over a range of days.
+
+The SQL has three hints for the planner. `OFFSET 0` makes a subquery one index lookup per outer row.
+`domain || ''` rules out the indexes by domain, which stale statistics might otherwise favour.
+`ctid = ANY(ARRAY(…))` changes the rows just found by their physical address, without a join.
 """
 
 from collections import defaultdict
@@ -16,7 +25,7 @@ import msgspec
 from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
-from ppcfetch.ad_copy.postgres.offer_runs import AdDays, OfferEvent, rows_of_offer
+from ppcfetch.ad_copy.postgres.offer_runs import Cohort, OfferEvent, rows_of_offer
 from ppcfetch.ad_copy.postgres.phrase_store import extend_idle_timeout, read_phrases
 from ppcfetch.ad_copy.runs import OfferRun
 from ppcfetch.days import ARCHIVE_LAG, RECENT_PERIOD, archive_day_sql
@@ -28,6 +37,9 @@ from ppcfetch.text.prices.terms import Terms
 _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 type _Offer = tuple[str, int]
 """An advertiser and a topic."""
+_UNKNOWN_START = t"'0001-01-01'"
+"""Stands for '-infinity' while a row is in Python, which has no infinite dates."""
+_PICTURE_SAMPLE_SIZE = 16
 
 
 def store_offers(connection: Connection, domain: str, today: date, limit: int) -> bool:
@@ -44,19 +56,23 @@ def store_offers(connection: Connection, domain: str, today: date, limit: int) -
     queued = run_sql(connection, dequeue_ads).all()
     if not queued:
         return True
-    advertisers, creatives = map(list, zip(*queued, strict=True))
-    before = _delete_ads(connection, domain, advertisers, creatives)
-    after = _insert_ads(connection, domain, advertisers, creatives, stopped_by=today - ARCHIVE_LAG)
-    if offers := {(row.advertiser_id, row.topic) for row in (*before, *after)}:
-        _store_runs(connection, domain, today, sorted(offers))
+    advertisers = [ad.advertiser_id for ad in queued]
+    creatives = [ad.creative_id for ad in queued]
+    deleted = _delete_ads(connection, domain, advertisers, creatives)
+    inserted = _insert_ads(
+        connection, domain, advertisers, creatives, stopped_by=today - ARCHIVE_LAG
+    )
+
+    affected_offers = {(row.advertiser_id, row.topic) for row in (*deleted, *inserted)}
+    if affected_offers:
+        _store_runs(connection, domain, today, sorted(affected_offers))
     return len(queued) < limit
 
 
 def _delete_ads(
     connection: Connection, domain: str, advertisers: list[str], creatives: list[str]
 ) -> Sequence[Row[Any]]:
-    # No index serves `domain || ''`, so stale statistics cannot make each lookup scan the domain.
-    # `OFFSET 0`, here and below, makes PostgreSQL run the subquery as one index lookup per row.
+    """Delete the ads' rows of `offer_ads`, and return the offer of each row."""
     statement = t"""
         DELETE FROM offer_ads WHERE ctid = ANY(ARRAY(
             SELECT stored.ctid
@@ -82,21 +98,25 @@ def _insert_ads(
     *,
     stopped_by: date,
 ) -> Sequence[Row[Any]]:
-    # Inserts one row per ad, offer and period; `last_day` is 'infinity' while the ad shows the
-    # offer.
+    """Insert a row for each period in which an ad showed an offer, and return each row's offer.
+
+    If an ad's versions showed an offer on 1-5 May, 8-10 May and 1-3 June, the ad gets two rows:
+    1-10 May with a pause of two days, and 1-3 June.
+    """
     statement = t"""
         WITH shown AS (
-            -- One row per offer and version. `previous_day` is when the ad last showed the offer
-            -- before.
+            -- One row for each offer of each version.
             SELECT advertiser, creative, version.id, topic, phrase_id, first_day, last_day,
-                longest_pause, replaced_on IS NULL AND last_day > {stopped_by} AS is_shown,
+                longest_pause,
+                replaced_on IS NULL AND last_day > {stopped_by} AS is_shown,
+                -- The last day of the ad's previous version with this offer.
                 lag(last_day) OVER (PARTITION BY advertiser, creative, topic ORDER BY version.id)
                     AS previous_day
             FROM unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))
                 AS wanted (advertiser, creative)
             CROSS JOIN LATERAL (
-                SELECT {archive_day_sql(t"first_shown")} AS began,
-                    {archive_day_sql(t"last_shown")} AS seen
+                SELECT {archive_day_sql(t"first_shown")} AS ad_first_day,
+                    {archive_day_sql(t"last_shown")} AS ad_last_day
                 FROM ads
                 WHERE domain = {domain} AND advertiser_id = advertiser AND creative_id = creative
                 OFFSET 0
@@ -106,34 +126,39 @@ def _insert_ads(
                 WHERE domain = {domain} AND advertiser_id = advertiser AND creative_id = creative
                 OFFSET 0
             ) version
-            CROSS JOIN coalesce(edited_on, began, '-infinity') AS first_day
-            CROSS JOIN greatest(first_day, least(seen, replaced_on - 1)) AS last_day
+            -- These two joins only name values. A version begins with an edit or with its ad, and
+            -- lasts until it is replaced or the ad stops.
+            CROSS JOIN coalesce(edited_on, ad_first_day, '-infinity') AS first_day
+            CROSS JOIN greatest(first_day, least(ad_last_day, replaced_on - 1)) AS last_day
             CROSS JOIN unnest(offer_topics, offer_phrase_ids) AS offer (topic, phrase_id)
-            WHERE seen IS NOT NULL
+            WHERE ad_last_day IS NOT NULL
         ), numbered AS (
-            -- A gap of over a week may end a run, so a new `part` starts there. Each part becomes
-            -- one row.
-            SELECT *, count(*) FILTER (WHERE is_apart)
-                OVER (PARTITION BY advertiser, creative, topic ORDER BY id) AS part
+            -- Counting the starts so far gives all versions of one period the same number.
+            SELECT *, count(*) FILTER (WHERE starts_period)
+                OVER (PARTITION BY advertiser, creative, topic ORDER BY id) AS period_number
             FROM shown
+            -- The first version starts a period. So does one after a gap of over a week, because
+            -- such a gap may end a run.
             CROSS JOIN coalesce(first_day > previous_day + {RECENT_PERIOD.days:literal}, true)
-                AS is_apart
+                AS starts_period
         )
         INSERT INTO offer_ads (
             domain, advertiser_id, creative_id, topic, phrase_id, first_day, last_day, previous_day,
             longest_pause
         )
-        SELECT {domain}, advertiser, creative, topic, (array_agg(phrase_id ORDER BY id DESC))[1],
+        SELECT {domain}, advertiser, creative, topic,
+            (array_agg(phrase_id ORDER BY id DESC))[1], -- The latest version's phrase.
             min(first_day),
             CASE WHEN bool_or(is_shown) THEN 'infinity' ELSE max(last_day) END,
-            max(previous_day) FILTER (WHERE is_apart),
+            max(previous_day) FILTER (WHERE starts_period),
             greatest(
                 max(longest_pause),
-                -- The shorter gaps, within a part, count as pauses too.
+                -- The shorter gaps, within a period, count as pauses too.
                 max(first_day - previous_day - 1)
-                    FILTER (WHERE NOT is_apart AND isfinite(first_day))
+                    FILTER (WHERE NOT starts_period AND isfinite(first_day))
             )
-        FROM numbered GROUP BY advertiser, creative, topic, part
+        FROM numbered
+        GROUP BY advertiser, creative, topic, period_number
         ON CONFLICT DO NOTHING
         RETURNING advertiser_id, topic
     """
@@ -163,28 +188,37 @@ def mark_all_read(connection: Connection, domain: str, today: date) -> None:
 def _store_runs(
     connection: Connection, domain: str, today: date, offers: Collection[_Offer]
 ) -> None:
-    advertisers, topics = map(list, zip(*offers, strict=True))
+    """Compute the offers' runs from `offer_ads` and `events`, and replace the stored runs."""
+    advertisers = [advertiser for advertiser, _topic in offers]
+    topics = [topic for _advertiser, topic in offers]
     extend_idle_timeout(connection, len(offers))
-    days, phrase_ids = defaultdict[_Offer, list[AdDays]](list), {}
-    starts = _count_starts(connection, domain, advertisers, topics, today=today)
-    for advertiser, topic, phrase_id, is_shown, ads, *run in starts:
-        days[advertiser, topic].append(AdDays(OfferRun(*run), is_shown, ads))
-        phrase_ids[advertiser, topic] = phrase_id
-    stops = defaultdict[_Offer, dict[date, int]](dict)
-    for advertiser, topic, last_day, ads in _count_stops(connection, domain, advertisers, topics):
-        stops[advertiser, topic][last_day] = ads
+
+    # An offer may be in thousands of ads, so the ads are counted by their first and last day.
+    cohorts = defaultdict[_Offer, list[Cohort]](list)
+    phrase_ids = {}
+    for row in _count_starts(connection, domain, advertisers, topics, today=today):
+        offer = (row.advertiser, row.offer_topic)
+        run = OfferRun(row.first_day, row.last_day, row.longest_pause)
+        cohorts[offer].append(Cohort(run, row.is_shown, row.ads))
+        phrase_ids[offer] = row.phrase_id
+    ads_by_last_day = defaultdict[_Offer, dict[date, int]](dict)
+    for row in _count_stops(connection, domain, advertisers, topics):
+        ads_by_last_day[row.advertiser, row.offer_topic][row.last_day] = row.ads
     phrases = read_phrases(connection, domain, set(phrase_ids.values()))
     events = _read_offer_events(connection, domain, advertisers, topics)
+
     rows = []
-    for offer, ad_days in days.items():
+    for offer, offer_cohorts in cohorts.items():
         phrase = phrases.get(phrase_ids[offer])
         if not phrase:
             continue  # New rules delete the old phrases, while some ads may still be in the queue.
         advertiser, topic = offer
         columns = {"advertiser_id": advertiser, "topic": topic, "is_offer": phrase.is_offer}
         columns |= _benefit_columns(phrase.terms)
-        runs = rows_of_offer(topic, ad_days, stops[offer], events.get(offer, ()))
-        rows += [columns | msgspec.to_builtins(run_row) for run_row in runs]
+        runs = rows_of_offer(topic, offer_cohorts, ads_by_last_day[offer], events.get(offer, ()))
+        for run_row in runs:
+            rows.append(columns | msgspec.to_builtins(run_row))
+
     _delete_runs(connection, domain, advertisers, topics)
     _insert_runs(connection, domain, msgspec.json.encode(rows).decode())
     _update_steady_from(connection, domain, list(set(topics)))
@@ -193,17 +227,18 @@ def _store_runs(
 def _count_starts(
     connection: Connection, domain: str, advertisers: list[str], topics: list[int], *, today: date
 ) -> Sequence[Row[*tuple[Any, ...]]]:
-    # An offer may be in thousands of ads, so this query and `_count_stops` group the ads by day.
-    # Python has no infinite dates: '0001-01-01' stands for an unknown start until `_insert_runs`.
+    """Return a row for each offer and day on which ads began to show it."""
     query = t"""
-        SELECT advertiser, offer_topic, phrase_id, last_day = 'infinity', ads,
-            greatest(first_day, '0001-01-01'),
-            coalesce(nullif(last_day, 'infinity'), greatest(first_day, {today})), pause
+        SELECT advertiser, offer_topic, phrase_id, ads, longest_pause,
+            last_day = 'infinity' AS is_shown,
+            greatest(first_day, {_UNKNOWN_START}) AS first_day,
+            -- Ads that still show the offer count as shown until today.
+            coalesce(nullif(last_day, 'infinity'), greatest(first_day, {today})) AS last_day
         FROM unnest(CAST({advertisers} AS text[]), CAST({topics} AS integer[]))
             AS wanted (advertiser, offer_topic)
         CROSS JOIN LATERAL (
             SELECT first_day, max(last_day) AS last_day, count(*) AS ads,
-                max(longest_pause) AS pause, min(phrase_id) AS phrase_id
+                max(longest_pause) AS longest_pause, min(phrase_id) AS phrase_id
             FROM offer_ads
             WHERE domain = {domain} AND topic = offer_topic AND advertiser_id = advertiser
             GROUP BY first_day
@@ -215,6 +250,7 @@ def _count_starts(
 def _count_stops(
     connection: Connection, domain: str, advertisers: list[str], topics: list[int]
 ) -> Sequence[Row[*tuple[Any, ...]]]:
+    """Return a row for each offer and day on which ads showed it for the last time."""
     query = t"""
         SELECT advertiser, offer_topic, last_day, ads
         FROM unnest(CAST({advertisers} AS text[]), CAST({topics} AS integer[]))
@@ -255,7 +291,7 @@ def _insert_runs(connection: Connection, domain: str, rows_json: str) -> None:
             changed_on, last_ads
         )
         SELECT {domain}, advertiser_id, topic,
-            coalesce(nullif(first_day, '0001-01-01'), '-infinity'),
+            coalesce(nullif(first_day, {_UNKNOWN_START}), '-infinity'),
             coalesce(last_day, 'infinity'), coalesce(ends_on, 'infinity'), is_replaced, is_doubted,
             is_offer, benefit, cost, unit, days, started, stopped, move_days, moves, ending,
             changed_on, last_ads
@@ -265,57 +301,71 @@ def _insert_runs(connection: Connection, domain: str, rows_json: str) -> None:
 
 
 def _update_steady_from(connection: Connection, domain: str, topics: list[int]) -> None:
-    # Sets `steady_from`: the day since which a run has been its topic's only run, with the same ads
-    # and no further event. It is 'infinity' for every other run. `runs` has the rows whose value
-    # changes, and the UPDATE looks up each new value by row address (`ctid`) in a JSON object.
+    """Store since when each run has been its topic's only run, with no change of ads and no event.
+
+    A run that is not steady in that sense gets 'infinity'.
+    """
     statement = t"""
-        WITH runs AS MATERIALIZED (
-            SELECT own.* FROM unnest(CAST({topics} AS integer[])) AS offer_topic
+        WITH changed_runs AS MATERIALIZED (
+            SELECT run.* FROM unnest(CAST({topics} AS integer[])) AS offer_topic
             CROSS JOIN LATERAL (
                 SELECT ctid AS row_address, steady_from AS old_day, CASE
+                    -- The run has an end, or its amount has just changed.
                     WHEN isfinite(ends_on) OR changed_on IS NOT NULL THEN 'infinity'
+                    -- The topic has another run without an end.
                     WHEN count(*) FILTER (WHERE NOT isfinite(ends_on)) OVER () > 1 THEN 'infinity'
                     ELSE greatest(
-                        days[cardinality(days)], move_days[cardinality(move_days)],
-                        max(ends_on) FILTER (WHERE isfinite(ends_on)) OVER ()
+                        days[cardinality(days)], -- The last change in the number of ads.
+                        move_days[cardinality(move_days)], -- The last event.
+                        max(ends_on) FILTER (WHERE isfinite(ends_on)) OVER () -- Other runs' ends.
                     )
-                END AS day
-                FROM offer_runs WHERE domain = {domain} AND topic = offer_topic
-            ) own
-            WHERE day <> old_day
+                END AS new_day
+                FROM offer_runs
+                WHERE domain = {domain} AND topic = offer_topic
+            ) run
+            WHERE new_day <> old_day
         )
-        UPDATE offer_runs SET steady_from = CAST(
-            (SELECT jsonb_object_agg(row_address, day) FROM runs) ->> CAST(ctid AS text) AS date
+        UPDATE offer_runs
+        SET steady_from = CAST(
+            -- Instead of a join, each row looks up its new day in one JSON object.
+            (SELECT jsonb_object_agg(row_address, new_day) FROM changed_runs)
+                ->> CAST(ctid AS text)
+            AS date
         )
-        WHERE ctid = ANY(ARRAY(SELECT row_address FROM runs))
+        WHERE ctid = ANY(ARRAY(SELECT row_address FROM changed_runs))
     """
     run_sql(connection, statement)
 
 
 def _benefit_columns(terms: Terms | None) -> dict[str, Any]:
-    benefit, value, unit, _written = measure_terms(terms)
-    # Negate discounts and trial lengths, so that a lower cost is always the better offer.
-    cost = -value if value and benefit is not Benefit.PRICE else value
+    benefit, cost, unit, _written = measure_terms(terms)
+    if cost and benefit is not Benefit.PRICE:
+        # Negate discounts and trial lengths, so that a lower cost is always the better offer.
+        cost = -cost
     return {"benefit": benefit, "cost": cost, "unit": unit}
 
 
 def _read_offer_events(
     connection: Connection, domain: str, advertisers: list[str], topics: list[int]
 ) -> Mapping[_Offer, Sequence[OfferEvent]]:
-    events_by_offer = defaultdict(list)
-    # One row per offer and event that leads to or from it. The event's `is_doubted` (possible OCR
-    # error) is also set if only the old amount is unsure. So here it only counts if a sample of 16
-    # sightings of this offer all come from the same picture.
+    """Return the events that lead to each offer or away from it."""
+    # The table `sightings` lists the versions that show a topic.
+    comes_from_one_picture = t"""(
+        SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1
+        FROM (
+            SELECT (SELECT picture FROM ad_versions WHERE id = version_id)
+            FROM sightings
+            WHERE domain = {domain} AND topic = offer_topic AND advertiser_id = advertiser
+            LIMIT {_PICTURE_SAMPLE_SIZE:literal}
+        ) sample
+    )"""
     query = t"""
         SELECT advertiser, offer_topic, id, day, away_since, ads, read_ads,
-            CAST(move AS text) AS move,
-            move ->> 'kind' = {CopyChangeKind.PERHAPS_CHANGED} OR is_doubted AND (
-                SELECT count(picture) = count(*) AND count(DISTINCT picture) = 1 FROM (
-                    SELECT (SELECT picture FROM ad_versions WHERE id = version_id) FROM sightings
-                    WHERE domain = {domain} AND topic = offer_topic AND advertiser_id = advertiser
-                    LIMIT 16
-                ) sample
-            ) AS is_doubted
+            CAST(move AS text) AS copy_change,
+            -- An event is also doubted if OCR may only have misread the old amount. So the doubt
+            -- only applies to this offer if no second picture, and no exact text, confirms it.
+            move ->> 'kind' = {CopyChangeKind.PERHAPS_CHANGED}
+                OR (is_doubted AND {comes_from_one_picture}) AS is_doubted
         FROM unnest(CAST({advertisers} AS text[]), CAST({topics} AS integer[]))
             AS wanted (advertiser, offer_topic)
         CROSS JOIN LATERAL (
@@ -328,8 +378,9 @@ def _read_offer_events(
         ) events
         WHERE advertiser_id = advertiser AND NOT is_withdrawn
     """
+    events_by_offer = defaultdict(list)
     for row in run_sql(connection, query):
-        copy_change = _COPY_CHANGE_DECODER.decode(row.move)
+        copy_change = _COPY_CHANGE_DECODER.decode(row.copy_change)
         events_by_offer[row.advertiser, row.offer_topic].append(
             OfferEvent(
                 row.id, row.day, copy_change, row.away_since, row.is_doubted, row.ads, row.read_ads

@@ -1,21 +1,25 @@
-"""Test whether enough of a domain's older ads have been read to call any ad text new.
+"""Decide whether we know the text of enough older ads to call the text of a new ad news.
 
-An ad's text is *read* (downloaded or OCRed) some time after a check has listed the ad. Until the
-older active ads are read, any of them may have the same text. Large domains are only read up to the
-preview limit (`PPCFETCH_PREVIEWS`). There, 90% of the limit suffices, and the news says that not
-all ads were read.
+A check lists a new ad that says "20% off". That is only news if no older active ad says the same.
+But an ad's text is downloaded or recognised by OCR some time after the check, perhaps hours later.
+Until then, we call the ad *unread*, and the news waits.
+
+Of a large domain, only as many ads are read as the *preview limit* (`PPCFETCH_PREVIEWS`) allows.
+There, 90% of the limit suffices, and the news says that not all ads were read.
+
+In the SQL, `OFFSET 0` makes PostgreSQL run a subquery as one index lookup per outer row.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, timedelta
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE
 from ppcfetch.catalogue.read_ads import read_since_sql
-from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.days import archive_day, archive_day_sql, start_of, start_of_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 
@@ -28,23 +32,22 @@ _MAX_CHECK_ID = 2**63 - 1
 
 
 @dataclass(frozen=True, slots=True)
-class NewAds:
-    """A domain's new ads, with the cut-offs that define its older ads."""
+class OlderAds:
+    """The cut-offs that select the active ads of a domain for which new text must wait."""
 
     domain: str
-    ads: Sequence[StoredAd]
-    base: int
+    found_by_check_id: int
     """Ads found by the check with this ID, or an earlier one, are older."""
-    start: datetime
+    began_before: datetime
     """Ads first shown before this time are older too."""
-    quiet: datetime
+    active_from: datetime
     """Ads last shown at or after this time are active."""
     active: int
-    """The number of active ads."""
+    """The number of the domain's active ads, whether older or not."""
 
 
-def read_all_older(connection: Connection, domain: str) -> NewAds:
-    """Return cut-offs by which all active ads count as older; see `read_since_sql`."""
+def read_all_older(connection: Connection, domain: str) -> OlderAds:
+    """Return cut-offs that select all active ads. `read_since_sql` defines which are active."""
     count_active_ads = t"""
         SELECT since, (
             -- `ended` counts the ads last shown on a day. The empty advertiser ID holds the
@@ -52,82 +55,98 @@ def read_all_older(connection: Connection, domain: str) -> NewAds:
             SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
             WHERE domain = {domain} AND advertiser_id = '' AND day > first_day
         ) + (
-            -- Only a part of the first day is read, so its ads are counted one by one.
+            -- The cut-off falls within the first day, so that day's ads are counted one by one.
             SELECT count(*) FROM ads
             WHERE format = ANY(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AND domain = {domain}
                 AND last_shown > since AND last_shown < {start_of_sql(t"first_day + 1")}
-        ) FROM (SELECT {read_since_sql(domain)} AS since OFFSET 0) cutoff,
+        )
+        FROM (SELECT {read_since_sql(domain)} AS since OFFSET 0) cutoff,
             {archive_day_sql(t"since")} AS first_day
     """
-    since, active = run_sql(connection, count_active_ads).one()
-    return NewAds(domain, (), _MAX_CHECK_ID, FAR_FUTURE, since + since.resolution, active)
+    since, active_count = run_sql(connection, count_active_ads).one()
+    return OlderAds(
+        domain,
+        found_by_check_id=_MAX_CHECK_ID,
+        began_before=FAR_FUTURE,
+        active_from=since + timedelta(microseconds=1),  # `since` itself is excluded.
+        active=active_count,
+    )
 
 
-def read_ready_domains(
-    connection: Connection, domains: Sequence[NewAds]
-) -> Mapping[str, int | None]:
-    """Return the domains for which enough older ads are read.
+class Coverage(NamedTuple):
+    """How far the reading of a domain's older ads has come."""
 
-    Each maps to the preview limit if it has more active ads than that, and otherwise to None.
-    """
-    names = [new_ads.domain for new_ads in domains]
-    bases = [new_ads.base for new_ads in domains]
-    starts = [new_ads.start for new_ads in domains]
-    quiet = [new_ads.quiet for new_ads in domains]
-    active = [new_ads.active for new_ads in domains]
-    # One row per domain whose older ads are read. `cutoffs` holds the fields of `NewAds`. An ad is
-    # read if it has text (`wording`), or awaits neither its download nor OCR (`to_transcribe`), as
-    # after a failed preview or a deleted picture.
+    is_enough: bool
+    read_ads: int | None = None
+    """The preview limit, if enough ads are read but the domain has more active ads than that."""
+
+
+def read_coverage(connection: Connection, older: OlderAds) -> Coverage:
+    """Find out whether enough of the older ads are read."""
+    # An ad counts as read if it has text (`wording`), or awaits neither its download nor OCR
+    # (`to_transcribe`), as after a failed preview or a deleted picture.
+    has_read_most_of_limit = t"""EXISTS (
+        SELECT FROM ad_content
+        WHERE domain = cutoffs.domain AND (
+            wording IS NOT NULL
+            OR (state <> 'waiting' AND (NOT to_transcribe OR picture IS NULL))
+        )
+        -- A row is left after skipping n - 1 rows if there are n. This avoids counting them all.
+        OFFSET greatest(previews.max_ads * 9 / 10 - 1, 0)
+    )"""
+    is_ad_read = t"""EXISTS (
+        SELECT FROM ad_content
+        WHERE domain = ads.domain AND advertiser_id = ads.advertiser_id
+            AND creative_id = ads.creative_id
+            AND (
+                wording IS NOT NULL
+                OR (
+                    state <> 'waiting'
+                    AND (NOT to_transcribe OR picture IS NULL OR ads.format <> {_TEXT_AD:literal})
+                )
+            )
+        OFFSET 0
+    )"""
+    has_unread_older_ad = t"""EXISTS (
+        SELECT FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
+        CROSS JOIN LATERAL (
+            SELECT FROM ads
+            WHERE format = wanted.format AND domain = cutoffs.domain
+                AND last_shown >= cutoffs.active_from
+                AND (
+                    first_fetch_id <= cutoffs.found_by_check_id
+                    -- An undated ad counts as older too.
+                    OR (first_shown >= cutoffs.began_before) IS NOT true
+                )
+                AND NOT {is_ad_read}
+            ORDER BY last_shown NULLS FIRST
+            LIMIT 1
+        ) unread
+    )"""
+    # Returns one row if enough ads are read, and otherwise none.
     query = t"""
-        SELECT cutoffs.domain,
-            CASE WHEN cutoffs.active > previews.max_ads THEN previews.max_ads END AS read_ads
-        FROM unnest(
-            CAST({names} AS text[]), CAST({bases} AS bigint[]), CAST({starts} AS timestamptz[]),
-            CAST({quiet} AS timestamptz[]), CAST({active} AS bigint[])
-        ) AS cutoffs (domain, base, start, quiet, active), (
+        SELECT CASE WHEN cutoffs.active > previews.max_ads THEN previews.max_ads END AS read_ads
+        FROM (
+            SELECT CAST({older.domain} AS text) AS domain,
+                {older.found_by_check_id} AS found_by_check_id,
+                {older.began_before} AS began_before,
+                {older.active_from} AS active_from,
+                {older.active} AS active
+            OFFSET 0 -- The plan must not depend on the statistics of one domain.
+        ) cutoffs, (
             SELECT max(CAST(CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' AS bigint)) AS max_ads
             FROM facts
             WHERE name = 'settings of workers'
         ) previews
-        WHERE CASE WHEN cutoffs.active > previews.max_ads THEN EXISTS (
-            -- A domain with more active ads than the preview limit needs nine tenths of the limit
-            -- read.
-            SELECT FROM ad_content
-            WHERE domain = cutoffs.domain
-                AND (
-                    wording IS NOT NULL
-                    OR state <> 'waiting' AND (NOT to_transcribe OR picture IS NULL)
-                )
-            OFFSET greatest(previews.max_ads * 9 / 10 - 1, 0) -- This avoids counting them all.
-        ) ELSE (
-            -- Any other domain is ready if this search for an unread, older, active ad finds none.
-            SELECT true
-            FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
-            CROSS JOIN LATERAL (
-                SELECT FROM ads old
-                WHERE format = wanted.format AND domain = cutoffs.domain
-                    AND last_shown >= cutoffs.quiet
-                    -- An undated ad counts as older.
-                    AND (first_fetch_id <= cutoffs.base
-                        OR (first_shown >= cutoffs.start) IS NOT true)
-                    AND NOT EXISTS (
-                        SELECT FROM ad_content
-                        WHERE domain = old.domain AND advertiser_id = old.advertiser_id
-                            AND creative_id = old.creative_id AND (
-                                wording IS NOT NULL
-                                OR state <> 'waiting' AND (
-                                    NOT to_transcribe
-                                    OR picture IS NULL OR old.format <> {_TEXT_AD:literal}
-                                )
-                            )
-                        OFFSET 0 -- This forces one index lookup per ad.
-                    )
-                ORDER BY last_shown NULLS FIRST LIMIT 1
-            ) unread
-            LIMIT 1
-        ) IS NULL END
+        WHERE CASE WHEN cutoffs.active > previews.max_ads
+            THEN {has_read_most_of_limit}
+            ELSE NOT {has_unread_older_ad}
+        END
     """
-    return {row.domain: row.read_ads for row in run_sql(connection, query)}
+    row = run_sql(connection, query).one_or_none()
+    if row is None:
+        return Coverage(is_enough=False)
+    return Coverage(is_enough=True, read_ads=row.read_ads)
 
 
 def read_newest_unread(connection: Connection, domain: str, since: date) -> date | None:
@@ -144,35 +163,42 @@ def read_newest_unread(connection: Connection, domain: str, since: date) -> date
         ORDER BY first_shown DESC NULLS LAST LIMIT 1
     """
     began = run_sql(connection, newest_unread_query).scalar()
-    return archive_day(began) if began else None
+    if began is None:
+        return None
+    return archive_day(began)
 
 
 def awaits_rereading(connection: Connection, domain: str, models: Sequence[str]) -> bool:
     """Return whether OCR may retry older pictures, given the `models` that read the new ads."""
-    # Whether OCR will retry any picture: because a newer OCR version has read another picture, or
-    # because it has no text and was not tried with a model that has read one of the new ads.
-    # The recursion skips through the index, visiting each distinct kind of attempt once.
+    # Many pictures were tried in the same way. These four values describe one kind of attempt.
+    attempt = t"""
+        coalesce(tried_version, 0), read_by IS NOT NULL, source IS NULL,
+        coalesce(tried_models, '{{}}')
+    """
     query = t"""
-        WITH RECURSIVE tries (version, is_read, is_wordless, models) AS (
+        WITH RECURSIVE attempts (ocr_version, is_read, is_wordless, models) AS (
+            -- Begin with a dummy that sorts before every real attempt.
             SELECT -1, false, false, CAST('{{}}' AS text[])
             UNION ALL
-            SELECT next.* FROM tries
+            -- Skip through the index to the next kind. DISTINCT would visit every picture.
+            SELECT next_attempt.* FROM attempts
             CROSS JOIN LATERAL (
-                SELECT coalesce(tried_version, 0), read_by IS NOT NULL, source IS NULL,
-                    coalesce(tried_models, '{{}}')
+                SELECT {attempt}
                 FROM ad_content
                 WHERE domain = {domain} AND picture IS NOT NULL AND source IS DISTINCT FROM 'script'
-                    AND NOT to_transcribe AND (
-                        coalesce(tried_version, 0), read_by IS NOT NULL, source IS NULL,
-                        coalesce(tried_models, '{{}}')
-                    ) > (version, is_read, is_wordless, models)
-                ORDER BY 1, 2, 3, 4 LIMIT 1
-            ) next
+                    AND NOT to_transcribe
+                    AND ({attempt}) > (ocr_version, is_read, is_wordless, models)
+                ORDER BY 1, 2, 3, 4
+                LIMIT 1
+            ) next_attempt
         )
         SELECT EXISTS (
-            SELECT FROM tries
-            WHERE version BETWEEN 0 AND (SELECT max(version) - 1 FROM tries WHERE is_read)
-                OR is_wordless AND NOT models @> CAST({list(models)} AS text[])
+            SELECT FROM attempts
+            -- OCR retries a picture if a newer OCR version has read another picture,
+            WHERE ocr_version BETWEEN 0
+                    AND (SELECT max(ocr_version) - 1 FROM attempts WHERE is_read)
+                -- or if it has no text and was not tried with every model that read a new ad.
+                OR (is_wordless AND NOT models @> CAST({list(models)} AS text[]))
         )
     """
     return bool(run_sql(connection, query).scalar())

@@ -1,8 +1,8 @@
 """Decide which stored ad texts can now be evaluated for copy changes, such as price cuts.
 
 A check may find a new ad with "20% off". That is only news if no older active ad says so too, but
-OCR may take hours to read those. So the new text, a row of `ad_versions`, waits for them. Pictures
-that were pruned unread are not waited for.
+OCR may take hours to read those. So the new text waits for them, as a *version*: a row of
+`ad_versions`. Pictures that were pruned unread are not waited for.
 
 Until a version is evaluated, its column `pending` says how to report its copy changes:
 
@@ -13,18 +13,14 @@ Until a version is evaluated, its column `pending` says how to report its copy c
 - `corrected`: better OCR has corrected the text, which is not a copy change.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from datetime import date, datetime, timedelta
 from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.ad_copy.postgres.older_ads import (
-    NewAds,
-    awaits_rereading,
-    read_ready_domains,
-)
+from ppcfetch.ad_copy.postgres.older_ads import OlderAds, awaits_rereading, read_coverage
 from ppcfetch.catalogue.figures import new_ad_cutoff
 from ppcfetch.days import archive_day, archive_day_sql
 from ppcfetch.infrastructure.database.sql import run_sql
@@ -37,6 +33,17 @@ INFERRED = frozenset({"past", "first"})
 """The values of `pending` whose copy changes no check has seen."""
 
 
+class NewsBoundary(NamedTuple):
+    """Where the earliest pending news begins.
+
+    A `past` version is *after* the boundary if a later check found it, and it began on `day` or
+    later. It is then no older than the news, and must not be evaluated before the news.
+    """
+
+    check_id: int
+    day: date
+
+
 class PendingGroup(NamedTuple):
     """Pending versions whose copy changes are reported in the same way."""
 
@@ -44,11 +51,9 @@ class PendingGroup(NamedTuple):
     check_id: int = 0
     found_at: datetime | None = None
     """When their check ended."""
-    news_check: int | None = None
-    news_day: date | None = None
-    is_later: bool = False
-    """Selects the `past` versions found after check `news_check` that began on or after `news_day`.
-    They are not older than the pending news, so they are evaluated after it."""
+    boundary: NewsBoundary | None = None
+    """Splits the `past` versions into two groups, if news is pending too."""
+    is_after_boundary: bool = False
 
 
 class Readiness(NamedTuple):
@@ -62,34 +67,35 @@ class Readiness(NamedTuple):
 
 
 def read_readiness(
-    connection: Connection, active_ads: NewAds, now: datetime, first_check_id: int
+    connection: Connection, active_ads: OlderAds, now: datetime, first_check_id: int
 ) -> Readiness:
     """Return the groups that are ready, in the order in which to evaluate them.
 
-    `active_ads` has the domain's name, and cut-offs by which all its active ads count as older.
+    `active_ads` must select all active ads of the domain.
     """
-    # This mapping has an entry for the domain only if enough of its active ads are read.
-    ready_domains = read_ready_domains(connection, [active_ads])
+    coverage = read_coverage(connection, active_ads)
     group_rows = _select_pending_groups(connection, active_ads.domain, first_check_id)
-    ready = list(
-        _ready_groups(connection, group_rows, active_ads, now, is_all_read=bool(ready_domains))
+    ready_rows = _ready_groups(
+        connection, group_rows, active_ads, now, is_all_read=coverage.is_enough
     )
+    nothing_ready = Readiness((), is_everything_read=False)
+    if not ready_rows and not coverage.is_enough:
+        return nothing_ready
     # Query this last, so that all text that was counted as read is also stored as versions.
-    if not (ready or ready_domains) or has_unrecorded(connection, active_ads.domain):
-        return Readiness((), is_everything_read=False)
-    is_all = bool(ready_domains) and len(ready) == len(group_rows)
-    return Readiness(
-        list(_order_groups(ready, group_rows)), is_all, ready_domains.get(active_ads.domain)
-    )
+    if has_unrecorded(connection, active_ads.domain):
+        return nothing_ready
+
+    is_everything_read = coverage.is_enough and len(ready_rows) == len(group_rows)
+    return Readiness(_order_groups(ready_rows, group_rows), is_everything_read, coverage.read_ads)
 
 
 def _select_pending_groups(
     connection: Connection, domain: str, first_check_id: int
 ) -> Sequence[Row[Any]]:
-    # One row per `pending` value and check. `base` is the previous check, which ended at
-    # `compared`.
+    """Return a row for each value of `pending` and check, with the complete check before it."""
     query = t"""
-        SELECT waiting.*, own.finished_at AS found_at, base.id AS base, base.finished_at AS compared
+        SELECT waiting.*, own.finished_at AS found_at,
+            previous.id AS previous_check_id, previous.finished_at AS previous_check_at
         FROM (
             SELECT pending, fetch_id, min(recorded_at) AS recorded_at FROM ad_versions
             WHERE domain = {domain} AND pending <> 'corrected' GROUP BY pending, fetch_id
@@ -100,7 +106,7 @@ def _select_pending_groups(
             WHERE domain = {domain} AND id < waiting.fetch_id
                 AND (NOT has_recent_gap OR id = {first_check_id}) -- As in `wording_queue`.
             ORDER BY id DESC LIMIT 1
-        ) base ON true
+        ) previous ON true
         ORDER BY pending = 'past' DESC, fetch_id, pending
     """
     return run_sql(connection, query).all()
@@ -132,10 +138,16 @@ def read_pending_ids(
     connection: Connection, domain: str, group: PendingGroup, limit: int
 ) -> list[int]:
     """Return up to `limit` version IDs of a group, the earliest first."""
-    only_check = None if group.pending in {"past", "corrected"} else group.check_id
-    # Selects the versions of one `PendingGroup`. `IS NOT false` lets a NULL `only_check` match any
-    # check. The `coalesce` computes a version's `is_later`, which is false if there is no
-    # `news_check`.
+    is_of_check = t"(fetch_id = {group.check_id}) IS NOT false"
+    if group.pending in {"past", "corrected"}:
+        is_of_check = t"true"  # These groups span all checks.
+
+    is_after_boundary = t"false"
+    if group.boundary:
+        is_after_boundary = t"""
+            coalesce(fetch_id > {group.boundary.check_id} AND day >= {group.boundary.day}, false)
+        """
+
     version_ids_query = t"""
         SELECT id FROM ad_versions
         CROSS JOIN LATERAL (
@@ -146,10 +158,10 @@ def read_pending_ids(
             OFFSET 0
         ) ad
         WHERE domain = {domain} AND pending = {group.pending}
-            AND (fetch_id = {only_check}) IS NOT false
-            AND coalesce(fetch_id > {group.news_check} AND day >= {group.news_day}, false)
-                = {group.is_later}
-        ORDER BY day, id LIMIT {limit}
+            AND {is_of_check}
+            AND {is_after_boundary} = {group.is_after_boundary}
+        ORDER BY day, id
+        LIMIT {limit}
     """
     return list(run_sql(connection, version_ids_query).scalars())
 
@@ -157,32 +169,52 @@ def read_pending_ids(
 def _ready_groups(
     connection: Connection,
     group_rows: Sequence[Row[Any]],
-    active_ads: NewAds,
+    active_ads: OlderAds,
     now: datetime,
     *,
     is_all_read: bool,
-) -> Iterator[Row[Any]]:
-    """Yield the ready rows: inferred ones first, then each check until one has to wait."""
-    checks = []
-    for check in (row for row in group_rows if row.pending not in INFERRED):
-        # Wait for the ads that the previous check knew, or that began too early to be new.
-        older = active_ads
-        if check.base and check.found_at:
-            older = replace(active_ads, base=check.base, start=_new_ad_cutoff(check))
-        if not (is_all_read or read_ready_domains(connection, [older])):
-            break
-        is_recent = (check.found_at or now) > now - OCR_RETRY_TIMEOUT
-        if check.pending == "news" and is_recent:
-            models = _read_ocr_models(connection, active_ads.domain, check.fetch_id)
-            if awaits_rereading(connection, active_ads.domain, models):
-                break
-        checks.append(check)
-    # Inferred versions are the history that news is compared with, so a ready check frees them.
+) -> list[Row[Any]]:
+    """Return the ready groups: the inferred ones, then those that checks saw, oldest first."""
     inferred = [row for row in group_rows if row.pending in INFERRED]
+    observed = [row for row in group_rows if row.pending not in INFERRED]
+
+    ready_observed = []
+    for row in observed:
+        # Checks are evaluated in order, so a group that waits also holds back all later groups.
+        if not is_all_read and not _are_older_ads_read(connection, row, active_ads):
+            break
+        if _waits_for_ocr_retry(connection, row, active_ads.domain, now):
+            break
+        ready_observed.append(row)
+
+    # Inferred versions are the history that news is compared with, so a ready check frees them.
     has_timed_out = any(row.recorded_at <= now - _PAST_TIMEOUT for row in inferred)
-    if checks or is_all_read or has_timed_out:
-        yield from inferred
-    yield from checks
+    if ready_observed or is_all_read or has_timed_out:
+        return inferred + ready_observed
+    return []
+
+
+def _are_older_ads_read(connection: Connection, group_row: Row[Any], active_ads: OlderAds) -> bool:
+    """Test the ads that the previous check knew, and those that began too early to be new."""
+    older = active_ads
+    if _has_previous_check(group_row):
+        older = replace(
+            active_ads,
+            found_by_check_id=group_row.previous_check_id,
+            began_before=_new_ad_cutoff(group_row),
+        )
+    return read_coverage(connection, older).is_enough
+
+
+def _waits_for_ocr_retry(
+    connection: Connection, group_row: Row[Any], domain: str, now: datetime
+) -> bool:
+    if group_row.pending != "news":
+        return False
+    if group_row.found_at and group_row.found_at <= now - OCR_RETRY_TIMEOUT:
+        return False
+    models = _read_ocr_models(connection, domain, group_row.fetch_id)
+    return awaits_rereading(connection, domain, models)
 
 
 def _read_ocr_models(connection: Connection, domain: str, check_id: int) -> Sequence[str]:
@@ -201,25 +233,40 @@ def _read_ocr_models(connection: Connection, domain: str, check_id: int) -> Sequ
 
 
 def _order_groups(
-    ready: Sequence[Row[Any]], group_rows: Sequence[Row[Any]]
-) -> Iterator[PendingGroup]:
-    """Yield `past` versions as one group, then the other groups, then later `past` versions."""
-    news = [row for row in group_rows if row.pending not in INFERRED and row.base and row.found_at]
+    ready_rows: Sequence[Row[Any]], all_rows: Sequence[Row[Any]]
+) -> list[PendingGroup]:
+    """Put the `past` versions before the other groups, except those after the `NewsBoundary`."""
+    past_rows = []
+    other_groups = []
+    for row in ready_rows:
+        if row.pending == "past":
+            past_rows.append(row)
+        else:
+            other_groups.append(PendingGroup(row.pending, row.fetch_id, row.found_at))
+    if not past_rows:
+        return other_groups
+
     # One group covers the `past` versions of all checks.
-    past = next(
-        (PendingGroup("past", row.fetch_id) for row in ready if row.pending == "past"), None
-    )
-    if past and news:
-        day = archive_day(_new_ad_cutoff(news[0]))
-        past = past._replace(news_check=news[0].fetch_id, news_day=day)
-    if past:
-        yield past
-    for row in ready:
-        if row.pending != "past":
-            yield PendingGroup(row.pending, row.fetch_id, row.found_at)
-    if past and news and len(ready) == len(group_rows):
-        yield past._replace(is_later=True)
+    boundary = _find_news_boundary(all_rows)
+    past = PendingGroup("past", past_rows[0].fetch_id, boundary=boundary)
+    groups = [past, *other_groups]
+    if boundary and len(ready_rows) == len(all_rows):
+        groups.append(past._replace(is_after_boundary=True))
+    return groups
 
 
-def _new_ad_cutoff(check: Row[Any]) -> datetime:
-    return new_ad_cutoff(min(check.compared, check.found_at))  # The clock may have been set back.
+def _find_news_boundary(group_rows: Sequence[Row[Any]]) -> NewsBoundary | None:
+    for row in group_rows:
+        if row.pending not in INFERRED and _has_previous_check(row):
+            return NewsBoundary(row.fetch_id, archive_day(_new_ad_cutoff(row)))
+    return None
+
+
+def _has_previous_check(group_row: Row[Any]) -> bool:
+    """Return whether a group's check is complete, and can be compared with an earlier check."""
+    return bool(group_row.previous_check_id and group_row.found_at)
+
+
+def _new_ad_cutoff(group_row: Row[Any]) -> datetime:
+    # The clock may have been set back between the two checks.
+    return new_ad_cutoff(min(group_row.previous_check_at, group_row.found_at))

@@ -5,9 +5,6 @@ row, so that no notification is lost or repeated. `rules` is the domain's row of
 """
 
 from collections.abc import Sequence
-from typing import Any
-
-from sqlalchemy import Row
 
 from ppcfetch.ad_copy.outdated_events import match_outdated
 from ppcfetch.ad_copy.postgres import rules_upgrade
@@ -17,7 +14,7 @@ from ppcfetch.ad_copy.postgres.pending import PendingGroup, read_pending_ids
 from ppcfetch.events.day_queue import Progress
 
 
-def continue_upgrade(batch: Batch, rules: Row[Any]) -> Progress:
+def continue_upgrade(batch: Batch, rules: rules_upgrade.RulesState) -> Progress:
     """Parse all ad texts again, then detect their events, then settle the unmatched old events."""
     connection, limit = batch.connection, batch.limit
     needs_parsing = rules.next_version_id is not None
@@ -32,11 +29,11 @@ def continue_upgrade(batch: Batch, rules: Row[Any]) -> Progress:
     return rules_upgrade.settle_outdated(connection, rules, batch.today, limit)
 
 
-def _redetect(batch: Batch, rules: Row[Any], version_ids: Sequence[int]) -> None:
+def _redetect(batch: Batch, rules: rules_upgrade.RulesState, version_ids: Sequence[int]) -> None:
     loaded = batch.load_pending(version_ids)
     history, detector, versions = loaded.history, loaded.detector, [*loaded.versions.values()]
     # Loading has created phrases. Link them to their former IDs, which stored reports still use.
-    rules_upgrade.inherit_topics(batch.connection, rules, loaded.store.new_quotations)
+    rules_upgrade.inherit_topics(batch.connection, rules, loaded.loader.new_quotations)
     outdated = rules_upgrade.read_outdated_near(batch.connection, rules, versions)
 
     changes = detector.judge(versions, is_inferred=True)

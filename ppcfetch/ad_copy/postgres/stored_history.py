@@ -1,8 +1,18 @@
 """Load just enough of a domain's history to detect copy changes in new ad text.
 
-A *version* is an ad's text over a range of days, and a *topic* is the ID of equivalent phrases. For
-a batch of versions, this loads the latest versions with the same or similar phrases, and the last
-copy changes of their topics. So the cost depends on the batch, not on the domain's size.
+A new ad says "Tents From $60". To tell whether that is a price cut, the detector needs the latest
+ads that said "Tents From" with any amount, and the events that are stored about them. It does not
+need the domain's other 100,000 ads. So the cost depends on the new text, not on the domain's size.
+
+Terms:
+
+- A *version* is an ad's text over a range of days.
+- A *topic* is the positive ID that equivalent phrases share.
+- A *wording* is an offer's text without its amount, such as "Tents From #".
+- The table `sightings` finds versions by *index key*. That is a topic, or one of the negative
+  hashes of `offer_keys`, such as that of a wording.
+- A *quotation* is an offer with its headline, as news quotes it. A version's `named_ids` are the
+  phrase IDs of its quotations.
 """
 
 from collections import Counter
@@ -38,46 +48,42 @@ from ppcfetch.events.checks import BACKFILL_PERIOD
 from ppcfetch.infrastructure.database.sql import run_sql
 
 _DAY = timedelta(days=1)
+_START_OF_UNDATED_AD = date.min + BACKFILL_PERIOD
+"""A very early day, with room to subtract days without overflow."""
 
 
 class StoredHistory:
     """Loads and caches a domain's versions and phrases. `today` is the day of its last check."""
 
     def __init__(self, connection: Connection, domain: str, today: date) -> None:
-        self._connection, self._domain, self._today = connection, domain, today
+        self._connection = connection
+        self._domain = domain
+        self._today = today
         self.phrases: dict[int, Phrase] = {}
         self.new_quotations: Sequence[Phrase] = ()
         """The phrases that the last call of `quote_offers` stored: offers with their headlines."""
         self._versions: dict[int, AdVersion] = {}
         self._evaluated_ids: set[int] = set()
-        self._topics: set[int] = set()
+        self._loaded_keys: set[int] = set()
 
     def read_versions(self, ids: Collection[int]) -> dict[int, AdVersion]:
         """Return versions by their IDs, and load their phrases."""
-        missing = [key for key in ids if key not in self._versions]
-        rows = _select_versions(self._connection, self._domain, missing) if missing else ()
-        for row in rows:
-            # An undated ad gets a very early day, with room to subtract days without overflow.
-            first = row.edited_on or row.first_day or date.min + BACKFILL_PERIOD
-            until = row.replaced_on - _DAY if row.replaced_on else date.max
-            self._versions[row.id] = AdVersion(
-                *(row.advertiser_id, row.creative_id, row.phrase_ids),
-                first_day=first,
-                last_day=max(first, min(row.last_day or first, until)),
-                is_current=row.replaced_on is None,
-                is_edit=row.edited_on is not None,
-                picture=row.picture,
-                named_ids=row.named_ids,
-                longest_pause=row.longest_pause,
-            )
-        self._evaluated_ids.update(row.id for row in rows if not row.pending)
-        self._load_phrases(key for row in rows for key in (*row.phrase_ids, *row.named_ids))
-        return {key: self._versions[key] for key in ids if key in self._versions}
+        missing_ids = [version_id for version_id in ids if version_id not in self._versions]
+        phrase_ids = []
+        for row in _select_versions(self._connection, self._domain, missing_ids):
+            self._versions[row.id] = _version_from_row(row)
+            if not row.pending:
+                self._evaluated_ids.add(row.id)
+            phrase_ids += [*row.phrase_ids, *row.named_ids]
+        self._load_phrases(phrase_ids)
+
+        found_ids = [version_id for version_id in ids if version_id in self._versions]
+        return {version_id: self._versions[version_id] for version_id in found_ids}
 
     def read_ads(self, ads: Collection[tuple[str, str]], limit: int = 1) -> dict[int, AdVersion]:
         """Return up to `limit` latest evaluated versions per (advertiser ID, creative ID)."""
-        advertisers = [ad[0] for ad in ads]
-        creatives = [ad[1] for ad in ads]
+        advertisers = [advertiser for advertiser, _creative in ads]
+        creatives = [creative for _advertiser, creative in ads]
         ids_by_ad_query = t"""
             SELECT id FROM unnest(CAST({advertisers} AS text[]), CAST({creatives} AS text[]))
                 AS requested (advertiser, creative)
@@ -86,13 +92,14 @@ class StoredHistory:
                 WHERE domain = {self._domain} AND creative_id = creative
                     AND advertiser_id = advertiser
                     AND pending IS NULL
+                -- `id + 0` keeps PostgreSQL from scanning the primary key through all versions.
                 ORDER BY id + 0 DESC LIMIT {limit}
             ) latest
         """
         return self.read_versions(run_sql(self._connection, ids_by_ad_query).scalars().all())
 
     def quote_offers(self, versions: Mapping[int, AdVersion]) -> dict[int, AdVersion]:
-        """Join the versions' offers with their headlines, store those, and return the versions."""
+        """Create and store the versions' quotations, set their `named_ids`, and return them."""
         extend_idle_timeout(self._connection, len(versions))
         book = open_phrasebook(self._connection, self._domain)
         quote_offers(self.phrases, versions.values(), book)
@@ -102,104 +109,154 @@ class StoredHistory:
 
     def topics_in(self, versions: Iterable[AdVersion]) -> set[int]:
         """Return the topics that the versions show."""
-        return {topic for version in versions for topic in topics_of(version, self.phrases)}
+        topics = set[int]()
+        for version in versions:
+            topics.update(topics_of(version, self.phrases))
+        return topics
 
     def load_around(self, versions: Collection[AdVersion]) -> tuple[PhraseHistory, CopyEventLog]:
-        """Load the history and the stored copy changes that are relevant to the versions."""
-        connection, domain = self._connection, self._domain
-        extend_idle_timeout(connection, len(versions))
-        phrases = {
-            phrase for version in versions for phrase in topics_of(version, self.phrases).values()
-        }
-        topics = {phrase.topic for phrase in phrases}
-        offers = {self.phrases[key] for version in versions for key in version.named_ids}
-        # Load the ads with the same phrases or comparable offers, then find similar phrases.
-        self._load_topics({offer.topic for offer in offers}, MAX_COUNTED_ADS)
-        self._load_topics({key for ad in versions for key, _ in index_keys(ad, self.phrases)})
-        self._load_topics(set(map(former_price_hash, offers)))
-        self._load_topics(self._topics_beside_bare_amounts(versions))
-        keys = {
-            key
-            for phrase in phrases
-            if not phrase.terms
-            for key in (*comparison_keys(phrase), *word_keys(phrase))
-        }
-        similar_ids = search_phrases(connection, domain, keys, MAX_SIGHTINGS)
-        self._load_phrases(similar_ids)
-        # The same words with other amounts have copy changes of their own.
-        wordings = set(map(wording_hash, offers))
-        same_wording = self._loaded_offers_in(wordings)
-        events = read_topic_events(connection, domain, topics, with_unsettled=True)
-        events += read_topic_events(
-            connection, domain, {offer.topic for offer in same_wording} - topics
-        )
+        """Load the history and the stored copy changes that are relevant to the versions.
+
+        Each step follows the phrases that the steps before it have loaded, so their order matters.
+        """
+        extend_idle_timeout(self._connection, len(versions))
+        own_phrases = set[Phrase]()
+        own_offers = set[Phrase]()
+        for version in versions:
+            own_phrases.update(topics_of(version, self.phrases).values())
+            own_offers.update(self.phrases[phrase_id] for phrase_id in version.named_ids)
+        own_topics = {phrase.topic for phrase in own_phrases}
+        own_wordings = {wording_hash(offer) for offer in own_offers}
+
+        # 1. The ads with the same phrases or comparable offers, and the similar phrases.
+        self._load_comparable_versions(versions, own_offers)
+        similar_phrases = self._load_similar_phrases(own_phrases)
+
+        # 2. The events of the versions' topics, and of the same wordings with other amounts.
+        same_wording = self._loaded_offers_in(own_wordings)
+        other_amounts = {offer.topic for offer in same_wording} - own_topics
+        events = self._read_events(own_topics, with_unsettled=True)
+        events += self._read_events(other_amounts)
         self._load_event_phrases(events)
-        # Only events that involve one of these wordings, or no offer at all, need their ads loaded.
-        alike_ids = {offer.id for offer in self._loaded_offers_in(wordings)}
-        event_phrases = self._load_event_phrases(
-            event
-            for event in events
-            if not event.change.wording
-            or not alike_ids.isdisjoint((event.change.phrase_id, event.change.old_phrase_id))
-        )
-        # Load the ads of those events and similar phrases, then the events of the added topics.
-        similar = [self.phrases[phrase_id] for phrase_id in similar_ids]
-        self._load_topics({phrase.topic for phrase in (*event_phrases, *similar)})
+
+        # 3. The ads behind those events, and the ads with the similar phrases.
+        event_phrases = self._load_event_phrases(self._events_about(own_wordings, events))
+        self._load_by_keys({phrase.topic for phrase in (*event_phrases, *similar_phrases)})
         related_offers = [phrase for phrase in (*event_phrases, *same_wording) if phrase.terms]
-        self._load_topics({*map(variant_hash, related_offers), *map(wording_hash, related_offers)})
-        events += read_topic_events(
-            connection, domain, {topic for topic in self._topics - topics if topic > 0}
-        )
+        variant_keys = {variant_hash(offer) for offer in related_offers}
+        wording_keys = {wording_hash(offer) for offer in related_offers}
+        self._load_by_keys(variant_keys | wording_keys)
+
+        # 4. The events of all other topics whose ads are now loaded.
+        added_topics = {key for key in self._loaded_keys - own_topics if key > 0}
+        events += self._read_events(added_topics)
         self._load_event_phrases(events)
-        distinct = {event.event_id: event for event in events}.values()
-        in_order = sorted(distinct, key=lambda event: (event.day, event.event_id))
+
+        events_by_id = {event.event_id: event for event in events}
+        in_order = sorted(events_by_id.values(), key=lambda event: (event.day, event.event_id))
         return self._build_history(), CopyEventLog(in_order)
 
     def store_first_day(self, history: PhraseHistory) -> None:
-        """Store a history's first day, if it is earlier than the stored day."""
+        """Store a history's first day, unless the stored day is as early."""
         update_first_day = t"""
             UPDATE phrase_rules SET first_day = {history.first_day}
-            WHERE domain = {self._domain} AND (first_day <= {history.first_day}) IS NOT true
+            WHERE domain = {self._domain} AND (first_day IS NULL OR first_day > {history.first_day})
         """
         run_sql(self._connection, update_first_day)
 
-    def _loaded_offers_in(self, wordings: Collection[int]) -> list[Phrase]:
-        offers = (phrase for phrase in self.phrases.values() if phrase.terms)
-        return [offer for offer in offers if wording_hash(offer) in wordings]
+    def _load_comparable_versions(
+        self, versions: Collection[AdVersion], offers: Collection[Phrase]
+    ) -> None:
+        # The offers come first, because a key is loaded only once, and their ads are counted.
+        self._load_by_keys({offer.topic for offer in offers}, MAX_COUNTED_ADS)
+
+        own_keys = set[int]()
+        for version in versions:
+            own_keys.update(key for key, _phrase in index_keys(version, self.phrases))
+        self._load_by_keys(own_keys)
+
+        # For "Was $80, Now $60", the ads that have shown $80.
+        self._load_by_keys({former_price_hash(offer) for offer in offers})
+        self._load_by_keys(self._topics_beside_bare_amounts(versions))
 
     def _topics_beside_bare_amounts(self, versions: Iterable[AdVersion]) -> set[int]:
         """Return the topics shown beside a lone "From $80" until just before the versions began.
 
         Other ads with those topics are needed to distinguish a product's name from a slogan.
         """
-        begun = {version.first_day for version in versions if version.named_ids}
-        days = {day - timedelta(gap) for day in begun for gap in range(1, ARCHIVE_LAG.days + 1)}
-        return {
-            phrase.topic
-            for old in self._versions.values()
-            if old.last_day in days
-            for offer in map(self.phrases.__getitem__, old.named_ids)
-            if offer.is_bare
-            for phrase in map(self.phrases.__getitem__, old.phrase_ids)
-            if not phrase.terms and phrase.text in offer.own_words
-        }
+        starts_of_offers = {version.first_day for version in versions if version.named_ids}
+        days_just_before = set()
+        for start in starts_of_offers:
+            for gap in range(1, ARCHIVE_LAG.days + 1):
+                days_just_before.add(start - timedelta(days=gap))
+
+        topics = set[int]()
+        for old_version in self._versions.values():
+            if old_version.last_day not in days_just_before:
+                continue
+            for offer_id in old_version.named_ids:
+                offer = self.phrases[offer_id]
+                if offer.is_bare:
+                    topics |= self._topics_quoted_with(offer, old_version)
+        return topics
+
+    def _topics_quoted_with(self, offer: Phrase, version: AdVersion) -> set[int]:
+        """Return the topic of "Tents" for the quotation "Tents - From $80"."""
+        topics = set()
+        for phrase_id in version.phrase_ids:
+            phrase = self.phrases[phrase_id]
+            if not phrase.terms and phrase.text in offer.own_words:
+                topics.add(phrase.topic)
+        return topics
+
+    def _load_similar_phrases(self, phrases: Iterable[Phrase]) -> list[Phrase]:
+        """Load the phrases that share a search key with any of `phrases` that is no offer."""
+        search_keys = set[str]()
+        for phrase in phrases:
+            if not phrase.terms:
+                search_keys.update(comparison_keys(phrase), word_keys(phrase))
+        similar_ids = search_phrases(self._connection, self._domain, search_keys, MAX_SIGHTINGS)
+        self._load_phrases(similar_ids)
+        return [self.phrases[phrase_id] for phrase_id in similar_ids]
+
+    def _loaded_offers_in(self, wordings: Collection[int]) -> list[Phrase]:
+        offers = (phrase for phrase in self.phrases.values() if phrase.terms)
+        return [offer for offer in offers if wording_hash(offer) in wordings]
+
+    def _read_events(self, topics: set[int], *, with_unsettled: bool = False) -> list[CopyEvent]:
+        return read_topic_events(
+            self._connection, self._domain, topics, with_unsettled=with_unsettled
+        )
+
+    def _events_about(self, wordings: set[int], events: Iterable[CopyEvent]) -> list[CopyEvent]:
+        """Drop the events that are about other wordings, such as another product at this price."""
+        offer_ids = {offer.id for offer in self._loaded_offers_in(wordings)}
+        relevant_events = []
+        for event in events:
+            change = event.change
+            has_wording = change.phrase_id in offer_ids or change.old_phrase_id in offer_ids
+            if has_wording or not change.wording:  # An event without a wording is about no offer.
+                relevant_events.append(event)
+        return relevant_events
 
     def _load_phrases(self, ids: Iterable[int]) -> None:
         self.phrases |= read_phrases(self._connection, self._domain, set(ids) - self.phrases.keys())
 
     def _load_event_phrases(self, events: Iterable[CopyEvent]) -> list[Phrase]:
-        ids = {
-            key
-            for event in events
-            for key in (event.change.phrase_id, event.change.old_phrase_id)
-            if key
-        }
+        """Load and return the events' new and old phrases."""
+        ids = set()
+        for event in events:
+            for phrase_id in (event.change.phrase_id, event.change.old_phrase_id):
+                if phrase_id:
+                    ids.add(phrase_id)
         self._load_phrases(ids)
         return [self.phrases[phrase_id] for phrase_id in ids]
 
     def _count_ads(self, advertiser_id: str, day: date) -> int:
+        """Count an advertiser's ads that ran on a day."""
         count_ads_on_day = t"""
             SELECT CAST(
+                -- The ads last shown on the day or later, less those that only began later.
                 coalesce(sum(ended), 0) - coalesce(sum(started) FILTER (WHERE day > {day}), 0)
                 AS bigint
             )
@@ -208,19 +265,19 @@ class StoredHistory:
         """
         return int(run_sql(self._connection, count_ads_on_day).scalar_one())
 
-    def _load_topics(self, topics: set[int], limit: int = MAX_SIGHTINGS) -> None:
-        """Load the latest versions for each topic, or negative key from `offer_keys`."""
-        if missing := topics - self._topics:
-            self._topics |= missing
-            self.read_versions(
-                _select_ids_by_topic(self._connection, self._domain, list(missing), limit)
-            )
+    def _load_by_keys(self, keys: set[int], limit: int = MAX_SIGHTINGS) -> None:
+        """Load the latest versions for each index key that is not loaded yet."""
+        missing_keys = keys - self._loaded_keys
+        if not missing_keys:
+            return
+        self._loaded_keys |= missing_keys
+        ids = _select_ids_by_topic(self._connection, self._domain, list(missing_keys), limit)
+        self.read_versions(ids)
 
     def _build_history(self) -> PhraseHistory:
         advertisers = list({version.advertiser_id for version in self._versions.values()})
         after = self._today - ACTIVE_PERIOD
-        # In `ad_days`, `started` and `ended` count the ads that were first and last shown on each
-        # day.
+        # In `ad_days`, `ended` counts the ads that were last shown on each day.
         count_active_ads = t"""
             SELECT advertiser, (
                 SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
@@ -233,20 +290,42 @@ class StoredHistory:
         history = PhraseHistory(
             self.phrases,
             self._today,
-            topics=self._topics,
+            topics=self._loaded_keys,
             active=active,
             count_ads=cache(self._count_ads),
         )
-        for key in sorted(self._evaluated_ids):
-            history.add(self._versions[key])
+        for version_id in sorted(self._evaluated_ids):
+            history.add(self._versions[version_id])
         first_day_query = t"SELECT first_day FROM phrase_rules WHERE domain = {self._domain}"
         history.first_day = run_sql(self._connection, first_day_query).scalar() or date.max
         return history
 
 
+def _version_from_row(row: Row[Any]) -> AdVersion:
+    # A version begins with an edit or with its ad, and lasts until it is replaced or the ad stops.
+    first_day = row.edited_on or row.first_day or _START_OF_UNDATED_AD
+    last_day = row.last_day or first_day
+    if row.replaced_on:
+        last_day = min(last_day, row.replaced_on - _DAY)
+    return AdVersion(
+        row.advertiser_id,
+        row.creative_id,
+        row.phrase_ids,
+        first_day=first_day,
+        last_day=max(first_day, last_day),
+        is_current=row.replaced_on is None,
+        is_edit=row.edited_on is not None,
+        picture=row.picture,
+        named_ids=row.named_ids,
+        longest_pause=row.longest_pause,
+    )
+
+
 def _select_versions(connection: Connection, domain: str, ids: list[int]) -> Sequence[Row[Any]]:
-    # One row per requested version, with its ad's dates. `OFFSET 0` forces one index lookup per
-    # row.
+    """Return a row for each version, with its ad's dates."""
+    if not ids:
+        return ()
+    # `OFFSET 0` forces one index lookup per row.
     query = t"""
         SELECT version.*, {archive_day_sql(t"first_shown")} AS first_day,
             {archive_day_sql(t"last_shown")} AS last_day
@@ -269,13 +348,14 @@ def _select_versions(connection: Connection, domain: str, ids: list[int]) -> Seq
 def _select_ids_by_topic(
     connection: Connection, domain: str, topics: list[int], limit: int
 ) -> Sequence[int]:
-    # The IDs of the latest `limit` versions per topic and advertiser. The recursion skips
-    # through the index from one advertiser of a topic to the next.
+    """Return the IDs of the latest `limit` versions for each topic and advertiser."""
     query = t"""
         WITH RECURSIVE topic_advertisers (topic, advertiser) AS (
+            -- Begin each topic with a dummy that sorts before every advertiser.
             SELECT topic, CAST('' AS text) COLLATE "C"
             FROM unnest(CAST({topics} AS integer[])) AS topic
             UNION ALL
+            -- Skip through the index to the topic's next advertiser.
             SELECT topic, advertiser_id FROM topic_advertisers
             CROSS JOIN LATERAL (
                 SELECT advertiser_id FROM sightings

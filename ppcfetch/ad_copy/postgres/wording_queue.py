@@ -1,19 +1,21 @@
 """Process `wording_queue`: store new or changed ad text, then detect copy changes in it.
 
-A trigger queues every ad that gets new text, whoever stores it and in whatever order. Workers call
-`process_wording_queue` periodically. Text can arrive hours after the check that listed the ad, so
-it is news from its arrival, not from the check.
+A check lists a new ad at noon, and OCR reads "20% off" in its picture at three. A trigger queues
+every ad that gets new text, whoever stores it and in whatever order. Workers call
+`process_wording_queue` periodically. It decides whether the text can be news, and stores it as a
+*version* of the ad. The text is news from its arrival, not from the check.
 
-An *inherited* ad may have been reported by a release before 0.5; see `pending` for all such states.
-Despite its name, the task "endings" in `event_queue` detects every kind of copy change.
+An *inherited* ad was queued by a database migration. A release before 0.5 may have reported
+its text already, so notifications wait until it is processed. The module `pending` lists all the
+ways in which a version can be reported.
 """
 
 import time
 from collections.abc import Sequence
 from datetime import date, datetime, timedelta
-from typing import Any
+from typing import NamedTuple
 
-from sqlalchemy import Connection, Engine, Row
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.ad_copy.postgres.detection import write_copy_changes
 from ppcfetch.ad_copy.postgres.phrase_store import NewWords, ReportingMode, record_words
@@ -42,6 +44,37 @@ from ppcfetch.news_kinds import Kind
 
 BATCH = 2_000
 """At most this many ads of one domain are stored per transaction."""
+_DETECTION_TASK = "endings"
+"""The stored name of the task in `event_queue` that detects every kind of copy change."""
+
+
+class _LockedDomain(NamedTuple):
+    checked_at: datetime
+    now: datetime
+    first_check_id: int
+    last_check_id: int
+
+
+class _QueuedAd(NamedTuple):
+    id: int
+    """The ID of its row in the queue."""
+    advertiser_id: str
+    creative_id: str
+    is_inherited: bool
+    is_past: bool
+    """Whether the text cannot be news, for example because a picture was only read again."""
+    first_shown: datetime | None
+    last_shown: datetime | None
+    first_listed_by: int
+    """The ID of the check that first listed the ad, even if that check is not complete."""
+    seen_at: datetime
+    """When a check last listed the ad, or when the ad was queued, whichever is earlier."""
+    check_id: int | None
+    """The first complete check since the ad was listed."""
+    checked_at: datetime | None
+    previous_checked_at: datetime | None
+    """When the last complete check before the ad was listed ended."""
+    previous_has_gap: bool | None
 
 
 def process_wording_queue(engine: Engine, length: timedelta) -> int:
@@ -55,9 +88,8 @@ def process_wording_queue(engine: Engine, length: timedelta) -> int:
     with translate_db_errors(), DeferredErrors() as failures:
         with engine.connect() as connection:
             processed = _drain_queue(connection, deadline, failures)
-        process_day_queue(
-            engine, "endings", timedelta(seconds=deadline - time.monotonic()), write_copy_changes
-        )
+        time_left = timedelta(seconds=deadline - time.monotonic())
+        process_day_queue(engine, _DETECTION_TASK, time_left, write_copy_changes)
     return processed
 
 
@@ -71,8 +103,9 @@ def _drain_queue(connection: Connection, deadline: float, failures: DeferredErro
             batch = take_next(connection, began)
         if batch is None:
             return processed
+        domain, ids = batch
         with failures.kept(), connection.begin():
-            processed += process_queued_ads(connection, *batch)
+            processed += process_queued_ads(connection, domain, ids)
         if time.monotonic() >= deadline:
             return processed
 
@@ -87,42 +120,46 @@ def take_next(
 ) -> tuple[str, Sequence[int]] | None:
     """Take a batch that is due by `until`; return its domain and queue row IDs, or None."""
     until = until or _read_clock(connection)
-    # Takes a batch of the next due domain's rows, and sets their retry time in case processing
-    # fails. The latest `retry_at` is tried too: it counts as due if it shows that the clock was set
-    # back.
-    statement = t"""
+    is_due = is_due_sql(until)
+    # Only the two ends of the queue can hold the next due row. The last row is due if its retry
+    # time is so far ahead that the clock must have been set back.
+    first_row = t"""
+        SELECT domain, retry_at FROM wording_queue ORDER BY retry_at NULLS FIRST, id LIMIT 1
+    """
+    last_row = t"""
+        SELECT domain, retry_at FROM wording_queue ORDER BY retry_at DESC NULLS LAST LIMIT 1
+    """
+    next_domain = t"""
+        SELECT domain FROM (({first_row}) UNION ALL ({last_row})) ends WHERE {is_due} LIMIT 1
+    """
+    # The rows stay in the queue, with a retry time in case their processing fails.
+    take_batch = t"""
         UPDATE wording_queue SET retry_at = {BACKOFF}
         WHERE id = ANY(ARRAY(
             SELECT id FROM wording_queue
-            WHERE domain = (
-                SELECT domain FROM (
-                    (
-                        SELECT domain, retry_at FROM wording_queue
-                        ORDER BY retry_at NULLS FIRST, id LIMIT 1
-                    ) UNION ALL (
-                        SELECT domain, retry_at FROM wording_queue
-                        ORDER BY retry_at DESC NULLS LAST LIMIT 1
-                    )
-                ) first_and_last
-                WHERE {is_due_sql(until)} LIMIT 1
-            )
-            ORDER BY {is_due_sql(until)} DESC, retry_at NULLS FIRST, id LIMIT {BATCH:literal}
+            WHERE domain = ({next_domain})
+            ORDER BY {is_due} DESC, retry_at NULLS FIRST, id
+            LIMIT {BATCH:literal}
             FOR UPDATE SKIP LOCKED
         ))
         RETURNING domain, id
     """
-    rows = run_sql(connection, statement).all()
+    rows = run_sql(connection, take_batch).all()
+    if not rows:
+        return None
+
+    domain = rows[0].domain
     if len(rows) == BATCH:
         # Rows without `retry_at` come first, so setting it lets other domains overtake a large one.
         defer_domain = t"""
             UPDATE wording_queue SET retry_at = queued_at WHERE id = ANY(ARRAY(
                 SELECT id FROM wording_queue
-                WHERE domain = {rows[0].domain} AND retry_at IS NULL AND NOT is_inherited
+                WHERE domain = {domain} AND retry_at IS NULL AND NOT is_inherited
                 FOR UPDATE SKIP LOCKED
             ))
         """
         run_sql(connection, defer_domain)
-    return (rows[0].domain, [row.id for row in rows]) if rows else None
+    return domain, [row.id for row in rows]
 
 
 def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) -> int:
@@ -130,54 +167,58 @@ def process_queued_ads(connection: Connection, domain: str, ids: Sequence[int]) 
 
     An ad waits in the queue until a complete check has listed it.
     """
-    domain_row = _lock_domain(connection, domain)
-    if domain_row is None:
-        _release_inherited(connection, ids)  # Notifications keep waiting for them.
+    locked = _lock_domain(connection, domain)
+    if locked is None:
+        _retry_inherited_now(connection, ids)
         return 0
-    rows = _select_queued_ads(connection, ids, domain_row.fetch_id)
-    waiting = {
-        row.id for row in rows if row.fetch_id is None and row.first_fetch_id > domain_row.fetch_id
-    }
-    ready_ids = [row_id for row_id in ids if row_id not in waiting]
+
+    ads = _read_queued_ads(connection, ids, locked.first_check_id)
+    waiting_ids = set()
+    for ad in ads:
+        if ad.check_id is None and ad.first_listed_by > locked.first_check_id:
+            waiting_ids.add(ad.id)
+    ready_ids = [row_id for row_id in ids if row_id not in waiting_ids]
     if not ready_ids:
         return 0
-    if not _lock_for_new_words(connection, domain, archive_day(domain_row.checked_at)):
-        _release_inherited(connection, ids)
+
+    today = archive_day(locked.checked_at)
+    _queue_detection(connection, domain, today)
+    # New text must wait for an upgrade of the rules. One step may suffice to finish that.
+    if read_rules(connection, domain).is_upgrading:
+        _run_detection_step(connection, domain)
+        _queue_detection(connection, domain, today)
+    if read_rules(connection, domain).is_upgrading:
+        _retry_inherited_now(connection, ids)
         return 0
-    ads = [_classify_ad(row, domain_row) for row in rows if row.id not in waiting]
-    record_words(connection, domain, ads)
+
+    new_words = [_classify_ad(ad, locked) for ad in ads if ad.id not in waiting_ids]
+    record_words(connection, domain, new_words)
     run_sql(connection, t"DELETE FROM wording_queue WHERE id = ANY(CAST({ready_ids} AS bigint[]))")
-    take_step(connection, {"task": "endings", "domain": domain}, write_copy_changes)
-    if any(row.is_inherited for row in rows):
-        # An *inherited* ad was queued by a migration, and stored events may have reported its
-        # words. If its versions from the latest check must wait, they cannot have been reported
-        # yet. Those from earlier checks may have been reported, before an unread ad was listed.
-        mark_as_news = t"""
-            UPDATE ad_versions SET pending = 'news'
-            WHERE domain = {domain} AND pending = 'inherited' AND fetch_id IN (
-                SELECT id FROM fetches
-                WHERE domain = {domain} AND finished_at >= {domain_row.checked_at}
-            )
-        """
-        run_sql(connection, mark_as_news)
+    _run_detection_step(connection, domain)
+    if any(ad.is_inherited for ad in ads):
+        _treat_unreported_as_news(connection, domain, locked.checked_at)
     return len(ready_ids)
 
 
-def _lock_domain(connection: Connection, domain: str) -> Row[Any] | None:
-    # Without the lock, two workers could both add the same new phrase. `fetch_id` is the first
-    # check.
+def _lock_domain(connection: Connection, domain: str) -> _LockedDomain | None:
+    """Lock a domain. Return None if another worker has the lock, or before the first check ends."""
+    # Without the lock, two workers could both add the same new phrase.
     statement = t"""
-        SELECT {DATES_AS_OF_SQL} AS checked_at, complete_fetch_id, clock_timestamp() AS now,
-            began.fetch_id
+        SELECT {DATES_AS_OF_SQL} AS checked_at, clock_timestamp() AS now,
+            began.fetch_id AS first_check_id, complete_fetch_id AS last_check_id
         FROM domains JOIN events began USING (domain)
         WHERE domain = {domain} AND kind = {Kind.TRACKING_BEGAN} AND advertiser_id IS NULL
             AND pg_try_advisory_xact_lock(hashtextextended('ppcfetch.wordings ' || domain, 0))
         LIMIT 1
     """
-    return run_sql(connection, statement).one_or_none()
+    row = run_sql(connection, statement).one_or_none()
+    if row is None:
+        return None
+    return _LockedDomain(**row._asdict())
 
 
-def _release_inherited(connection: Connection, ids: Sequence[int]) -> None:
+def _retry_inherited_now(connection: Connection, ids: Sequence[int]) -> None:
+    """Clear the retry time of inherited ads, so that notifications keep waiting for them."""
     statement = t"""
         UPDATE wording_queue SET retry_at = NULL
         WHERE id = ANY(CAST({list(ids)} AS bigint[])) AND is_inherited
@@ -185,37 +226,49 @@ def _release_inherited(connection: Connection, ids: Sequence[int]) -> None:
     run_sql(connection, statement)
 
 
-def _select_queued_ads(
+def _treat_unreported_as_news(connection: Connection, domain: str, checked_at: datetime) -> None:
+    """Make ordinary news of the latest check's inherited versions that are still pending.
+
+    They still have to wait, so they cannot have been reported yet. The versions of earlier checks
+    may have been reported, before an unread ad was listed.
+    """
+    statement = t"""
+        UPDATE ad_versions SET pending = 'news'
+        WHERE domain = {domain} AND pending = 'inherited' AND fetch_id IN (
+            SELECT id FROM fetches WHERE domain = {domain} AND finished_at >= {checked_at}
+        )
+    """
+    run_sql(connection, statement)
+
+
+def _read_queued_ads(
     connection: Connection, ids: Sequence[int], first_check_id: int
-) -> Sequence[Row[Any]]:
-    # One row per queued ad. `fetch_id` is the first complete check since the ad was found, and
-    # ended at `found_at`. `base` is the complete check before that, and ended at `compared`. A
-    # check with a recent gap is normally neither, because it cannot tell which texts have stopped.
-    # `is_past` marks text that cannot be news, such as a picture read again. `OFFSET 0` forces one
-    # lookup per ad.
+) -> list[_QueuedAd]:
+    # A check with a recent gap has missed some running ads, and cannot tell which texts have
+    # stopped. So it normally counts as neither the ad's own check nor the previous one.
     query = t"""
         SELECT queued.id, queued.advertiser_id, queued.creative_id, is_inherited, is_past,
-            first_shown, last_shown, first_fetch_id,
+            first_shown, last_shown, first_fetch_id AS first_listed_by,
             least(
                 queued_at,
                 (SELECT coalesce(as_of, finished_at) FROM fetches WHERE id = last_fetch_id)
             ) AS seen_at,
-            own.id AS fetch_id, own.finished_at AS found_at, base.id AS base,
-            base.finished_at AS compared, base.has_recent_gap AS base_has_gap
+            own.id AS check_id, own.finished_at AS checked_at,
+            previous.finished_at AS previous_checked_at, previous.has_recent_gap AS previous_has_gap
         FROM wording_queue queued
         CROSS JOIN LATERAL (
             SELECT * FROM ads
             WHERE domain = queued.domain AND advertiser_id = queued.advertiser_id
                 AND creative_id = queued.creative_id
-            OFFSET 0
+            OFFSET 0 -- This forces one index lookup per ad.
         ) ad
         LEFT JOIN LATERAL (
-            SELECT id, finished_at, has_recent_gap FROM complete_checks
+            SELECT finished_at, has_recent_gap FROM complete_checks
             WHERE domain = ad.domain AND id < first_fetch_id
                 -- The first check counts even with a gap, or nothing after it would ever be news.
                 AND (NOT has_recent_gap OR id = {first_check_id})
             ORDER BY id DESC LIMIT 1
-        ) base ON true
+        ) previous ON true
         LEFT JOIN LATERAL (
             SELECT id, finished_at FROM complete_checks
             WHERE domain = ad.domain AND id >= first_fetch_id AND NOT has_recent_gap
@@ -224,71 +277,77 @@ def _select_queued_ads(
         WHERE queued.id = ANY(CAST({list(ids)} AS bigint[]))
         ORDER BY is_past DESC, queued.id
     """
-    return run_sql(connection, query).all()
+    return [_QueuedAd(**row._asdict()) for row in run_sql(connection, query)]
 
 
-def _lock_for_new_words(connection: Connection, domain: str, today: date) -> bool:
-    """Lock the domain's `event_queue` row; return False if a rules upgrade is unfinished."""
-    _queue_detection(connection, domain, today)
-    if read_rules(connection, domain).is_upgrading:
-        take_step(connection, {"task": "endings", "domain": domain}, write_copy_changes)
-        _queue_detection(connection, domain, today)
-    return not read_rules(connection, domain).is_upgrading
+def _run_detection_step(connection: Connection, domain: str) -> None:
+    take_step(connection, {"task": _DETECTION_TASK, "domain": domain}, write_copy_changes)
 
 
 def _queue_detection(connection: Connection, domain: str, today: date) -> None:
+    """Queue the domain for detection. That also locks its row of `event_queue`."""
     statement = t"""
         INSERT INTO event_queue (domain, task, first_day, last_day)
-        VALUES ({domain}, 'endings', {today}, {today}) {MERGE_DAYS_SQL}
+        VALUES ({domain}, {_DETECTION_TASK:literal}, {today}, {today}) {MERGE_DAYS_SQL}
     """
     run_sql(connection, statement)
 
 
-def _classify_ad(row: Row[Any], domain_row: Row[Any]) -> NewWords:
+def _classify_ad(ad: _QueuedAd, domain: _LockedDomain) -> NewWords:
     """Decide whether a queued ad's text is news, both as its first text and as an edit."""
-    if _is_news(row, domain_row.now):
-        if_first = ReportingMode(row.fetch_id, "inherited" if row.is_inherited else "news")
-    elif _is_of_first_week(row, domain_row):
-        if_first = ReportingMode(domain_row.fetch_id, "first")
+    check_id = ad.check_id or domain.first_check_id
+    if _is_new_ad(ad, domain.now):
+        pending = "inherited" if ad.is_inherited else "news"
+    elif _is_of_first_week(ad, domain):
+        pending = "first"
     else:
-        if_first = ReportingMode(row.fetch_id or domain_row.fetch_id, "past")
-    has_stopped = row.last_shown is not None and row.last_shown < row.seen_at - RECENT_PERIOD
-    is_correction = row.is_past or has_stopped
+        pending = "past"
+
+    # Other text in an ad that stopped over a week ago is a correction, and no edit.
+    has_stopped = ad.last_shown is not None and ad.last_shown < ad.seen_at - RECENT_PERIOD
+    if_edit = None
+    if not ad.is_past and not has_stopped:
+        if_edit = ReportingMode(domain.last_check_id, "news")
+
     return NewWords(
-        row.advertiser_id,
-        row.creative_id,
-        if_first=if_first,
-        if_edit=None if is_correction else ReportingMode(domain_row.complete_fetch_id, "news"),
-        seen_on=archive_day(row.seen_at),
+        ad.advertiser_id,
+        ad.creative_id,
+        if_first=ReportingMode(check_id, pending),
+        if_edit=if_edit,
+        seen_on=archive_day(ad.seen_at),
     )
 
 
-def _is_of_first_week(row: Row[Any], domain_row: Row[Any]) -> bool:
+def _is_of_first_week(ad: _QueuedAd, domain: _LockedDomain) -> bool:
     """Return whether a recent first check found an ad that had begun in the week before it."""
-    if row.is_past or row.is_inherited or row.first_shown is None:
+    if ad.is_past or ad.is_inherited or ad.check_id != domain.first_check_id:
         return False
-    is_recent = (
-        row.fetch_id == domain_row.fetch_id and row.found_at > domain_row.now - RECENT_PERIOD
-    )
-    return bool(is_recent and row.first_shown >= new_ad_cutoff(row.found_at))
-
-
-def _is_news(row: Row[Any], now: datetime) -> bool:
-    """Return whether an ad was new in a recent check, other than the domain's first check.
-
-    Text that is read over 30 days after that check is not news. Nor is an ad that was listed late
-    and had already stopped: a full check may find hundreds.
-    """
-    if row.is_past or None in (row.base, row.found_at, row.first_shown):
+    if ad.first_shown is None or ad.checked_at is None:
         return False
-    is_recent = row.is_inherited or row.found_at > now - ACTIVE_PERIOD
-    compared = min(row.compared, row.found_at)  # The clock may have been set back.
-    if row.base_has_gap:  # An older ad was probably not listed late, but missed by that check.
-        return bool(is_recent and row.first_shown >= start_of(archive_day(compared)))
-    # An ad is new if it began in the week up to the previous check, or later. Google lists some ads
-    # late, so an ad that ran until that check or beyond may also be up to 30 days old.
-    compared_day, earliest = archive_day(compared), new_ad_cutoff(compared)
-    ran_until_check = row.last_shown and row.last_shown >= start_of(compared_day - ARCHIVE_LAG)
-    if ran_until_check and not row.is_inherited:
-        earliest = start_of(first_new_day(archive_day(row.found_at), compared_day))
-    return bool(is_recent and row.first_shown >= earliest)
+    is_check_recent = ad.checked_at > domain.now - RECENT_PERIOD
+    return is_check_recent and ad.first_shown >= new_ad_cutoff(ad.checked_at)
+
+
+def _is_new_ad(ad: _QueuedAd, now: datetime) -> bool:
+    """Return whether an ad was new in a recent check, other than the domain's first check."""
+    if ad.is_past or ad.first_shown is None:
+        return False
+    if ad.checked_at is None or ad.previous_checked_at is None:
+        return False
+    if ad.checked_at <= now - ACTIVE_PERIOD and not ad.is_inherited:
+        return False  # The text was read over 30 days after the check.
+
+    previous_at = min(ad.previous_checked_at, ad.checked_at)  # The clock may have been set back.
+    previous_day = archive_day(previous_at)
+    if ad.previous_has_gap:
+        # An ad that began before that check was probably not listed late, but missed by it.
+        return ad.first_shown >= start_of(previous_day)
+
+    # Google lists some ads late, so an ad that ran until the previous check may be 30 days old.
+    # That does not apply to ads that had already stopped: a full check may find hundreds.
+    ran_until_previous = ad.last_shown and ad.last_shown >= start_of(previous_day - ARCHIVE_LAG)
+    if ran_until_previous and not ad.is_inherited:
+        return ad.first_shown >= start_of(first_new_day(archive_day(ad.checked_at), previous_day))
+
+    # Any other ad is new if it began in the week up to the previous check, or later.
+    return ad.first_shown >= new_ad_cutoff(previous_at)

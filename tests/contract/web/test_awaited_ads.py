@@ -22,4 +22,9 @@ def test_reading_and_waiting_agree_at_the_edge_of_a_stopped_domains_last_month(s
     with site.engine.connect() as connection:
         due, awaited = due_ads(connection, SHOP, 100), read_all_older(connection, SHOP)
 
-    assert len(due) == awaited.active == sum(end >= awaited.quiet for end in ends) == SCREEN_ADS + 2
+    assert (
+        len(due)
+        == awaited.active
+        == sum(end >= awaited.active_from for end in ends)
+        == SCREEN_ADS + 2
+    )
