@@ -1,18 +1,26 @@
 """Read how many searches a user may still spend of the plan bought from a provider.
 
-The table `spending` records each search with a purpose: "ordinary" within a check's default
-ceiling, "agreed" beyond that ceiling, or "automatic" for scheduled work.
+Say the plan has 5,000 searches a month. If the site sets a daily allowance, that limits everything
+that Ada spends. If it does not, her small checks are unlimited, but she may agree to only 500
+searches a month for large ones. In both cases her scheduled work has its own share of the plan.
+
+To tell these apart, the table `spending` records each search with a *purpose*:
+
+- "ordinary" within a check's default ceiling, the searches that need nobody's agreement;
+- "agreed" beyond that ceiling;
+- "automatic" for scheduled work.
 """
 
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.quota import Quota
 from ppcfetch.errors import WaitReason
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _AGREED_PLAN_DIVISOR = 10
 """Without a daily allowance, a user other than an operator may agree to a tenth of the plan."""
@@ -35,18 +43,6 @@ PAYER_LIMITS: Mapping[WaitReason, str] = {
 PAYER_LIMIT_CODES = [str(limit) for limit in PAYER_LIMITS]
 """Those limits as stored in `jobs.wait_reason`."""
 
-# A user's searches in 24 hours (`today`), and by purpose since the billing period :began. `share`
-# is their budget for automatic work, from a JSON object whose keys are user IDs (:name).
-_SUM_SPENDING = text("""
-SELECT (SELECT operator FROM users WHERE id = :user) AS is_operator,
-    (SELECT CAST(value AS jsonb) ->> :name FROM facts WHERE name = 'shares') AS share,
-    coalesce(sum(searches) FILTER (WHERE sent_at > :yesterday), 0) AS today,
-    coalesce(sum(searches) FILTER (WHERE sent_at >= :began AND purpose = 'agreed'), 0) AS agreed,
-    coalesce(sum(searches) FILTER (WHERE sent_at >= :began AND purpose = 'automatic'), 0)
-        AS automatic
-FROM spending WHERE user_id = :user AND sent_at BETWEEN least(:began, :yesterday) AND :now
-""")
-
 
 @dataclass(frozen=True, slots=True)
 class Allowance:
@@ -54,24 +50,30 @@ class Allowance:
 
     today: int | None = None
     agreed: int | None = None
-    """The searches left in this billing period for checks beyond their default ceiling."""
+    """The searches left in this billing period for checks beyond their default ceiling.
+
+    This limit applies only without a daily allowance.
+    """
     automatic: int | None = None
     """The searches left in this billing period for the user's watches, lists and alerts."""
 
     def left(self, ordinary: int = 0) -> int | None:
         """Return how many searches the user can spend on one check; None for no limit.
 
-        Its `ordinary` searches, those left within its default ceiling, do not use `agreed`.
+        `ordinary` is how many searches the check has left within its default ceiling. They do not
+        count against `agreed`.
         """
-        return self.today if self.agreed is None else self.agreed + max(ordinary, 0)
+        if self.agreed is None:
+            return self.today
+        return self.agreed + max(ordinary, 0)
 
     def limit_reached(self, purpose: str, searches: int) -> WaitReason | None:
         """Return the first limit that these searches would exceed, or None."""
-        limits = (
-            (self.today, WaitReason.DAILY_ALLOWANCE),
-            (self.agreed if purpose == "agreed" else None, WaitReason.MONTHLY_ALLOWANCE),
-            (self.automatic if purpose == "automatic" else None, WaitReason.SHARE),
-        )
+        limits = [(self.today, WaitReason.DAILY_ALLOWANCE)]
+        if purpose == "agreed":
+            limits.append((self.agreed, WaitReason.MONTHLY_ALLOWANCE))
+        if purpose == "automatic":
+            limits.append((self.automatic, WaitReason.SHARE))
         for remaining, reason in limits:
             if remaining is not None and remaining < searches:
                 return reason
@@ -92,13 +94,33 @@ def read_allowance(
     """
     if user_id is None:
         return Allowance()
-    now = connection.execute(text("SELECT clock_timestamp()")).scalar_one()
-    times = {"now": now, "yesterday": now - timedelta(days=1), "began": quota.began_at or now}
-    used = connection.execute(_SUM_SPENDING, {"user": user_id, "name": str(user_id), **times}).one()
+    now = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
+    day_ago = now - timedelta(days=1)
+    period_start = quota.began_at or now
+    sum_spending = t"""
+        SELECT (SELECT operator FROM users WHERE id = {user_id}) AS is_operator,
+            (
+                -- The budgets for automatic work are a JSON object whose keys are user IDs.
+                SELECT CAST(value AS jsonb) ->> {str(user_id)} FROM facts WHERE name = 'shares'
+            ) AS share,
+            coalesce(sum(searches) FILTER (WHERE sent_at > {day_ago}), 0) AS today,
+            coalesce(
+                sum(searches) FILTER (WHERE sent_at >= {period_start} AND purpose = 'agreed'), 0
+            ) AS agreed,
+            coalesce(
+                sum(searches) FILTER (WHERE sent_at >= {period_start} AND purpose = 'automatic'), 0
+            ) AS automatic
+        FROM spending
+        WHERE user_id = {user_id} AND sent_at BETWEEN least({period_start}, {day_ago}) AND {now}
+    """
+    used = run_sql(connection, sum_spending).one()
     max_agreed = (quota.per_month or quota.left_at_start) // _AGREED_PLAN_DIVISOR
-    has_agreed_limit = not per_day and not used.is_operator
-    return Allowance(
-        today=None if per_day is None else max(per_day - used.today, 0),
-        agreed=max(max_agreed - used.agreed, 0) if has_agreed_limit else None,
-        automatic=None if used.share is None else max(int(used.share) - used.automatic, 0),
-    )
+
+    today = agreed = automatic = None
+    if per_day is not None:
+        today = max(per_day - used.today, 0)
+    if not per_day and not used.is_operator:
+        agreed = max(max_agreed - used.agreed, 0)
+    if used.share is not None:
+        automatic = max(int(used.share) - used.automatic, 0)
+    return Allowance(today, agreed, automatic)

@@ -1,114 +1,56 @@
-"""Divide a shared check between the daily page allowances of two users.
+"""Divide the pages of a shared check between the daily allowances of two users.
 
-With a provider, the allowances count billed searches instead of these pages.
+Say Ada starts a check, and Ben joins it. Ada withdraws after 12 pages, and the check goes on for
+Ben. The first 12 pages then count against Ada's allowance, and the rest against Ben's.
+(With a provider, allowances count billed searches instead, and these pages do not matter.)
 
-`user_limits` finds a user's charges through the indexes of `fetches.asked_by` and `promoted_by`.
-Two keys of the job's task say which pages each of these two users pays:
+This module records such a change, and `user_limits` adds up the pages. It finds a user's checks
+through two indexed columns, `fetches.asked_by` and `fetches.promoted_by`. The second normally names
+the user who made a background check urgent, but here it holds the other user who pays.
 
-- `handover` is set when the charged user withdraws, or somebody presses *Read all*. `{"pages": 12,
-  "to": "7"}` charges `asked_by` up to page 12. User 7 becomes `promoted_by`, and pays the rest.
-- `resumed` is set when a watcher's schedule continues a check, which makes the watcher `asked_by`.
-  `{"pages": 12, "charge": 12}` spares the watcher the first 12 pages. The user who paid last
-  becomes `promoted_by`, and keeps their `charge` and its time, which is before `asked_at`.
+There are two kinds of change, each with a key in the job's task:
 
-There is no column for a third user, so a second change is approximate. A second handover passes on
-all pages since the first. Otherwise the oldest charge is dropped.
+- A *handover* happens when the charged user withdraws, or somebody presses *Read all*. Ada stays
+  in `asked_by`, and her *successor* Ben (user 7) is put in `promoted_by`.
+  The task gets `"handover": {"pages": 12, "to": "7"}`.
+- A *resumption* happens when the schedule continues Ada's stopped check for Ben, who watches the
+  domain. Ben becomes `asked_by`. Ada moves to `promoted_by`, and `promoted_at` keeps the time of
+  her charge. The task gets `"resumed": {"pages": 12, "charge": 12}`, which means that Ben is spared
+  12 pages, and that Ada is charged 12.
+
+There is no column for a third user. After a second handover, the new successor pays for all pages
+since the first handover. After any other second change, the oldest charge is dropped.
 """
 
 from collections.abc import Collection, Sequence
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.checks.billing.user_limits import checks_left
 from ppcfetch.checks.lifecycle.shared_check import COMMAND, SharedCheck, account_of
-
-# Does nothing with a provider (a row in `quota`), where `meter` enforces allowances.
-_RECORD_ALLOWANCE = text("""
-WITH joined AS (
-    SELECT id FROM jobs
-    WHERE id = ANY(ARRAY(SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))))
-        AND NOT EXISTS (SELECT FROM quota)
-    ORDER BY id FOR UPDATE
-)
-UPDATE jobs SET task = task || jsonb_build_object('pages_per_day', CAST(:per_day AS bigint))
-WHERE id = ANY(ARRAY(SELECT id FROM joined))
-""")
-
-_REASSIGN_UNSTARTED_CHECK = text("""
-UPDATE fetches SET asked_by = users.id FROM users
-WHERE fetches.id = :fetch AND users.id = :user AND reason = 'import' AND pages = 0
-""")
-
-# Returns whether the check is now divided between two charges.
-_RECORD_HANDOVER = text("""
-UPDATE jobs SET task = CASE
-    -- A check that returns to the user who started it counts as if they had never withdrawn. After
-    -- a day that charge has expired, so the rest needs a new one.
-    WHEN CAST(asked_by AS text) = :account AND asked_at > now() - interval '1 day'
-        THEN task - 'handover'
-    ELSE task || jsonb_build_object('handover', jsonb_build_object(
-        'pages', coalesce(task #> '{handover,pages}', to_jsonb(fetches.pages)),
-        'to', CAST(:account AS text)
-    )) END
-FROM fetches WHERE fetches.id = :fetch AND jobs.id = fetches.job_id
-RETURNING task ? 'handover'
-""")
-
-# The user of an earlier handover passes on their pages, and must not be charged as a promoter.
-_RELEASE_LAST_SUCCESSOR = text("""
-UPDATE fetches SET promoted_by = NULL, promoted_at = NULL FROM jobs
-WHERE fetches.id = :fetch AND jobs.id = job_id
-    AND task #>> '{handover,to}' = CAST(promoted_by AS text)
-""")
-
-# Writes `resumed`, and moves the user who paid last to `promoted_by`.
-_RECORD_RESUMPTION = text("""
-WITH stopped AS (
-    SELECT job_id, fetches.pages, reason, asked_by, asked_at, promoted_by, promoted_at,
-        (task #>> '{handover,to}' = CAST(promoted_by AS text)) IS true AS has_successor,
-        CAST(task #>> '{handover,pages}' AS bigint) AS handover_page,
-        coalesce(CAST(task #>> '{resumed,pages}' AS bigint), 0) AS earlier_pages
-    FROM fetches JOIN jobs ON jobs.id = job_id
-    WHERE fetches.id = :fetch AND (
-        -- The watcher's own background check of today stays one charge.
-        asked_by = :watcher AND reason <> 'person' AND NOT task ? 'handover'
-            AND asked_at > now() - interval '1 day'
-    ) IS NOT true
-), last_charge AS (
-    -- No row if no user has paid for a page, as in an import.
-    SELECT promoted_by AS user_id, promoted_at AS charged_at, pages - handover_page AS charge,
-        true AS was_look_up
-    FROM stopped WHERE has_successor AND pages > 0
-    UNION ALL
-    SELECT asked_by, asked_at, least(pages, handover_page) - earlier_pages, reason = 'person'
-    FROM stopped WHERE NOT has_successor AND pages > 0 AND asked_by IS NOT NULL
-), updated_job AS (
-    UPDATE jobs SET task = (task - 'handover') || jsonb_build_object('resumed', jsonb_build_object(
-        'pages', stopped.pages, 'charge', charge, 'was_look_up', was_look_up
-    ))
-    FROM stopped LEFT JOIN last_charge ON true WHERE jobs.id = stopped.job_id
-)
-UPDATE fetches SET promoted_by = user_id, promoted_at = charged_at, promoted_from = NULL
-FROM last_charge WHERE fetches.id = :fetch
-""")
-
-# Only `promoted_by` marks a follower as a mere visitor of the page. Such a follower is deleted
-# here, or they would count as a requester afterwards.
-_REPLACE_PROMOTER = text("""
-WITH visitor AS (
-    DELETE FROM followers USING fetches
-    WHERE fetches.id = :fetch AND fetch_id = :fetch
-        AND user_id = promoted_by AND promoted_from IS NOT NULL
-)
-UPDATE fetches SET promoted_by = users.id, promoted_at = clock_timestamp(), promoted_from = NULL
-FROM users WHERE fetches.id = :fetch AND users.id = :user
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def record_allowance(connection: Connection, check_ids: Sequence[int], per_day: int | None) -> None:
     """Store a new requester's daily allowance on the checks' jobs, for a later handover."""
-    if per_day is not None:
-        connection.execute(_RECORD_ALLOWANCE, {"ids": check_ids, "per_day": per_day})
+    if per_day is None:
+        return
+    store_allowance = t"""
+        WITH locked_jobs AS (
+            SELECT id FROM jobs
+            WHERE id = ANY(ARRAY(
+                    SELECT job_id FROM fetches WHERE id = ANY(CAST({check_ids} AS bigint[]))
+                ))
+                -- With a provider (a row in `quota`), `meter` enforces the allowances instead.
+                AND NOT EXISTS (SELECT FROM quota)
+            ORDER BY id
+            FOR UPDATE
+        )
+        UPDATE jobs
+        SET task = task || jsonb_build_object('pages_per_day', CAST({per_day} AS bigint))
+        WHERE id = ANY(ARRAY(SELECT id FROM locked_jobs))
+    """
+    run_sql(connection, store_allowance)
 
 
 def unable_to_take_over(
@@ -117,12 +59,12 @@ def unable_to_take_over(
     """Return the remaining requesters that could be charged next, but have no pages left."""
     if check.charged == COMMAND:  # `hand_over` charges nobody for an import or a command.
         return []
-    return [
-        requester
-        for requester in check.without(leaving).successors()
-        if account_of(requester) != COMMAND
-        and checks_left(connection, int(account_of(requester)), check.pages_per_day) == 0
-    ]
+    unable = []
+    for requester in check.without(leaving).successors():
+        account = account_of(requester)
+        if account != COMMAND and checks_left(connection, int(account), check.pages_per_day) == 0:
+            unable.append(requester)
+    return unable
 
 
 def hand_over(connection: Connection, check: SharedCheck) -> None:
@@ -130,23 +72,131 @@ def hand_over(connection: Connection, check: SharedCheck) -> None:
     successors = check.successors()
     if not successors or check.charged == COMMAND:
         return
-    account = account_of(successors[0])
-    user_id = None if account == COMMAND else int(account)
-    if successors[0].startswith("lists:"):
-        connection.execute(_REASSIGN_UNSTARTED_CHECK, {"fetch": check.check_id, "user": user_id})
+    successor = successors[0]
+    account = account_of(successor)
+    user_id = None
+    if account != COMMAND:
+        user_id = int(account)
+
+    if successor.startswith("lists:"):
+        # A list's check that has read nothing yet passes wholly to the owner of the other list.
+        reassign_unstarted_check = t"""
+            UPDATE fetches SET asked_by = users.id
+            FROM users
+            WHERE fetches.id = {check.check_id} AND users.id = {user_id}
+                AND fetches.reason = 'import' AND fetches.pages = 0
+        """
+        run_sql(connection, reassign_unstarted_check)
     charge_remaining_pages(connection, check.check_id, user_id)
 
 
 def charge_remaining_pages(connection: Connection, check_id: int, user_id: int | None) -> None:
     """Charge a user for the pages that a locked check reads from now on; None charges nobody."""
-    parameters = {"fetch": check_id, "account": str(user_id or COMMAND), "user": user_id}
-    if user_id is not None:
-        connection.execute(_RELEASE_LAST_SUCCESSOR, parameters)
-    is_split = connection.scalar(_RECORD_HANDOVER, parameters)
-    if is_split and user_id is not None:
-        connection.execute(_REPLACE_PROMOTER, parameters)
+    if user_id is None:
+        _record_handover(connection, check_id, COMMAND)
+        return
+
+    # The successor of an earlier handover passes on their pages. If they stayed in `promoted_by`,
+    # they would be charged for having made the check urgent.
+    release_earlier_successor = t"""
+        UPDATE fetches SET promoted_by = NULL, promoted_at = NULL
+        FROM jobs
+        WHERE fetches.id = {check_id} AND jobs.id = fetches.job_id
+            AND jobs.task -> 'handover' ->> 'to' = CAST(fetches.promoted_by AS text)
+    """
+    run_sql(connection, release_earlier_successor)
+
+    is_divided = _record_handover(connection, check_id, str(user_id))
+    if not is_divided:
+        return
+
+    name_successor = t"""
+        WITH removed_visitor AS (
+            -- `promoted_from` shows that the user in `promoted_by` has merely opened the domain's
+            -- page. Once replaced, that user would look like a real requester, so remove them.
+            DELETE FROM followers USING fetches
+            WHERE fetches.id = {check_id} AND followers.fetch_id = {check_id}
+                AND followers.user_id = fetches.promoted_by AND fetches.promoted_from IS NOT NULL
+        )
+        UPDATE fetches
+        SET promoted_by = users.id, promoted_at = clock_timestamp(), promoted_from = NULL
+        FROM users
+        WHERE fetches.id = {check_id} AND users.id = {user_id}
+    """
+    run_sql(connection, name_successor)
+
+
+def _record_handover(connection: Connection, check_id: int, account: str) -> bool:
+    """Write the task's `handover`; return whether the check is now divided into two charges."""
+    update_task = t"""
+        UPDATE jobs SET task = CASE
+            -- A check that returns to the user who started it counts as if they had never
+            -- withdrawn. After a day that charge has expired, so the rest needs a new one.
+            WHEN CAST(fetches.asked_by AS text) = {account}
+                AND fetches.asked_at > now() - interval '1 day'
+            THEN task - 'handover'
+            ELSE task || jsonb_build_object('handover', jsonb_build_object(
+                -- A second handover keeps the page of the first.
+                'pages', coalesce(task -> 'handover' -> 'pages', to_jsonb(fetches.pages)),
+                'to', CAST({account} AS text)
+            ))
+        END
+        FROM fetches
+        WHERE fetches.id = {check_id} AND jobs.id = fetches.job_id
+        RETURNING task ? 'handover'
+    """
+    return bool(run_sql(connection, update_task).scalar())
 
 
 def close_charge(connection: Connection, check_id: int, watcher_id: int) -> None:
-    """Leave a check's pages so far with the user who paid, before a watcher replaces `asked_by`."""
-    connection.execute(_RECORD_RESUMPTION, {"fetch": check_id, "watcher": watcher_id})
+    """Record a resumption: the pages read so far stay with the user who paid last.
+
+    Call this before the watcher replaces that user in `asked_by`.
+    """
+    # The watcher's own background check of today simply goes on as one charge.
+    is_watchers_own_charge = t"""(
+        asked_by = {watcher_id} AND reason <> 'person' AND NOT task ? 'handover'
+        AND asked_at > now() - interval '1 day'
+    )"""
+    record_resumption = t"""
+        WITH stopped_check AS (
+            SELECT job_id, fetches.pages, reason, asked_by, asked_at, promoted_by, promoted_at,
+                (task -> 'handover' ->> 'to' = CAST(promoted_by AS text)) IS true AS has_successor,
+                CAST(task -> 'handover' ->> 'pages' AS bigint) AS handover_page,
+                coalesce(CAST(task -> 'resumed' ->> 'pages' AS bigint), 0) AS spared_pages
+            FROM fetches
+            JOIN jobs ON jobs.id = fetches.job_id
+            WHERE fetches.id = {check_id}
+                AND {is_watchers_own_charge} IS NOT true  -- It is null without a user.
+        ), last_charge AS (
+            -- At most one row, and none if no user has paid for a page, as in an import.
+            -- After a handover to a user, that successor has paid last.
+            SELECT promoted_by AS user_id, promoted_at AS charged_at,
+                pages - handover_page AS charge, true AS was_look_up
+            FROM stopped_check
+            WHERE has_successor AND pages > 0
+            UNION ALL
+            -- Otherwise the requester has, up to any handover. `least` ignores a null.
+            SELECT asked_by AS user_id, asked_at AS charged_at,
+                least(pages, handover_page) - spared_pages AS charge,
+                reason = 'person' AS was_look_up
+            FROM stopped_check
+            WHERE NOT has_successor AND pages > 0 AND asked_by IS NOT NULL
+        ), updated_job AS (
+            UPDATE jobs
+            SET task = (task - 'handover') || jsonb_build_object('resumed', jsonb_build_object(
+                'pages', stopped_check.pages,
+                'charge', last_charge.charge,
+                'was_look_up', last_charge.was_look_up  -- `user_limits` caps such a charge.
+            ))
+            FROM stopped_check
+            LEFT JOIN last_charge ON true
+            WHERE jobs.id = stopped_check.job_id
+        )
+        UPDATE fetches
+        SET promoted_by = last_charge.user_id, promoted_at = last_charge.charged_at,
+            promoted_from = NULL
+        FROM last_charge
+        WHERE fetches.id = {check_id}
+    """
+    run_sql(connection, record_resumption)

@@ -1,11 +1,14 @@
 """Authorise and count the requests ("searches") that a provider such as SerpApi bills.
 
-The provider's client calls `Meter.pay` before every request of a job, including retries. Counting
-comes first, so a crash or timeout leaves nothing uncounted; only a request that was certainly free
-is refunded.
+Say a worker is about to fetch page 21 of Ada's check. The provider's client first calls
+`Meter.pay`, as it does before every request of a job, including retries. The search must fit:
 
-A request must fit the plan bought from the provider, its hourly limit, the allowance of the user
-who is charged (the payer), and the job's ceiling: the most searches that the job may spend.
+- the job's *ceiling*, the most searches that the job may spend;
+- the allowance of the *payer*, here Ada, the user who is charged;
+- the provider's hourly limit, and the plan that the site has bought.
+
+If it fits, it is counted and then sent, so a crash or timeout leaves nothing uncounted. Only a
+request that was certainly free is refunded. `allowance` explains the *purpose* of a search.
 """
 
 from collections.abc import Callable, Iterator
@@ -16,7 +19,7 @@ from datetime import timedelta
 from functools import partial
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.archive.pace import RATE_LIMITED_PREFIX, PaceLimits
 from ppcfetch.archive.postgres.quota import count_searches, read_quota
@@ -37,6 +40,7 @@ from ppcfetch.errors import (
     WaitReason,
 )
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.job import Job
 
 _RETRY_DELAY = timedelta(hours=1)
@@ -45,7 +49,10 @@ _RETRY_DELAY = timedelta(hours=1)
 
 @dataclass(slots=True)
 class _Call:
-    """A job's use of one permit. An empty response adds a retry and a control query to it."""
+    """The searches that a job has sent under one permit to call the archive.
+
+    That is usually one. An empty response adds a retry, and a test that the archive still answers.
+    """
 
     job: Job
     searches: int = 0
@@ -53,32 +60,13 @@ class _Call:
 
 _CURRENT_CALL: ContextVar[_Call] = ContextVar("paying")
 
-# `fence` grows with each lease, so a worker that has lost the job gets no row.
-_LOCK_JOB = text("""
-SELECT searches, max_searches, requester, pool, payer, reason, asked_by, jobs.pages, jobs.kind,
-    coalesce(task ->> 'domain', task ->> 'advertiser') AS domain,
-    ARRAY(SELECT user_id FROM followers WHERE fetch_id = fetches.id) AS followers
-FROM jobs LEFT JOIN fetches ON fetches.job_id = jobs.id
-WHERE jobs.id = :job AND fence = :fence AND jobs.state = 'running'
-FOR NO KEY UPDATE OF jobs
-""")
 
-_SELECT_USER_ENABLED = text("SELECT disabled_at IS NULL FROM users WHERE id = :user")
+@dataclass(frozen=True, slots=True)
+class _Charge:
+    """Who pays for a request, and from which of their allowances."""
 
-# Serialises payments, so that two jobs cannot both take a user's or an hour's last search.
-_LOCK_QUOTA = text("SELECT FROM quota FOR UPDATE")
-
-_ADD_JOB_SEARCHES = text("UPDATE jobs SET searches = searches + :searches WHERE id = :job")
-
-_INSERT_SPENDING = text("""
-INSERT INTO spending (sent_at, user_id, domain, purpose, searches)
-VALUES (
-    clock_timestamp(), (SELECT id FROM users WHERE id = :user), :domain, :purpose, :searches
-)
-RETURNING id
-""")
-
-_DELETE_SPENDING = text("DELETE FROM spending WHERE id = :id")
+    user_id: int | None
+    purpose: str
 
 
 class Meter:
@@ -93,7 +81,7 @@ class Meter:
     def require(self, job: Job) -> None:
         """Raise if a spending limit stops the job, before it spends time waiting for a permit."""
         with translate_db_errors(), self._database.begin() as connection:
-            self._authorise(connection, job, _lock_job(connection, job), 1)
+            self._authorise(connection, job, _lock_job(connection, job), searches=1)
 
     @contextmanager
     def charging(self, job: Job) -> Iterator[None]:
@@ -114,70 +102,94 @@ class Meter:
         call = _CURRENT_CALL.get()
         job = call.job
         with translate_db_errors(), self._database.begin() as connection:
-            row = _lock_job(connection, job)
-            spending = self._authorise(connection, job, row, searches)
-            self._require_room_in_hour(connection, row, searches, already_sent=call.searches)
-            automatic = spending["purpose"] == "automatic"
+            job_row = _lock_job(connection, job)
+            charge = self._authorise(connection, job, job_row, searches)
+            self._require_room_in_hour(connection, job_row, searches, already_sent=call.searches)
+
+            automatic = charge.purpose == "automatic"
             if not count_searches(connection, searches, is_automatic=automatic):
                 raise PlanUsedUp("the plan has no searches left")
-            connection.execute(_ADD_JOB_SEARCHES, {"job": job.id, "searches": searches})
-            spending_id = connection.execute(_INSERT_SPENDING, spending).scalar_one()
+            _add_job_searches(connection, job.id, searches)
+            insert_spending = t"""
+                INSERT INTO spending (sent_at, user_id, domain, purpose, searches)
+                VALUES (
+                    clock_timestamp(),
+                    (SELECT id FROM users WHERE id = {charge.user_id}),  -- null if deleted
+                    {job_row.domain}, {charge.purpose}, {searches}
+                )
+                RETURNING id
+            """
+            spending_id = run_sql(connection, insert_spending).scalar_one()
         call.searches += searches
         return partial(self._refund, job.id, spending_id, searches, automatic=automatic)
 
     def _authorise(
-        self, connection: Connection, job: Job, row: Row[Any], searches: int
-    ) -> dict[str, Any]:
-        """Return the values of a request's `spending` row, or raise if a limit forbids it."""
-        purpose = self._purpose(row, searches)
-        user_id = _paying_user_id(row)
-        ceiling = ceiling_of_job(row, self._limits)
-        if purpose == "agreed" and _is_payer_gone(connection, row, user_id):
-            ceiling = row.searches  # Allow nothing more.
-        if row.searches + searches > ceiling:
+        self, connection: Connection, job: Job, job_row: Row[Any], searches: int
+    ) -> _Charge:
+        """Return who pays for a request, or raise if the ceiling or their allowance forbids it."""
+        charge = _Charge(purpose=self._purpose(job_row, searches), user_id=_paying_user_id(job_row))
+
+        ceiling = ceiling_of_job(job_row, self._limits)
+        if charge.purpose == "agreed" and _is_payer_gone(connection, job_row, charge.user_id):
+            ceiling = job_row.searches  # Allow nothing more.
+        if job_row.searches + searches > ceiling:
             message = f"it has used the {ceiling:,} searches that it may"
             if job.kind == CHECK_JOB:
                 raise AgreementNeeded(
                     f"{message}: the rest is read when somebody agrees to its price"
                 )
             raise CeilingReached(f"{message}: an operator's retry allows as many again")
-        connection.execute(_LOCK_QUOTA)
-        # Enforce the payer's own limits, unless the provider allows nobody to search now
-        # (`quota.hold()`). In that case the job should keep its place in the permit queue.
-        if (quota := read_quota(connection)) and not quota.hold():
-            allowance = read_allowance(connection, quota, user_id, self._daily_allowance)
-            limit = allowance.limit_reached(purpose, searches)
-            if purpose == "automatic" and not quota.automatic_left:
-                limit = WaitReason.SHARE
-            if limit:
-                raise AllowanceUsed(PAYER_LIMITS[limit], retry_after=_RETRY_DELAY, reason=limit)
-        return {"user": user_id, "domain": row.domain, "purpose": purpose, "searches": searches}
+
+        # Serialises payments, so that two jobs cannot both take a user's or an hour's last search.
+        run_sql(connection, t"SELECT FROM quota FOR UPDATE")
+        self._require_allowance(connection, charge, searches)
+        return charge
+
+    def _require_allowance(self, connection: Connection, charge: _Charge, searches: int) -> None:
+        """Raise AllowanceUsed unless the payer's own limits allow these searches."""
+        quota = read_quota(connection)
+        if quota is None:
+            return
+        if quota.hold():
+            # The provider allows nobody to search now. The job should keep its place in the queue
+            # for permits, rather than be postponed for its payer.
+            return
+        allowance = read_allowance(connection, quota, charge.user_id, self._daily_allowance)
+        limit = allowance.limit_reached(charge.purpose, searches)
+        if charge.purpose == "automatic" and not quota.automatic_left:
+            limit = WaitReason.SHARE
+        if limit:
+            raise AllowanceUsed(PAYER_LIMITS[limit], retry_after=_RETRY_DELAY, reason=limit)
 
     def _require_room_in_hour(
-        self, connection: Connection, job: Row[Any], searches: int, *, already_sent: int
+        self, connection: Connection, job_row: Row[Any], searches: int, *, already_sent: int
     ) -> None:
         """Raise unless the provider's hourly limit allows a request of this job.
 
-        A call that has `already_sent` searches may use the reserves. If it were interrupted, it
-        would have to send those searches again.
+        Part of each hour's searches is reserved for urgent jobs; `Urgency.FIRST` may use them all.
+        So may a call that has `already_sent` searches, because it would have to send those searches
+        again if it were interrupted.
         """
         quota = read_quota(connection)
         if quota is None:
             return
         hour = read_hourly_usage(connection, quota)
-        if not already_sent and not hour.room_for(urgency_of_job(job, self._limits, job.pages)):
-            raise NoPermit  # Another thread has taken the last search since the gate looked.
+        if not already_sent:
+            urgency = urgency_of_job(job_row, self._limits, job_row.pages)
+            if not hour.room_for(urgency):
+                raise NoPermit  # Another thread has taken the last search since the permit.
         if searches > hour.room_for(Urgency.FIRST):
-            # The gate would wake the job as soon as one search fits, which is too few.
+            # The queue for permits would wake the job as soon as one search fits, which is too few.
             wait = hour.wait_for(already_sent + searches, Urgency.FIRST)
             message = f"{RATE_LIMITED_PREFIX} {wait.total_seconds():.0f} s"
             raise ArchiveThrottled(message, retry_after=wait, reason=WaitReason.RATE_LIMIT)
 
-    def _purpose(self, job: Row[Any], searches: int) -> str:
-        if is_automatic(job):
+    def _purpose(self, job_row: Row[Any], searches: int) -> str:
+        if is_automatic(job_row):
             return "automatic"
-        # Searches beyond the default ceiling are "agreed": somebody has accepted their cost.
-        return "agreed" if job.searches + searches > self._limits.ordinary_searches else "ordinary"
+        if job_row.searches + searches > self._limits.ordinary_searches:
+            return "agreed"  # Beyond the default ceiling, somebody has accepted the cost.
+        return "ordinary"
 
     def _refund(self, job_id: int, spending_id: int, searches: int, *, automatic: bool) -> None:
         with (
@@ -185,28 +197,52 @@ class Meter:
             translate_db_errors(),
             self._database.begin() as connection,
         ):
-            connection.execute(_ADD_JOB_SEARCHES, {"job": job_id, "searches": -searches})
-            connection.execute(_DELETE_SPENDING, {"id": spending_id})
+            _add_job_searches(connection, job_id, -searches)
+            run_sql(connection, t"DELETE FROM spending WHERE id = {spending_id}")
             count_searches(connection, -searches, is_automatic=automatic)
 
 
 def _lock_job(connection: Connection, job: Job) -> Row[Any]:
-    row = connection.execute(_LOCK_JOB, {"job": job.id, "fence": job.fence}).one_or_none()
-    if row is None:
+    """Lock a job and return its row. `reason` and `asked_by` are null unless it is a check."""
+    lock_job = t"""
+        SELECT searches, max_searches, requester, pool, payer, reason, asked_by,
+            jobs.pages, jobs.kind,
+            coalesce(task ->> 'domain', task ->> 'advertiser') AS domain,
+            ARRAY(SELECT user_id FROM followers WHERE fetch_id = fetches.id) AS followers
+        FROM jobs
+        LEFT JOIN fetches ON fetches.job_id = jobs.id
+        WHERE jobs.id = {job.id}
+            -- `fence` grows with each lease, so a worker that has lost the job gets no row.
+            AND fence = {job.fence}
+            AND jobs.state = 'running'
+        FOR NO KEY UPDATE OF jobs
+    """
+    job_row = run_sql(connection, lock_job).one_or_none()
+    if job_row is None:
         raise LeaseLost(f"job {job.id} has been leased again or cancelled")
-    return row
+    return job_row
 
 
-def _paying_user_id(job: Row[Any]) -> int | None:
+def _add_job_searches(connection: Connection, job_id: int, searches: int) -> None:
+    run_sql(connection, t"UPDATE jobs SET searches = searches + {searches} WHERE id = {job_id}")
+
+
+def _paying_user_id(job_row: Row[Any]) -> int | None:
     """Return the explicit payer, or else the requester; None for a command or a deleted user."""
-    is_check = job.reason is not None
-    requester = str(job.asked_by) if is_check else user_of(job.requester)
-    payer = job.payer or requester
-    return int(payer) if payer.isdigit() else None
+    is_check = job_row.reason is not None
+    if is_check and not job_row.payer:
+        asked_by: int | None = job_row.asked_by
+        return asked_by
+    account = job_row.payer or user_of(job_row.requester)
+    if not account.isdigit():  # It names no user, as in "command".
+        return None
+    return int(account)
 
 
-def _is_payer_gone(connection: Connection, job: Row[Any], user_id: int | None) -> bool:
+def _is_payer_gone(connection: Connection, job_row: Row[Any], user_id: int | None) -> bool:
     """Return whether a job's payer is disabled or deleted, which ends their agreement."""
     if user_id is None:
-        return job.reason == CheckReason.PERSON and job.payer is None
-    return not connection.scalar(_SELECT_USER_ENABLED, {"user": user_id})
+        # A command needs no user. But if a person started the check, their account was deleted.
+        return job_row.reason == CheckReason.PERSON and job_row.payer is None
+    is_enabled = t"SELECT disabled_at IS NULL FROM users WHERE id = {user_id}"
+    return not run_sql(connection, is_enabled).scalar()

@@ -25,8 +25,11 @@ from ppcfetch.formatting import _, number, plural
 _MIN_MARGIN = 2
 """An empty response costs two more searches: a retry, and a test that the archive still answers."""
 RETRY_SEARCHES = 4
-"""What a continued check wastes if its link to the next page has expired: two tries, each followed
-by a test that the archive still answers. This also covers one bad response and a full last page."""
+"""The searches that a continued check wastes if its link to the next page has expired.
+
+It tries the link twice, and after each try it tests whether the archive still answers. The same
+number also covers one bad response and a full last page.
+"""
 _MAX_CANCELLED_AGE = timedelta(days=1)
 """After this time, the ads that a cancelled check has read are outdated."""
 
@@ -40,6 +43,7 @@ class CheckPrice:
     """A short check reads only the ads shown since this time; a full check reads all."""
     estimate: int
     default_ceiling: int
+    """The ceiling if a user could be asked, but has not agreed to more."""
     unattended_ceiling: int
     """The ceiling if no user can be asked: in the scheduler, the API and commands."""
     is_known: bool = True
@@ -55,14 +59,18 @@ class CheckPrice:
     @property
     def ceiling(self) -> int:
         """The ceiling that a user is shown, and can agree to."""
-        ceiling = with_margin(self.estimate) if self.needs_agreement else self.default_ceiling
+        ceiling = self.default_ceiling
+        if self.needs_agreement:
+            ceiling = with_margin(self.estimate)
         return max(ceiling, self.estimate + self.reserve)
 
     def ceiling_for(self, agreed: int | None, *, is_unattended: bool = False) -> int:
         """Return the ceiling to enforce, if a user has `agreed` to so many searches or to none."""
-        if agreed is None:
-            return self.unattended_ceiling if is_unattended else self.default_ceiling
-        return max(min(agreed, self.ceiling), self.default_ceiling)
+        if agreed is not None:
+            return max(min(agreed, self.ceiling), self.default_ceiling)
+        if is_unattended:
+            return self.unattended_ceiling
+        return self.default_ceiling
 
 
 def read_price(
@@ -70,7 +78,9 @@ def read_price(
 ) -> CheckPrice:
     """Return the price of finishing the check `started`, or else of the domain's next check."""
     size = read_sizes(connection, [domain])[domain]
-    return price_remainder(size, started) if started else price_check(size, depth)
+    if started:
+        return price_remainder(size, started)
+    return price_check(size, depth)
 
 
 def price_check(size: DomainSize, depth: CheckDepth) -> CheckPrice:
@@ -82,13 +92,19 @@ def price_check(size: DomainSize, depth: CheckDepth) -> CheckPrice:
 
 def price_remainder(size: DomainSize, check: Check) -> CheckPrice:
     """Return the price of finishing a check that is running, or has stopped."""
-    has_stopped = check.has_stopped
-    if has_stopped and size.is_partly_read:  # Continuing it must read the older ads too.
+    if check.has_stopped and size.is_partly_read:  # Continuing it must read the older ads too.
         check = replace(check, kind=CheckKind.FULL, until=None)
     length = revise_length(size, check)
     estimate = max(length.pages - check.pages, 1)
-    if has_stopped and may_have_to_restart(check, size.now):
-        estimate += check.pages
+
+    reserve = 0
+    if check.has_stopped:
+        if may_have_to_restart(check, size.now):
+            estimate += check.pages
+        if length.is_known:
+            # The price promises an end, so retries must not stop the check just before it.
+            reserve = RETRY_SEARCHES
+
     return CheckPrice(
         check.kind,
         check.until,
@@ -96,8 +112,7 @@ def price_remainder(size: DomainSize, check: Check) -> CheckPrice:
         size.default_ceiling,
         _unattended_ceiling(size),
         is_known=length.is_known,
-        # Retries must not stop it again just before its end. An unknown length promises no end.
-        reserve=RETRY_SEARCHES if has_stopped and length.is_known else 0,
+        reserve=reserve,
     )
 
 
@@ -121,7 +136,8 @@ def may_have_to_restart(check: Check, now: datetime) -> bool:
 def is_cancelled_midway(check: Check, now: datetime) -> bool:
     """Return whether a check was cancelled, and continuing it is better than starting again.
 
-    If its link to the next page may have expired, it must have more pages than trying can waste.
+    Trying an expired link to the next page wastes `RETRY_SEARCHES`. So an older check is worth
+    continuing only if that could save more pages than it could waste.
     """
     if check.state is not CheckState.CANCELLED or check.finished_at is None:
         return False
@@ -133,5 +149,6 @@ def is_cancelled_midway(check: Check, now: datetime) -> bool:
 def describe_price(estimate: int, ceiling: int, *, is_minimum: bool = False) -> str:
     """Return "about 60 searches, at most 80", or "at least …" if the estimate `is_minimum`."""
     searches = plural(estimate, "{} search", "{} searches")
-    template = _("at least {}, at most {}") if is_minimum else _("about {}, at most {}")
-    return template.format(searches, number(ceiling))
+    if is_minimum:
+        return _("at least {}, at most {}").format(searches, number(ceiling))
+    return _("about {}, at most {}").format(searches, number(ceiling))

@@ -1,15 +1,25 @@
 """Settle the cost at each step of a requested check: start, join, continue and withdraw.
 
+Say the schedule is checking a large shop out of the budget for automatic checks, and Ada clicks
+"Check now". She joins that check and makes it urgent, so she has to *take it over*: she becomes
+its payer, provided that she can afford the rest and has accepted any high price. If she withdraws
+later, the cost passes to those who still want the check.
+
 `lifecycle.postgres` calls these functions in the transaction that takes the step. If a provider
 bills us, which a row in `quota` shows, the user pays in searches, and otherwise in daily pages.
 """
 
 from dataclasses import dataclass, replace
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.quota import Quota, read_quota
-from ppcfetch.checks.billing.agreement import add_agreement, agree_to_pay, read_remaining_cost
+from ppcfetch.checks.billing.agreement import (
+    RemainingCost,
+    add_agreement,
+    agree_to_pay,
+    read_remaining_cost,
+)
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.billing.handover import charge_remaining_pages, hand_over, record_allowance
 from ppcfetch.checks.billing.price import CheckPrice
@@ -24,16 +34,7 @@ from ppcfetch.checks.lifecycle.check import Check, CheckReason
 from ppcfetch.checks.lifecycle.request import CheckRequest, ReadAll, Trigger
 from ppcfetch.checks.lifecycle.shared_check import NewPayer, SharedCheck
 from ppcfetch.formatting import _, number
-
-_CHANGE_PAYER = text("""
-UPDATE jobs SET payer = :payer, max_searches = CASE WHEN :keeps_ceiling THEN max_searches END
-WHERE id = :job
-""")
-
-_END_WAIT_FOR_PAYER = text("""
-UPDATE jobs SET wait_reason = NULL, error = NULL, due_at = least(due_at, clock_timestamp())
-WHERE id = :job AND wait_reason = ANY(CAST(:limits AS text[]))
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,9 +51,9 @@ def bill_start(
     connection: Connection, request: CheckRequest, job_id: int, price: CheckPrice
 ) -> None:
     """Record that the user has accepted the price of a new check, if it needs agreement."""
-    accepted = request.accepted_ceiling
-    if accepted and price.needs_agreement and read_quota(connection):
-        agree_to_pay(connection, job_id, request.asked_by, price.ceiling_for(accepted))
+    if request.accepted_ceiling and price.needs_agreement and read_quota(connection):
+        ceiling = price.ceiling_for(request.accepted_ceiling)
+        agree_to_pay(connection, job_id, request.asked_by, ceiling)
 
 
 def bill_joining(
@@ -77,33 +78,52 @@ def bill_joining(
 def _join_billed(
     connection: Connection, quota: Quota, request: CheckRequest, check: Check, *, has_joined: bool
 ) -> bool:
-    """Make the user the payer if joining requires that; return False if they cannot or will not.
-
-    Joining makes a check urgent, so a scheduled check would leave the budget for automatic checks.
-    """
+    """Return whether a user may join a check whose searches are billed."""
     cost = read_remaining_cost(
         connection, quota, check, user_id=request.asked_by, per_day=request.limits.pages_per_day
     )
-    if cost is None or not cost.can_take_over:
-        if request.read_all is ReadAll.YES:
-            add_agreement(connection, check.job_id, request.asked_by)
-        return True
-    # Joining means paying. `accepted` is the number of searches that the user agreed to, if any.
-    price, accepted = cost.price, request.accepted_ceiling
-    if accepted is None and request.read_all is ReadAll.YES:
-        accepted = price.ceiling
+    if cost is not None and cost.can_take_over:
+        return _take_over(connection, request, check, cost, has_joined=has_joined)
+
+    # Somebody else goes on paying. If they withdraw, a user who has agreed pays the rest.
+    if request.read_all is ReadAll.YES:
+        add_agreement(connection, check.job_id, request.asked_by)
+    return True
+
+
+def _take_over(
+    connection: Connection,
+    request: CheckRequest,
+    check: Check,
+    cost: RemainingCost,
+    *,
+    has_joined: bool,
+) -> bool:
+    """Make the user the payer of an active check; return False if they cannot or will not pay."""
+    price = cost.price
+    accepted_ceiling = request.accepted_ceiling
+    if accepted_ceiling is None and request.read_all is ReadAll.YES:
+        accepted_ceiling = price.ceiling
+    has_accepted = accepted_ceiling is not None
+    is_program = request.trigger is Trigger.PROGRAM
+
     if cost.allowance is not None and cost.allowance < price.estimate:
         # The site explains why nothing happens, but a program would take silence for success.
-        if accepted is None and (has_joined or request.trigger is not Trigger.PROGRAM):
-            return False
-        raise _allowance_error(connection, request, cost.allowance)
-    if accepted is None and price.needs_agreement and request.trigger is not Trigger.PROGRAM:
+        if has_accepted or (is_program and not has_joined):
+            raise _allowance_error(connection, request, cost.allowance)
         return False
-    # A program that has accepted no cost pays, but cannot raise the ceiling.
-    keeps_ceiling = accepted is None and request.trigger is Trigger.PROGRAM
-    searches = None if keeps_ceiling else price.ceiling_for(accepted)
-    is_revocable = price.needs_agreement and not keeps_ceiling
-    agree_to_pay(connection, check.job_id, request.asked_by, searches, is_revocable=is_revocable)
+
+    if is_program and not has_accepted:
+        # A program that has accepted no cost pays, but cannot raise the ceiling.
+        agree_to_pay(connection, check.job_id, request.asked_by, searches=None, is_revocable=False)
+        return True
+    if price.needs_agreement and not has_accepted:
+        return False
+
+    searches = price.ceiling_for(accepted_ceiling)
+    agree_to_pay(
+        connection, check.job_id, request.asked_by, searches, is_revocable=price.needs_agreement
+    )
     return True
 
 
@@ -120,21 +140,28 @@ def grant_extension(
     if request.read_all is ReadAll.IF_FREE and quota is not None:
         return None
     user_id, per_day = request.asked_by, request.limits.pages_per_day
-    if refusal := limit_reached(connection, user_id, request.limits.at_once, None):
+    refusal = limit_reached(connection, user_id, request.limits.at_once, pages_per_day=None)
+    if refusal:
         raise refusal
+
     if quota is None:
         require_allowance(connection, user_id, per_day)
-        # A check that the user started counts as at most a quarter of their allowance anyway.
-        is_own_check = stopped.reason is CheckReason.PERSON and stopped.asked_by == user_id
-        pages_left = None if is_own_check else checks_left(connection, user_id, per_day)
-        return Extension(pages=None if pages_left is None else max(pages_left, 1))
+        if stopped.reason is CheckReason.PERSON and stopped.asked_by == user_id:
+            # No limit is needed. However long it gets, a check that the user has started counts
+            # as at most a quarter of their allowance; see `charges`.
+            return Extension()
+        pages_left = checks_left(connection, user_id, per_day)
+        if pages_left is None:
+            return Extension()
+        return Extension(pages=max(pages_left, 1))
+
     cost = read_remaining_cost(connection, quota, stopped, user_id=user_id, per_day=per_day)
     if cost is None:
         return Extension()
     if cost.allowance == 0:
         raise _allowance_error(connection, request, 0)
-    accepted = request.accepted_ceiling or cost.price.ceiling
-    return Extension(searches=cost.price.ceiling_for(accepted))
+    accepted_ceiling = request.accepted_ceiling or cost.price.ceiling
+    return Extension(searches=cost.price.ceiling_for(accepted_ceiling))
 
 
 def bill_continuation(
@@ -152,10 +179,20 @@ def bill_successor(connection: Connection, remaining: SharedCheck, payer: NewPay
     `payer` is None if the same account goes on paying for the searches.
     """
     if payer:
-        terms = {"payer": payer.account, "keeps_ceiling": payer.keeps_ceiling}
-        connection.execute(_CHANGE_PAYER, {"job": remaining.job_id, **terms})
-        limits = {"job": remaining.job_id, "limits": PAYER_LIMIT_CODES}
-        connection.execute(_END_WAIT_FOR_PAYER, limits)
+        change_payer = t"""
+            UPDATE jobs SET
+                payer = {payer.account},
+                -- Null means the default ceiling.
+                max_searches = CASE WHEN {payer.keeps_ceiling} THEN max_searches ELSE NULL END
+            WHERE id = {remaining.job_id}
+        """
+        run_sql(connection, change_payer)
+        end_wait_for_old_payer = t"""
+            UPDATE jobs
+            SET wait_reason = NULL, error = NULL, due_at = least(due_at, clock_timestamp())
+            WHERE id = {remaining.job_id} AND wait_reason = ANY(CAST({PAYER_LIMIT_CODES} AS text[]))
+        """
+        run_sql(connection, end_wait_for_old_payer)
         remaining = replace(remaining, payer=payer.account or remaining.payer)
     hand_over(connection, remaining)
 

@@ -1,4 +1,9 @@
-"""Estimate how many searches (requests that a provider bills) checking a set of domains costs."""
+"""Estimate how many searches (requests that a provider bills) checking a set of domains costs.
+
+Before Ada checks a list of 40 domains, the page says "about 130 searches, at most 900". The first
+number adds up the estimates of the 40 checks. The second adds up their *ceilings*, at which they
+stop. A check gets a ceiling above the default if Ada *agrees* to the price shown; see `price`.
+"""
 
 from collections.abc import Collection
 from dataclasses import dataclass
@@ -27,7 +32,7 @@ class Cost:
     unattended: int = 0
     """The ceiling if the API or a command requests the checks."""
     ordinary: int = 0
-    """The part of the estimate that needs no agreement."""
+    """The part of the estimate that lies within the checks' default ceilings."""
     cautious_estimate: int = 0
     """The estimate if a command requests the checks, each of which stops at its ceiling.
 
@@ -36,7 +41,9 @@ class Cost:
 
     def describe(self, *, is_unattended: bool = False) -> str:
         """Return the price in words, which say "at least" if a domain's size is unknown."""
-        ceiling = self.unattended if is_unattended else self.ceiling
+        ceiling = self.ceiling
+        if is_unattended:
+            ceiling = self.unattended
         return describe_price(min(self.searches, ceiling), ceiling, is_minimum=self.unknown > 0)
 
 
@@ -98,7 +105,9 @@ def read_queued_cost(connection: Connection, depth: CheckDepth) -> Cost:
 
 def describe_remaining_price(check: Check, price: CheckPrice) -> str:
     """Return what the remainder of a check costs, as a sentence."""
-    if not price.is_known or (check.total is None and not price.needs_agreement):
+    # Without a total from the archive, only an estimate that needs agreement is shown.
+    has_estimate = check.total is not None or price.needs_agreement
+    if not price.is_known or not has_estimate:
         template = _("The number of ads is unknown. The next {} searches read 100 ads each.")
         return template.format(price.ceiling)
     return _("The rest costs {}.").format(describe_price(price.estimate, price.ceiling))

@@ -1,15 +1,17 @@
 """Enforce each user's limits on checks: pages per day, and checks at the same time.
 
-The daily allowance is the number of ad archive pages, such as 200, that a user may cause to be read
-in 24 hours. A *charge* is a number of pages with the time from which they count.
+Say the site allows each user 200 pages of the ad archive in 24 hours (the *daily allowance*), and
+three checks at once. If Ada has used her 200 pages, her next check is refused, and she is told when
+enough of them will be a day old. If three of her checks are running, she has to wait for one.
 
-- If a paid provider reads the archive for us, each search that it bills is a charge.
-- Otherwise each check, and each other search, is one charge, dated by its request. A look-up (a
-  check that a user starts and waits for) then costs at most a quarter of the allowance: with 200
-  pages a day, 251 pages count as 50.
+A *charge* is a number of pages with the time from which they count. `charges` has the rules for
+them. This module sums a user's charges for three purposes:
 
-A check names up to two users. `asked_by` requested it. `promoted_by` made it urgent while it was
-background work, or pays for a part of it; `handover.py` explains how its pages are divided.
+- `pages_read` is what the user has really used.
+- `require_allowance` decides whether they may start anything. It adds the searches other than
+  checks that are still waiting, at one page each.
+- `checks_left` decides how many checks they may start. It also reserves a page for each check that
+  has not begun, and counts an active check even after a day.
 """
 
 from collections.abc import Iterable
@@ -19,12 +21,15 @@ from string.templatelib import Template
 from sqlalchemy import Connection
 
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
+from ppcfetch.checks.billing.charges import charges_sql
 from ppcfetch.checks.lifecycle.request import TooManyActive
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, format_moment, plural
 from ppcfetch.infrastructure.database.sql import run_sql
 
 ALLOWANCE_RESERVED = _("Your waiting requests need the rest of your allowance. Try later.")
+
+_IS_RECENT_CHARGE = t"(pages > 0 AND charged_at > now() - interval '1 day')"
 
 
 class BudgetUsed(NotAllowedNow):
@@ -44,15 +49,16 @@ def pages_read(connection: Connection, user_id: int, per_day: int | None = None)
     return pages
 
 
-def pages_used_sql(person: int | Template, per_day: int | None) -> Template:
+def pages_used_sql(user_id: int | Template, per_day: int | None) -> Template:
     """Return SQL that selects a user's number of `active` checks and of charged `pages`.
 
     `per_day` is the daily allowance. A check that has not begun counts as one page, its minimum.
     """
+    reserved_pages = t"CASE WHEN reserves_page THEN 1 ELSE 0 END"
     return t"""
-    SELECT count(*) FILTER (WHERE is_active) AS active,
-        CAST(coalesce(sum(greatest(pages, CAST(reserves_page AS int))), 0) AS bigint) AS pages
-    FROM ({_charges_sql(person, per_day)}) charges
+        SELECT count(*) FILTER (WHERE is_active) AS active,
+            CAST(coalesce(sum(greatest(pages, {reserved_pages})), 0) AS bigint) AS pages
+        FROM ({charges_sql(user_id, per_day)}) charges
     """
 
 
@@ -71,15 +77,14 @@ def require_allowance(connection: Connection, user_id: int | None, per_day: int 
     """
     if user_id is None or per_day is None:
         return
-    query = t"""
-        SELECT coalesce(
-            sum(pages) FILTER (WHERE pages > 0 AND charged_at > now() - interval '1 day'), 0
-        )
+    sum_charges = t"""
+        SELECT coalesce(sum(pages) FILTER (WHERE {_IS_RECENT_CHARGE}), 0) AS pages,
             -- Searches by name, country or platform that a provider has yet to bill.
-            + count(*) FILTER (WHERE reserves_page AND NOT is_active)
-        FROM ({_charges_sql(user_id, per_day)}) charges
+            count(*) FILTER (WHERE reserves_page AND NOT is_active) AS waiting_searches
+        FROM ({charges_sql(user_id, per_day)}) charges
     """
-    if run_sql(connection, query).scalar_one() >= per_day:
+    used = run_sql(connection, sum_charges).one()
+    if used.pages + used.waiting_searches >= per_day:
         message = describe_used_allowance(connection, user_id, per_day)
         raise BudgetUsed(message or ALLOWANCE_RESERVED)
 
@@ -88,7 +93,9 @@ def describe_used_allowance(
     connection: Connection, user_id: int | None, per_day: int | None
 ) -> str:
     """Return a message that the user's allowance is used up, and until when; "" if it is not."""
-    if user_id is None or per_day is None or pages_read(connection, user_id, per_day) < per_day:
+    if user_id is None or per_day is None:
+        return ""
+    if pages_read(connection, user_id, per_day) < per_day:
         return ""
     message = plural(
         per_day,
@@ -116,8 +123,8 @@ def read_used_up_until(
     """Return when a user's unexpired charges fall below `per_day`; None if they already have."""
     if user_id is None or per_day is None:
         return None
-    query = _recent_charges_sql(user_id, per_day)
-    charges: Iterable[tuple[datetime, int]] = run_sql(connection, query)
+    recent_charges = _recent_charges_sql(user_id, per_day)
+    charges: Iterable[tuple[datetime, int]] = run_sql(connection, recent_charges)
     # Add up from the newest charge. The one that reaches the allowance has to expire.
     total = 0
     for charged_at, pages in sorted(charges, reverse=True):
@@ -162,8 +169,12 @@ def limit_reached(
 
 
 def _count_active_checks(connection: Connection, user_id: int) -> int:
-    """Count the active checks that a user started, promoted or pays for."""
-    query = t"""
+    """Count the active checks that use up one of a user's slots for concurrent checks."""
+    has_started = t"(asked_by = {user_id} AND reason = 'person')"
+    is_payer = t"payer = {str(user_id)}"
+    # A promotion before `asked_at` means that a watcher has taken the check over since.
+    has_promoted = t"(promoted_by = {user_id} AND promoted_at >= asked_at)"
+    count_checks = t"""
         WITH requested AS (
             SELECT fetch_id FROM followers WHERE user_id = {user_id}
         ), candidates AS (
@@ -171,11 +182,12 @@ def _count_active_checks(connection: Connection, user_id: int) -> int:
             UNION
             SELECT id FROM fetches WHERE promoted_by = {user_id}
         )
-        SELECT count(*) FROM candidates JOIN fetches USING (id) JOIN jobs ON jobs.id = job_id
+        SELECT count(*)
+        FROM candidates
+        JOIN fetches USING (id)
+        JOIN jobs ON jobs.id = fetches.job_id
         WHERE fetches.state = 'active'
-            AND (asked_by = {user_id} AND reason = 'person' OR payer = {str(user_id)}
-                -- If it was promoted earlier, a watcher has taken it over.
-                OR promoted_by = {user_id} AND promoted_at >= asked_at)
+            AND ({has_started} OR {is_payer} OR {has_promoted})
             -- After the user has withdrawn, a check does not count, though its pages are still
             -- charged. But a promoted check continues for its list or import, so it counts while it
             -- is interactive.
@@ -183,139 +195,15 @@ def _count_active_checks(connection: Connection, user_id: int) -> int:
             -- The user cannot end a wait for the limit of another payer.
             AND {_waits_for_other_payer_sql(user_id)} IS NOT true
     """
-    count: int = run_sql(connection, query).scalar_one()
+    count: int = run_sql(connection, count_checks).scalar_one()
     return count
-
-
-def _charges_sql(person: int | Template, per_day: int | None) -> Template:
-    """Return a query with one row (charged_at, is_active, pages, reserves_page) for each charge.
-
-    A charge that `reserves_page` needs at least one page of the allowance, even if it has used none
-    yet. In the query's parts, OFFSET 0 keeps the planner from merging a subquery, so that each job
-    is found by its index.
-    """
-    # A row in `quota` shows that a provider bills us.
-    return t"""
-        SELECT * FROM ({_billed_charges_sql(person)}) billed WHERE EXISTS (SELECT FROM quota)
-        UNION ALL
-        SELECT *, is_active FROM (
-            {_own_checks_sql(person, per_day)}
-            UNION ALL {_other_searches_sql(person)}
-            UNION ALL {_shared_checks_sql(person, per_day)}
-        ) unbilled WHERE NOT EXISTS (SELECT FROM quota)
-    """
-
-
-def _billed_charges_sql(person: int | Template) -> Template:
-    """Return a query of a user's charges at a provider, and of jobs that have more to charge."""
-    return t"""
-        SELECT sent_at AS charged_at, false AS is_active, searches AS pages, false AS reserves_page
-        FROM spending
-        WHERE spending.user_id = {person} AND sent_at BETWEEN now() - interval '1 day' AND now()
-        UNION ALL
-        -- An active check counts for the user who requested it, unless somebody has taken it over.
-        SELECT asked_at, true, 0,
-            searches = 0 OR state = 'queued'  -- a continued check inherits its earlier searches
-        FROM (
-            SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
-            WHERE asked_by = {person} AND state = 'active'
-            UNION
-            SELECT job_id, asked_at, asked_by, promoted_by FROM fetches
-            WHERE promoted_by = {person} AND state = 'active'
-        ) checks, LATERAL (
-            SELECT payer, searches, state FROM jobs WHERE jobs.id = checks.job_id OFFSET 0
-        ) job
-        WHERE CASE payer
-            WHEN 'command' THEN NULL
-            WHEN CAST(promoted_by AS text) THEN promoted_by
-            ELSE asked_by
-        END = {person}
-        UNION ALL
-        -- Searches by name, country or platform that have not begun.
-        SELECT created_at, false, 0, true FROM jobs
-        WHERE pool IN ('interactive', 'bulk') AND state IN ('queued', 'running')
-            AND requester IN (
-                'suggestions:' || CAST({person} AS bigint), 'previews:' || CAST({person} AS bigint)
-            )
-            AND kind IN ('suggestions', 'countries') AND searches = 0
-    """
-
-
-def _own_checks_sql(person: int | Template, per_day: int | None) -> Template:
-    """Return a query of the checks that a user requested in the last day, or still pays for."""
-    cap = _look_up_cap_sql(per_day)
-    return t"""
-        SELECT asked_at AS charged_at, state = 'active' AND last_page IS NULL AS is_active,
-            least(
-                least(own.pages, last_page) - coalesce(earlier_pages, 0),
-                CASE WHEN reason = 'person' THEN {cap} END
-            ) AS pages
-        FROM fetches AS own
-        LEFT JOIN LATERAL (
-            -- The user pays for the pages after earlier_pages, up to last_page. Both are usually
-            -- null.
-            SELECT CAST(task -> 'handover' ->> 'pages' AS bigint) AS last_page,
-                CAST(task -> 'resumed' ->> 'pages' AS bigint) AS earlier_pages
-            FROM jobs WHERE jobs.id = own.job_id OFFSET 0
-        ) split ON true
-        WHERE asked_by = {person} AND (state = 'active' OR asked_at > now() - interval '1 day')
-            AND (last_page IS NULL OR asked_at > now() - interval '1 day')
-    """
-
-
-def _other_searches_sql(person: int | Template) -> Template:
-    """Return a query of the last day's searches: by advertiser name, country or platform."""
-    return t"""
-        SELECT searched.asked_at, false, 1 FROM suggestion_requests AS searched
-        WHERE searched.user_id = {person} AND charged
-            AND searched.asked_at > now() - interval '1 day'
-        UNION ALL
-        SELECT search_job.created_at, false, greatest(search_job.pages, 1) FROM jobs AS search_job
-        WHERE search_job.kind = 'countries'
-            AND search_job.task ->> 'person' = CAST(CAST({person} AS bigint) AS text)
-            AND search_job.created_at > now() - interval '1 day'
-    """
-
-
-def _shared_checks_sql(person: int | Template, per_day: int | None) -> Template:
-    """Return a query of the checks that a user has promoted, or partly paid, in the last day."""
-    cap = _look_up_cap_sql(per_day)
-    return t"""
-        SELECT promoted_at, false, CASE
-            -- The user has taken the check over.
-            WHEN task -> 'handover' ->> 'to' = CAST(promoted_by AS text) THEN least(
-                greatest(pages - CAST(task -> 'handover' ->> 'pages' AS bigint), 1), {cap}
-            )
-            -- The user paid until the check was continued as a scheduled check.
-            WHEN promoted_at < asked_at AND task -> 'resumed' ->> 'charge' IS NOT NULL THEN least(
-                CAST(task -> 'resumed' ->> 'charge' AS bigint),
-                CASE WHEN task -> 'resumed' ->> 'was_look_up' = 'true' THEN {cap} END
-            )
-            WHEN promoted_by = asked_by THEN 0  -- It is already charged as their own check.
-            -- The user has promoted the check of somebody else, and cannot stop it.
-            ELSE least(greatest(pages, 1), 20, {cap})
-        END
-        FROM fetches AS promoted
-        LEFT JOIN LATERAL (
-            SELECT task FROM jobs WHERE jobs.id = promoted.job_id OFFSET 0
-        ) job ON true
-        WHERE promoted_by = {person} AND promoted_at > now() - interval '1 day'
-    """
-
-
-def _look_up_cap_sql(per_day: int | None) -> Template:
-    """Return SQL for the most that a look-up costs. Without an allowance, `least` ignores it."""
-    return t"""(
-        SELECT greatest(CAST({per_day} AS bigint) / 4, 1)
-        WHERE CAST({per_day} AS bigint) IS NOT NULL
-    )"""
 
 
 def _recent_charges_sql(user_id: int, per_day: int | None) -> Template:
     """Return a query of the time and pages of each charge of the last day."""
     return t"""
-        SELECT charged_at, pages FROM ({_charges_sql(user_id, per_day)}) charges
-        WHERE pages > 0 AND charged_at > now() - interval '1 day'
+        SELECT charged_at, pages FROM ({charges_sql(user_id, per_day)}) charges
+        WHERE {_IS_RECENT_CHARGE}
     """
 
 

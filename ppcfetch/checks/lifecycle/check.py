@@ -1,9 +1,13 @@
 """The data model of a check, and the rules for when a domain's ads count as fresh or as lost.
 
-The check's job pages through the listing of Google's ad archive, which has the most recently shown
-ads first. A full check reads all pages. A short check reads back to the high-water mark, the time
-before which all ads are already stored. Either may stop early at its ceiling, a spending limit,
-until a user agrees to continue.
+When Ada asks who advertises shop.example, a *check* reads the domain's listing in Google's ad
+archive, page by page. The listing has the most recently shown ads first.
+
+- A *full* check reads all pages.
+- A *short* check reads back to the *high-water mark*, the time before which all ads are already
+  stored. If the last complete check ran on Monday, it reads little more than the ads shown since.
+
+Either may stop early at its *ceiling*, a spending limit, until a user agrees to continue.
 """
 
 from collections.abc import Mapping
@@ -19,6 +23,19 @@ from ppcfetch.queue.job import JobState
 
 CHECK_JOB = "walk"
 """The job kind that performs a check."""
+
+REREAD_TOP_AFTER = timedelta(hours=1)
+"""After a longer interruption, many ads have moved to the top, and a cursor may have expired."""
+
+MIN_TAKEDOWN_ADS = 20
+TAKEDOWN_FRACTION = 0.05
+"""A takedown is suspected if less than this fraction remains of `MIN_TAKEDOWN_ADS` or more ads."""
+CONFIRM_LOSS_AFTER = timedelta(days=1)
+"""A fault of the archive can outlast a user's retries. A loss that lasts this long is believed."""
+
+_CLOCK_TOLERANCE = timedelta(minutes=5)
+IN_THE_FUTURE = t"> clock_timestamp() + {_CLOCK_TOLERANCE:literal}"
+"""SQL to append to a timestamp column: true if the clock has been set back since it was written."""
 
 
 class CheckState(StrEnum):
@@ -52,30 +69,21 @@ class CheckReason(StrEnum):
         return cls.COMMAND
 
 
-REREAD_TOP_AFTER = timedelta(hours=1)
-"""After a longer interruption, many ads have moved to the top, and a cursor may have expired."""
-_CLOCK_TOLERANCE = timedelta(minutes=5)
-
-
 @dataclass(frozen=True, slots=True)
 class CheckTask:
     """The payload of a check's job: which domain to read, and any page limit.
 
-    In `jobs.task`, the fields below have the keys `fetch`, `domain`, `unconfirmed`, `max_pages` and
-    `newest_page`. SQL statements add these further keys, which say who wants the check and who pays
-    for it. `lifecycle.shared_check` explains requesters and accounts.
+    It is stored in `jobs.task`, to which other modules add keys that say who wants the check and
+    who pays for it:
 
-    - `wanted_by` lists the background requesters, such as `lists:7`. If the key is absent, the
-      requester that queued the check is implied.
-    - `confirmed_by` lists the accounts that have chosen *Read all* or accepted the check's cost,
-      the latest last. The key stays when all of them have withdrawn.
-    - `withdrawn_at` maps the ID of each user who has withdrawn to the time of the withdrawal. It is
-      written only if the task has `confirmed_by`.
-    - `was_newest_page` replaces `newest_page` when a user takes over the cost. The limit of one
-      page is restored if that user withdraws and no other account takes over the cost.
-    - `pages_per_day` is the daily allowance of pages of the requester that joined last. It is not
-      written if a provider bills the requests.
-    - `handover` and `resumed` divide the pages between two users; see `billing.handover`.
+    | Key | Content | Explained in |
+    | --- | --- | --- |
+    | `wanted_by` | the lists, imports and schedules that want it | `postgres.shared_checks` |
+    | `confirmed_by` | the accounts that have agreed to its cost | `billing.agreement` |
+    | `withdrawn_at` | when each user withdrew, if there is `confirmed_by` | `billing.agreement` |
+    | `was_newest_page` | a limit of one page that a new payer has lifted | `billing.agreement` |
+    | `pages_per_day` | the daily allowance of whoever joined last | `billing.handover` |
+    | `handover`, `resumed` | how two users divide the pages | `billing.handover` |
     """
 
     check_id: int
@@ -121,7 +129,10 @@ class CheckDepth:
     overlap: timedelta = timedelta(days=1)
     """How far a short check reads beyond the high-water mark."""
     settles_size: bool = False
-    """Whether a first listing that may have been cut is read again in full, a day or more later."""
+    """Whether to choose a full check if the domain's size is still in doubt after a day.
+
+    A first listing that ends after 200 of "200 to 300" ads may be whole, or may have been cut.
+    """
 
     @property
     def without_full_checks(self) -> CheckDepth:
@@ -131,7 +142,10 @@ class CheckDepth:
 
 @dataclass(frozen=True, slots=True)
 class Check:
-    """One check of one domain: a row of `fetches`. `found`, `new` and `changed` count ads."""
+    """One check of one domain: a row of `fetches`. `found`, `new` and `changed` count ads.
+
+    `is_doubted`, `shrunk` and `lost` say whether ads have vanished; `Shrinkage` has their rules.
+    """
 
     id: int
     domain: DomainName
@@ -156,14 +170,17 @@ class Check:
     in_order: bool = True
     """False once a page was not sorted by last-shown time, which turns a short check into full."""
     shrunk: bool = False
-    """Whether the check found under 5% of 20 or more expected ads, a loss not yet confirmed."""
+    """Whether a loss that `is_doubted` is large: the check found under 5% of 20 or more ads."""
     job_id: int | None = None
     lost: int = 0
     """The number of ads gone from the archive, if this check confirmed a takedown."""
     needs_consent: bool = False
     """Whether the check stopped at its ceiling. If it is the domain's latest, it can continue."""
     broke_off: bool = False
-    """Whether the listing broke off. Such a check is partial, unless the previous one was too."""
+    """Whether the archive's listing ended too early.
+
+    The first time, the check ends as partial. If the next listing breaks off too, it ends as done.
+    """
     as_of: datetime | None = None
     """The time that the result describes, if the check was delayed; see `checked_at`."""
     has_recent_gap: bool = False
@@ -193,7 +210,7 @@ class Check:
 
     @property
     def is_short(self) -> bool:
-        """Whether this is a short check."""
+        """Whether the check began short, and has not been turned into a full check since."""
         return self.kind is CheckKind.SHORT and self.until is not None
 
     @property
@@ -242,17 +259,6 @@ def _is_recent(when: datetime | None, now: datetime, max_age: timedelta) -> bool
     return when is not None and -_CLOCK_TOLERANCE <= now - when < max_age
 
 
-IN_THE_FUTURE = t"> clock_timestamp() + {_CLOCK_TOLERANCE:literal}"
-"""SQL to append to a timestamp column: true if the clock has been set back since it was written."""
-
-
-# `has_shrunk` is true if fewer than 5% of at least 20 expected ads remain.
-MIN_TAKEDOWN_ADS = 20
-TAKEDOWN_FRACTION = 0.05
-CONFIRM_LOSS_AFTER = timedelta(days=1)
-"""A fault of the archive can outlast a user's retries. A loss that lasts this long is believed."""
-
-
 def choose_check_kind(
     mark: datetime | None,
     last_full_at: datetime | None,
@@ -294,18 +300,24 @@ class Shrinkage:
     def of(cls, found: int, before: int, *, was_doubted: bool) -> Shrinkage:
         """Compare the ad counts, and confirm a loss only if the previous check suspected it too.
 
-        A silent block cannot cause this: an empty response counts only after a query for a domain
-        known to have ads has succeeded.
+        Finding no ads does not mean that the archive is blocking us without saying so. An empty
+        response counts only after a query for a domain known to have ads has succeeded.
         """
         shrunk = has_shrunk(found, before)
         lost_all = before > 0 and found == 0  # This counts however few ads there were.
-        if not (shrunk or lost_all):
+        if not shrunk and not lost_all:
             return cls()
-        return cls(lost=before - found) if was_doubted else cls(is_doubted=True, shrunk=shrunk)
+        if was_doubted:
+            return cls(lost=before - found)
+        return cls(is_doubted=True, shrunk=shrunk)
 
 
 def outcome_of(job: JobState, pages: int) -> CheckState:
     """Return a check's final state, given its job's final state and the number of pages stored."""
-    if job is JobState.DEAD:
-        return CheckState.PARTIAL if pages else CheckState.FAILED
-    return CheckState.CANCELLED if job is JobState.CANCELLED else CheckState.DONE
+    if job is JobState.CANCELLED:
+        return CheckState.CANCELLED
+    if job is not JobState.DEAD:
+        return CheckState.DONE
+    if pages:
+        return CheckState.PARTIAL
+    return CheckState.FAILED

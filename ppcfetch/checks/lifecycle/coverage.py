@@ -67,10 +67,13 @@ def assess(
 
     read_back_to = reading.read_back_to or as_of  # Without a usable page, it has read nothing.
     has_read_recent_ads = read_back_to < _recent_since(as_of, earlier)
+    gap_before = read_back_to
+    if _has_holes(reading, found, total):
+        gap_before = as_of
     return Coverage(
         as_of,
         remainder,
-        gap_before=as_of if _has_holes(reading, found, total) else read_back_to,
+        gap_before=gap_before,
         has_recent_gap=has_gap_at_top or not has_read_recent_ads,
         was_slow=was_slow,
     )

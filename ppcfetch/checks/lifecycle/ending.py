@@ -1,5 +1,15 @@
 """Decide the final state of a check once its job has ended.
 
+A job that ends without an error has not always read all ads. Say the archive announces "700 to 800"
+ads of shop.example, but its listing *breaks off* after 300. The check then ends as partial, and
+must not report that the other ads have stopped. `decide_ending` goes through all such cases.
+
+- A *complete* check is one that ends as done.
+- A domain is *partial* if it has no complete check, or if its complete checks have left `gaps`.
+- It is *partly read* if, in addition to having no complete check, it has a check that found ads and
+  stopped at its *ceiling*, the spending limit.
+- A loss of ads is *doubted* until a later check confirms it; see `missing_ads`.
+
 This is pure logic: `postgres.ended_checks` gathers the facts into an `EndedCheck`, and
 `postgres.ending_write` stores the `Ending`.
 """
@@ -39,7 +49,9 @@ class EndedCheck:
     found: int
     new: int = 0
     total_lower: int | None = None
+    """The lower end of the number of ads that the archive has announced."""
     until: datetime | None = None
+    """How far back a short check reads."""
     coverage: Coverage
     is_by_user: bool = False
     """Whether a user has requested the check on the site or in the API."""
@@ -56,16 +68,20 @@ class EndedCheck:
     # Its domain, as stored before this ending.
     ads: int = 0
     checked_at: datetime | None = None
+    """The time of the last complete check."""
     partly_read_at: datetime | None = None
+    """When a check last stopped at its ceiling; None unless the domain is partly read."""
     mark: datetime | None = None
+    """The high-water mark: all ads that were last shown before this time are stored."""
     gaps: Gaps = field(default_factory=Gaps)
     broke_off_before: bool = False
     """Whether the listing of the previous check broke off."""
     last_full_check_id: int | None = None
     """The ID of the last full check whose result was accepted."""
     doubted_for: timedelta | None = None
-    """For how long checks have suspected a loss of the ads shown since `doubted_from`."""
+    """For how long checks have suspected a loss of ads; None if they do not."""
     doubted_from: datetime | None = None
+    """The ads that seem lost were last shown after this time."""
     earlier_total: TotalRange | None = None
     """The archive's total at the last check that suspected no loss, `earlier_total_age` ago."""
     earlier_total_age: timedelta = timedelta(0)
@@ -75,9 +91,12 @@ class EndedCheck:
 
     @property
     def at_ceiling(self) -> bool:
-        """Whether ads remain unread, which includes any short check of a partly read domain."""
-        is_short = self.job_state is JobState.DONE and self.kind is CheckKind.SHORT
-        return self.needs_consent or (is_short and self.partly_read_at is not None)
+        """Whether the check has left ads unread to save searches."""
+        if self.needs_consent:
+            return True
+        # A short check of a partly read domain does not get to the older ads either.
+        is_finished_short_check = self.job_state is JobState.DONE and self.kind is CheckKind.SHORT
+        return is_finished_short_check and self.partly_read_at is not None
 
     @property
     def may_find_losses(self) -> bool:
@@ -106,14 +125,16 @@ class EndedCheck:
     def would_complete_with_less(self) -> bool:
         """Whether the check would complete a partial domain, although it has found too little.
 
-        That means fewer ads than the archive had announced, and fewer than are stored, or none.
+        Say the archive announced 700 to 800 ads yesterday, of which 300 were stored. If a full
+        check now finds only 150, a fault of the archive is more likely than such a loss.
         """
-        if not (self.was_partial and self.kind is CheckKind.FULL):
+        if not self.was_partial or self.kind is not CheckKind.FULL:
             return False
         if self.earlier_total is None or self.earlier_total_age > _TOTAL_VALID_FOR:
             return False
-        has_lost_ads = self.found == 0 or is_below_total(self.found, self.ads)
-        return has_lost_ads and is_below_total(self.found, self.earlier_total.lower)
+        is_below_stored = self.found == 0 or is_below_total(self.found, self.ads)
+        is_below_announced = is_below_total(self.found, self.earlier_total.lower)
+        return is_below_stored and is_below_announced
 
     @property
     def doubts_partial_domain(self) -> bool:
@@ -159,22 +180,39 @@ def decide_ending(check: EndedCheck) -> Ending:
     """Return the final state of a check, its error, and which events it may write."""
     if check.job_state is None:
         return Ending(CheckState.FAILED, "its job is gone")
-    partly_read_at = None if check.is_read_all else check.partly_read_at
+
+    # A partial check of a partly read domain reports what is new since the last stopped check,
+    # unless somebody has chosen *Read all*.
+    partly_read_at = check.partly_read_at
+    if check.is_read_all:
+        partly_read_at = None
+
     if check.at_ceiling:
         return _partial_ending(check.error, since=partly_read_at)
+    if check.job_state is JobState.DEAD:
+        return Ending(outcome_of(check.job_state, check.pages), check.error)
     if check.job_state is not JobState.DONE:
-        error = check.error if check.job_state is JobState.DEAD else None
-        return Ending(outcome_of(check.job_state, check.pages), error)
-    # The next check reads the same pages again. If that does not help, more checks will not either.
-    if check.coverage.broke_off and not (check.broke_off_before or check.gaps.stays_short):
+        return Ending(outcome_of(check.job_state, check.pages))
+
+    # After the first break the check is partial, so that the next check reads the same pages again.
+    # If the listing breaks off again, more checks will not help, so the check counts as complete.
+    has_broken_off_before = check.broke_off_before or check.gaps.stays_short
+    if check.coverage.broke_off and not has_broken_off_before:
         return _partial_ending(_describe_break(check), since=check.checked_at or partly_read_at)
+
+    # A check that doubts its own result cannot be the domain's first complete check.
     if check.shrinkage.is_doubted and check.checked_at is None:
         return Ending(CheckState.PARTIAL, _UNCONFIRMED_LOSS)
-    if check.shrinkage.shrunk or check.doubts_partial_domain:  # Report nothing until confirmed.
+    # If almost all ads seem lost, or some of a partial domain, report nothing until confirmed.
+    if check.shrinkage.shrunk or check.doubts_partial_domain:
         return Ending(CheckState.DONE)
-    since = check.gaps.gap_after or check.checked_at
-    if check.shrinkage.lost:  # A takedown is dated by the previous check, which found it too.
+
+    if check.shrinkage.lost:
+        # A takedown is dated by the previous check, which found it too.
         since = check.checked_at
+    else:
+        # Compare with the last check before any that may have missed running ads.
+        since = check.gaps.gap_after or check.checked_at
     return Ending(CheckState.DONE, events=EventScope.EVERYTHING, since=since)
 
 
@@ -186,5 +224,7 @@ def _describe_break(check: EndedCheck) -> str:
 
 
 def _partial_ending(error: str | None, *, since: datetime | None) -> Ending:
-    events = EventScope.ARRIVALS if since else EventScope.NOTHING
-    return Ending(CheckState.PARTIAL, error, events, since)
+    """Return a partial ending, which reports new ads if there is an earlier check to compare."""
+    if since is None:
+        return Ending(CheckState.PARTIAL, error)
+    return Ending(CheckState.PARTIAL, error, EventScope.ARRIVALS, since)

@@ -2,7 +2,10 @@
 
 The archive sometimes ends its listing of a domain's ads too early, and reports no error. Two things
 can reveal that: the total that it announces, as a range such as "200 to 300" ads, and the ads that
-earlier checks have stored. `tests/unit/checks/test_reading.py` has a table of examples.
+earlier checks have stored. For example, a listing that ends after 100 of "200 to 300" ads has
+withheld some, while one that ends after 234 is whole.
+
+`tests/unit/checks/test_reading.py` has a table of examples.
 """
 
 from dataclasses import dataclass
@@ -43,27 +46,31 @@ class EarlierChecks:
     missing_ads: int = 0
     """How many of their ads the current check has not found, although they should be listed."""
     found_a_day_ago: int | None = None
-    """If all checks for a day or more have seemed cut, the number of ads that they found then."""
+    """After how many ads the listing broke off a day or more ago, if never whole since."""
 
 
 def find_remainder(
     reading: Reading, found: int, total: TotalRange | None, earlier: EarlierChecks
 ) -> Remainder:
     """Return what lies beyond the `found` ads of a check that has ended."""
-    is_short = total is not None and is_below_total(found, total.lower)
+    lacks_announced_ads = total is not None and is_below_total(found, total.lower)
     match reading.end:
         case ListingEnd.UNFINISHED:
             return Remainder.UNREAD
         case ListingEnd.FAR_ENOUGH:  # The check has left the older ads to earlier checks.
-            return Remainder.NOTHING if earlier.stored_until else Remainder.UNREAD
+            if earlier.stored_until:
+                return Remainder.NOTHING
+            return Remainder.UNREAD
         case ListingEnd.FAULT:
             return Remainder.WITHHELD
-        case ListingEnd.LAST_PAGE if is_short:
-            return Remainder.MOVED if reading.delayed_from else Remainder.WITHHELD
+        case ListingEnd.LAST_PAGE if lacks_announced_ads:
+            if reading.delayed_from:  # The check was held up between two pages.
+                return Remainder.MOVED
+            return Remainder.WITHHELD
         case ListingEnd.LAST_PAGE:
             return Remainder.NOTHING
         case ListingEnd.ABRUPT | ListingEnd.EMPTY_PAGE:
-            if is_short or _may_hide_stored_ads(found, total, earlier):
+            if lacks_announced_ads or _may_hide_stored_ads(found, total, earlier):
                 return Remainder.WITHHELD
             return _judge_possible_cut(reading, found, total, earlier)
 
@@ -81,7 +88,9 @@ def _judge_possible_cut(
     if earlier.is_size_known or _has_reached_oldest_ads(reading):
         return Remainder.NOTHING
     total_allows_more = total is not None and found < total.upper
-    return Remainder.UNKNOWN if total_allows_more else Remainder.NOTHING
+    if total_allows_more:
+        return Remainder.UNKNOWN
+    return Remainder.NOTHING
 
 
 def is_below_total(ads: int, total_lower: int) -> bool:
@@ -103,6 +112,7 @@ def _may_hide_stored_ads(found: int, total: TotalRange | None, earlier: EarlierC
 
 
 def _has_reached_oldest_ads(reading: Reading) -> bool:
+    """Return whether the last ads read are so old that the archive would list no older ones."""
     if reading.top_read_at is None or reading.read_back_to is None:
         return False
     return reading.top_read_at - reading.read_back_to >= LISTED_FOR
@@ -111,6 +121,7 @@ def _has_reached_oldest_ads(reading: Reading) -> bool:
 def _tolerated_bad_rows(ads: int) -> int:
     """Return how many ads a whole listing may lack because their rows were unusable.
 
-    The tolerance stays below a page, so that a missing page is always noticed.
+    We allow one in `ROWS_PER_STRAY`, and one more. The tolerance stays below a page, so that
+    a missing page is always noticed.
     """
     return min(ads // ROWS_PER_STRAY + 1, PAGE_SIZE // 2)

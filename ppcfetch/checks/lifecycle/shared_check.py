@@ -1,10 +1,22 @@
 """Rules for a shared check: whether it continues when a requester withdraws, and who pays then.
 
-A requester is a user (`user:7`) or a background requester: a user's domain lists (`lists:7`), a
-user's scheduled checks (`schedule:7`), `ppcfetch fetch` (`command`), or all imports (`import`).
+A domain has at most one active check, so everybody who wants it checked shares that one. Say Ada
+(user 7) starts a check, and Ben (user 9) has the same domain in a list that he checks. If Ada
+presses Stop, the check goes on for Ben's list, and Ben pays for the rest.
 
-The payer is the account charged for the check's billed searches, such as the user who accepted its
-cost. An account is a user ID or "command". `postgres.shared_checks` stores all this.
+A *requester* is whoever wants a check, and an *account* is whoever can pay for it:
+
+| Requester | Its name | Its account |
+| --- | --- | --- |
+| a user | `user:7` | `7` |
+| a user's domain lists | `lists:7` | `7` |
+| a user's scheduled checks | `schedule:7` | `7` |
+| `ppcfetch fetch` | `command` | `command` |
+| all imports | `import` | `command` |
+
+All but the first are *background requesters*. A check has two costs, which can fall on different
+accounts: the `payer` pays for searches that a provider bills, and the `charged` account for pages
+out of its daily allowance. `postgres.shared_checks` stores all this.
 """
 
 from collections.abc import Collection
@@ -13,19 +25,23 @@ from dataclasses import dataclass, replace
 COMMAND = "command"
 IMPORT = "import"
 UNKNOWN = "unknown"
-"""A placeholder for a requester that a stored job does not name.
+"""Stands for a requester of whom we know only that they have joined the check.
 
-Such a job has no `wanted_by`, or the requester joined before the check was continued."""
+That happens if the job does not list its requesters, or if they joined an earlier job of a check
+that has since been continued."""
 
 
 def background_requester(queue_name: str) -> str:
     """Return the requester for a bulk job's `jobs.requester`: `import:3fa9` becomes `import`."""
-    return queue_name if queue_name.startswith(("lists:", "schedule:")) else IMPORT
+    if queue_name.startswith(("lists:", "schedule:")):
+        return queue_name
+    return IMPORT
 
 
 def account_of(requester: str) -> str:
     """Return a requester's account, as in `jobs.payer`: "7" for `lists:7`, or "command"."""
-    return requester.partition(":")[2] or COMMAND
+    _kind, _colon, user_id = requester.partition(":")
+    return user_id or COMMAND
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +68,7 @@ class SharedCheck:
     visitor: str | None
     """The user who raised the check's priority merely by opening its page; not among `users`."""
     payer: str
+    """The account that pays for the billed searches."""
     agreed: tuple[str, ...]
     """The accounts that have chosen *Read all*, or have accepted the check's cost."""
     charged: str
@@ -68,11 +85,14 @@ class SharedCheck:
     def without(self, leaving: Collection[str]) -> SharedCheck:
         """Return a copy without the requesters in `leaving`."""
         leaving_accounts = {account_of(user) for user in self.users if user in leaving}
+        visitor = self.visitor
+        if visitor in leaving:
+            visitor = None
         return replace(
             self,
             users=tuple(user for user in self.users if user not in leaving),
             background=tuple(name for name in self.background if name not in leaving),
-            visitor=None if self.visitor in leaving else self.visitor,
+            visitor=visitor,
             agreed=tuple(account for account in self.agreed if account not in leaving_accounts),
         )
 
@@ -81,13 +101,12 @@ class SharedCheck:
         return [name for name in (*self.users, *self.background) if name != UNKNOWN]
 
     def is_wanted_by_others(self, leaving: Collection[str]) -> bool:
-        """Return whether somebody else wants the check, so that it goes on without `leaving`.
-
-        A mere visitor never becomes the payer, so a visit counts only if no user has to pay.
-        """
+        """Return whether somebody else wants the check, so that it goes on without `leaving`."""
         others = self.without(leaving)
-        has_free_visit = others.visitor is not None and self.payer == COMMAND
-        return bool(others.users or others.background) or has_free_visit
+        if others.users or others.background:
+            return True
+        # A mere visitor never becomes the payer, so a visit counts only if no user has to pay.
+        return others.visitor is not None and self.payer == COMMAND
 
     def joined_schedules(self) -> list[str]:
         """Return the schedules that have joined a check for which another user pays.
@@ -96,39 +115,58 @@ class SharedCheck:
         """
         if self.payer == COMMAND:
             return []
-        own = {self.queued_by, f"schedule:{self.payer}"}
-        schedules = [name for name in self.background if name.startswith("schedule:")]
-        return [schedule for schedule in schedules if schedule not in own]
+        joined = []
+        for requester in self.background:
+            is_payers_own = requester in {self.queued_by, f"schedule:{self.payer}"}
+            if requester.startswith("schedule:") and not is_payers_own:
+                joined.append(requester)
+        return joined
 
     def successors(self) -> list[str]:
-        """Return the requesters whose daily allowance could be charged next, the payer's first.
+        """Return the requesters whose daily allowance could be charged next, in order of choice.
 
         The list is empty while the account that is charged now still wants the check.
         """
         candidates = self.known_requesters()
-        if self.charged in map(account_of, candidates):
+        if self.charged in _accounts_of(candidates):
             return []
-        return sorted(candidates, key=lambda requester: account_of(requester) != self.payer)
+        # Prefer the account that already pays for the searches.
+        of_payer = [name for name in candidates if account_of(name) == self.payer]
+        of_others = [name for name in candidates if account_of(name) != self.payer]
+        return of_payer + of_others
 
     def next_payer(self, leaving: Collection[str]) -> NewPayer | None:
-        """Return who pays once `leaving` have withdrawn; None if the payer stays the same.
-
-        The first choice is the last account that accepted the cost, then the schedule that queued
-        the check, and then the first remaining requester. A schedule that asked only for the newest
-        page comes last.
-        """
+        """Return who pays once `leaving` have withdrawn; None if the payer stays the same."""
+        if self.payer == COMMAND:
+            return None
         # A colleague may pay for a team's list, so the payer can differ from the list's owner.
-        may_lose_payer = self.payer in map(account_of, leaving) or self.queued_by in leaving
+        is_payer_affected = self.payer in _accounts_of(leaving) or self.queued_by in leaving
+        if not is_payer_affected:
+            return None
+
+        # The first choice is somebody who has accepted the cost: the payer, or else the latest.
         others = self.without(leaving)
-        if self.payer == COMMAND or not may_lose_payer or self.payer in others.agreed:
+        if self.payer in others.agreed:
             return None
         if others.agreed:
             return NewPayer(others.agreed[-1], keeps_ceiling=True)
+
         candidates = others.known_requesters()
-        if not candidates or self.payer in map(account_of, candidates):
+        if not candidates:
             return None
+        if self.payer in _accounts_of(candidates):  # The payer still wants it, as for a list.
+            return None
+
+        # The second choice is the schedule that queued the check. But if that asked only for the
+        # newest page, any other requester comes before it.
         if self.queued_by in candidates and self.queued_by.startswith("schedule:"):
             candidates.remove(self.queued_by)
-            if not candidates or not self.was_newest_page:
-                return NewPayer(None, keeps_ceiling=True)
+            prefers_others = self.was_newest_page and bool(candidates)
+            if not prefers_others:
+                return NewPayer(account=None, keeps_ceiling=True)
+
         return NewPayer(account_of(candidates[0]), keeps_ceiling=False)
+
+
+def _accounts_of(requesters: Collection[str]) -> set[str]:
+    return {account_of(requester) for requester in requesters}

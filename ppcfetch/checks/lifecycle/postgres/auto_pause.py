@@ -38,20 +38,23 @@ def read_any_pause(connection: Connection, pool: Pool) -> Pause | None:
 
 
 class ReleasePauses(PostgresPauses):
-    """The stored and automatic pauses for a worker that has no source of ads."""
+    """The pauses of a worker without a source of ads, for which the data's origin cannot differ."""
 
     def pause_of(self, pool: Pool) -> Pause | None:
         """Return the pause for an outdated release or a restore, or else the stored pause."""
         with translate_db_errors(), self._engine.begin() as connection:
-            return (
-                _pause_if_outdated(connection, pool)
-                or _pause_if_restored(read_origin(connection), pool)
-                or read_pause(connection, pool)
-            )
+            if outdated := _pause_if_outdated(connection, pool):
+                return outdated
+            if restored := _pause_if_restored(read_origin(connection), pool):
+                return restored
+            return read_pause(connection, pool)
 
 
 class GuardedPauses(PostgresPauses):
-    """The stored and automatic pauses for a worker with a source of ads, judged by that source."""
+    """The pauses of a worker with a source of ads, which must match the database's origin.
+
+    The worker asks often, so the origin is read only every few seconds.
+    """
 
     def __init__(
         self, engine: Engine, source: Source, on_release: Callable[[], None] = lambda: None
@@ -59,26 +62,24 @@ class GuardedPauses(PostgresPauses):
         """`on_release` is called when a drill, closure or mismatch ends, before the jobs resume."""
         super().__init__(engine)
         self._source = source
-        self._on_release = on_release
-        self._blocking_origin = DataOrigin()
+        self._on_unblocked = on_release
+        self._blocking_origin: DataOrigin | None = None  # None while the worker may work.
         self._recheck_at = 0.0
 
     def pause_of(self, pool: Pool) -> Pause | None:
         """Return an automatic pause, or else the stored pause. Raises: DatabaseUnavailable."""
+        new_origin = None
         with translate_db_errors(), self._engine.begin() as connection:
             if outdated := _pause_if_outdated(connection, pool):
                 return outdated
-            origin = self._check_origin(connection) if monotonic() >= self._recheck_at else None
-            pause = read_pause(connection, pool)
-        if origin is not None:
-            may_work = origin.accepts(self._source) and not origin.drill and not origin.closed_since
-            if may_work and _pause_for_origin(self._blocking_origin, pool):
-                self._on_release()
-            self._blocking_origin = DataOrigin() if may_work else origin
-            self._recheck_at = monotonic() + _RECHECK_SECONDS
-        return _pause_for_origin(self._blocking_origin, pool) or pause
+            if monotonic() >= self._recheck_at:
+                new_origin = self._read_origin_and_record_mismatch(connection)
+            stored_pause = read_pause(connection, pool)
+        if new_origin is not None:
+            self._remember_origin(new_origin, pool)
+        return self._automatic_pause(pool) or stored_pause
 
-    def _check_origin(self, connection: Connection) -> DataOrigin:
+    def _read_origin_and_record_mismatch(self, connection: Connection) -> DataOrigin:
         """Return the origin, after recording for the site that a mismatch has begun or ended."""
         origin = read_origin(connection)
         has_stale_problem = origin.problem and origin.source_age > _STALE_PROBLEM_AGE
@@ -86,10 +87,28 @@ class GuardedPauses(PostgresPauses):
             return record_source(connection, self._source)
         return origin
 
+    def _remember_origin(self, origin: DataOrigin, pool: Pool) -> None:
+        may_work = origin.accepts(self._source) and not origin.drill and not origin.closed_since
+        if may_work:
+            if self._automatic_pause(pool):
+                self._on_unblocked()
+            self._blocking_origin = None
+        else:
+            self._blocking_origin = origin
+        self._recheck_at = monotonic() + _RECHECK_SECONDS
+
+    def _automatic_pause(self, pool: Pool) -> Pause | None:
+        origin = self._blocking_origin  # Read once, because another thread may clear it.
+        if origin is None:
+            return None
+        return _pause_for_origin(origin, pool)
+
 
 def _pause_if_outdated(connection: Connection, pool: Pool) -> Pause | None:
     reason = why_outdated(connection)
-    return Pause(pool, database_time(connection), AUTO_PAUSED_BY, reason) if reason else None
+    if not reason:
+        return None
+    return Pause(pool, database_time(connection), AUTO_PAUSED_BY, reason)
 
 
 def _pause_if_restored(origin: DataOrigin, pool: Pool) -> Pause | None:
@@ -101,6 +120,7 @@ def _pause_if_restored(origin: DataOrigin, pool: Pool) -> Pause | None:
 
 
 def _pause_for_origin(origin: DataOrigin, pool: Pool) -> Pause | None:
+    """Return the pause for a restore, or else for a worker that has reported a mismatch."""
     if pause := _pause_if_restored(origin, pool):
         return pause
     if origin.source is None or not origin.problem:

@@ -1,7 +1,11 @@
 """Create checks for many domains in one transaction, for imports, domain lists and the schedule.
 
-When a user imports 500 domains, those checked recently ("fresh") are skipped, checks that are
-already active are shared, and each other domain gets a new check with a job.
+Say Ada checks a list of 500 domains. The 300 that were checked recently (the *fresh* ones) are
+skipped. Ten have an active check already, which her list joins. Each of the other 190 gets a new
+check with a job in the bulk pool.
+
+Each new check gets a *ceiling*, the most billed searches that it may use. A ceiling above the
+default needs somebody's agreement; see `billing.price`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -60,7 +64,7 @@ class BulkRequest:
     pages_per_day: int | None = None
     """The user's daily allowance of archive pages; None for no limit."""
     is_paced: bool = False
-    """Whether the checks count against the part of the request rate for scheduled checks."""
+    """Whether the checks share the part of our request rate that is set aside for the schedule."""
     is_unattended: bool = True
     """Whether the request comes from a program, so that no user can be shown the cost."""
     is_accepted: bool = False
@@ -90,7 +94,20 @@ class BulkResult:
     active: int
     jobs: tuple[tuple[int, Pool], ...] = ()
     asking: int = 0
-    """How many of the `active` checks have just stopped at their ceiling. Only `look` sets this."""
+    """How many `active` checks have stopped at their ceiling, and ask for agreement to continue.
+
+    Only `BulkChecks.look` counts them.
+    """
+
+
+@dataclass(frozen=True, slots=True)
+class _Classified:
+    """The domains of a request, divided by whether they need a new check."""
+
+    fresh_count: int
+    active_check_ids: list[int]
+    unchecked: list[str]
+    """The names of the domains that are neither fresh nor being checked."""
 
 
 def wait_for_bulk_requests(engine: Engine) -> None:
@@ -118,20 +135,25 @@ class BulkChecks:
         """
         with translate_db_errors(), self._engine.begin() as connection:
             wanted = _keep_wanted(connection, domains, options)
-            fresh_count, active_ids, unchecked = _classify(connection, wanted, options)
-            if active_ids:
+            classified = _classify(connection, wanted, options)
+            if classified.active_check_ids:
                 # Join the active checks as a requester, so that they go on if others withdraw.
-                requester = background_requester(options.requester)
                 # A check can be cancelled until it is locked, so classify again after locking.
-                lock_requests(connection, _not_yet_joined(connection, active_ids, requester))
-                fresh_count, active_ids, unchecked = _classify(connection, wanted, options)
-                _join_checks(connection, active_ids, options)
+                new_ids = _not_yet_joined(connection, classified.active_check_ids, options)
+                lock_requests(connection, new_ids)
+                classified = _classify(connection, wanted, options)
+                _join_checks(connection, classified.active_check_ids, options)
+
             # Create as many checks as the user's daily allowance covers, at one page each.
+            unchecked = classified.unchecked
             if unchecked:
                 require_allowance(connection, options.asked_by, options.pages_per_day)
             max_count = checks_left(connection, options.asked_by, options.pages_per_day)
-            affordable = unchecked if max_count is None else unchecked[:max_count]
-            created_count = _create_checks(connection, affordable, options) if affordable else 0
+            affordable = unchecked[:max_count]  # None sets no limit.
+            created_count = 0
+            if affordable:
+                created_count = _create_checks(connection, affordable, options)
+
         if len(affordable) < len(unchecked):
             sentence = _(
                 "Not all domains are being checked: your checks may read {} pages of the archive"
@@ -140,40 +162,46 @@ class BulkChecks:
             raise BudgetUsed(sentence.format(number(options.pages_per_day)))
         jobs = admit_committed(self._engine, self._admission_window)
         created_by_others = len(unchecked) - created_count
-        skipped_count = fresh_count + len(domains) - len(wanted)
-        return BulkResult(skipped_count, len(active_ids) + created_by_others, jobs)
+        unwanted_count = len(domains) - len(wanted)
+        return BulkResult(
+            fresh=classified.fresh_count + unwanted_count,
+            active=len(classified.active_check_ids) + created_by_others,
+            jobs=jobs,
+        )
 
     def look(self, domains: Sequence[DomainName], options: BulkRequest) -> BulkResult:
         """Count the fresh and active domains as `ask` would, without changing anything."""
         with translate_db_errors(), self._engine.connect() as connection:
-            fresh_count, active_ids, _unchecked = _classify(connection, domains, options)
-            query = t"""
+            classified = _classify(connection, domains, options)
+            active_ids = classified.active_check_ids
+            count_stopped = t"""
                 SELECT count(*) FROM fetches
                 WHERE id = ANY(CAST({active_ids} AS bigint[])) AND needs_consent
             """
-            stopped_count = run_sql(connection, query).scalar_one()
-        return BulkResult(fresh_count, len(active_ids), asking=stopped_count)
+            stopped_count = run_sql(connection, count_stopped).scalar_one()
+        return BulkResult(classified.fresh_count, len(active_ids), asking=stopped_count)
 
     def resume(self, check: Check, user_id: int, options: BulkRequest) -> BulkResult:
         """Continue a stopped check for a user who has its domain checked regularly.
 
-        `options.ceilings` limits how much more it reads. The result's `active` is 0 if the check
-        was continued, and otherwise 1.
+        `options.ceilings` limits how much more it reads. As in `ask`, the result counts the domains
+        for which no work was started: `active` is 1 if the check could not be continued.
         """
         ceiling = options.ceilings[check.domain]
         extension = Extension(searches=ceiling, pages=ceiling)
         with translate_db_errors(), self._engine.begin() as connection:
-            is_wanted = bool(_keep_wanted(connection, [check.domain], options))
-            resumed = is_wanted and continue_for_watcher(
-                connection,
-                check,
-                extension,
-                user_id,
-                requester=options.requester,
-                is_paced=options.is_paced,
-            )
+            is_continued = False
+            if _keep_wanted(connection, [check.domain], options):
+                is_continued = continue_for_watcher(
+                    connection,
+                    check,
+                    extension,
+                    user_id,
+                    requester=options.requester,
+                    is_paced=options.is_paced,
+                )
         jobs = admit_committed(self._engine, self._admission_window)
-        return BulkResult(fresh=0, active=0 if resumed else 1, jobs=jobs)
+        return BulkResult(fresh=0, active=0 if is_continued else 1, jobs=jobs)
 
     def give_up(self, check: Check) -> None:
         """End a check that is blocked by its payer's limit, so that a new check can replace it."""
@@ -205,22 +233,23 @@ def _keep_wanted(
 
 def _classify(
     connection: Connection, domains: Sequence[DomainName], options: BulkRequest
-) -> tuple[int, list[int], list[str]]:
-    """Return (number of fresh domains, IDs of active checks, names of domains needing a check)."""
+) -> _Classified:
+    """Find out which domains have an active check, which are fresh, and which need a check."""
     names = [domain.name for domain in domains]
-    # One row per domain: the ID of its active check, and whether it is fresh. A check that recently
-    # stopped at its ceiling counts as active too, except for the schedule. OFFSET 0 forces one
-    # index lookup per domain: an import grows the tables, so table scans would make each batch
-    # slower.
-    query = t"""
-        SELECT asked.domain, active.id AS active,
-            (known.checked_at > clock_timestamp() - CAST({options.window} AS interval)
-                AND NOT known.checked_at {IN_THE_FUTURE}) IS true AS fresh
+    is_recent = t"known.checked_at > clock_timestamp() - CAST({options.window} AS interval)"
+    is_clock_error = t"known.checked_at {IN_THE_FUTURE}"
+    # One row per domain. OFFSET 0 forces one index lookup per domain: an import grows the tables,
+    # so table scans would make each batch slower.
+    select_domains = t"""
+        SELECT asked.domain,
+            active.id AS active_check_id,
+            ({is_recent} AND NOT {is_clock_error}) IS true AS is_fresh
         FROM unnest(CAST({names} AS text[])) AS asked (domain)
         LEFT JOIN LATERAL (
             SELECT fetches.id FROM fetches
             WHERE fetches.domain = asked.domain AND fetches.state = 'active'
             UNION ALL
+            -- A check that recently stopped at its ceiling counts too, except for the schedule.
             SELECT id FROM ({recently_stopped_sql(options.window)}) stopped
             WHERE domain = asked.domain AND {options.reason} <> 'schedule'
             OFFSET 0
@@ -230,80 +259,99 @@ def _classify(
             OFFSET 0
         ) known ON true
     """
-    rows = run_sql(connection, query).all()
-    active_ids = [row.active for row in rows if row.active is not None]
-    unchecked = [row.domain for row in rows if row.active is None and not row.fresh]
-    return len(rows) - len(active_ids) - len(unchecked), active_ids, unchecked
+    fresh_count = 0
+    active_check_ids = []
+    unchecked = []
+    for row in run_sql(connection, select_domains).all():
+        if row.active_check_id is not None:
+            active_check_ids.append(row.active_check_id)
+        elif row.is_fresh:
+            fresh_count += 1
+        else:
+            unchecked.append(row.domain)
+    return _Classified(fresh_count, active_check_ids, unchecked)
 
 
-def _not_yet_joined(connection: Connection, check_ids: Sequence[int], requester: str) -> list[int]:
+def _not_yet_joined(
+    connection: Connection, check_ids: Sequence[int], options: BulkRequest
+) -> list[int]:
+    requester = background_requester(options.requester)
     checks = read_shared_checks(connection, check_ids, with_ended=True)
     return [check.check_id for check in checks if requester not in check]
 
 
 def _join_checks(connection: Connection, check_ids: Sequence[int], options: BulkRequest) -> None:
-    requester = background_requester(options.requester)
-    new_ids = _not_yet_joined(connection, check_ids, requester)
+    new_ids = _not_yet_joined(connection, check_ids, options)
     record_allowance(connection, new_ids, options.pages_per_day)
-    add_background_requester(connection, new_ids, requester)
+    add_background_requester(connection, new_ids, background_requester(options.requester))
     _move_jobs_ahead(connection, check_ids, options.requester)
 
 
 def _move_jobs_ahead(connection: Connection, check_ids: Sequence[int], requester: str) -> None:
     """Move each shared job to the end of `requester`'s queue, if fewer jobs are ahead of it there.
 
-    Each requester has a queue of jobs, in which `turn` is the position. The move keeps either
-    requester from delaying the other.
+    Each requester has a queue of jobs, in which `turn` is the position. Say Ada's list of three
+    domains joins a check that is number 9,000 in the queue of an import. That job moves to Ada's
+    queue, so that she need not wait for the import.
     """
-    query = t"""
+    move_jobs = t"""
         WITH own_queue AS MATERIALIZED (
-            -- The next free position in the queue of this requester, and the length of that queue.
-            SELECT next_turn('bulk', {requester}, 0) AS turn, count(*) AS jobs FROM jobs
+            SELECT next_turn('bulk', {requester}, 0) AS first_free_turn, count(*) AS length
+            FROM jobs
             WHERE pool = 'bulk' AND requester = {requester} AND state IN ('queued', 'running')
-        ), waiting AS MATERIALIZED (
-            -- The shared jobs that wait in other queues.
-            SELECT jobs.id, requester, turn FROM fetches JOIN jobs ON jobs.id = job_id
+        ), shared_jobs AS MATERIALIZED (
+            -- The jobs of the given checks that wait in other queues.
+            SELECT jobs.id, requester, turn
+            FROM fetches
+            JOIN jobs ON jobs.id = fetches.job_id
             WHERE fetches.id = ANY(CAST({check_ids} AS bigint[])) AND pool = 'bulk'
                 AND jobs.state = 'queued' AND requester <> {requester}
-        ), fronts AS MATERIALIZED (
-            -- The first position of each such queue, computed once because it may need a full scan.
+        ), other_queues AS MATERIALIZED (
+            -- The front of each such queue is computed once, because that may need a full scan.
             SELECT requester, (
                 SELECT min(turn) FROM jobs
-                WHERE pool = 'bulk' AND requester = waiting.requester
+                WHERE pool = 'bulk' AND requester = shared_jobs.requester
                     AND state IN ('queued', 'running')
             ) AS first_turn
-            FROM waiting GROUP BY requester
+            FROM shared_jobs
+            GROUP BY requester
         ), positions AS MATERIALIZED (
-            -- The place of each shared job among the shared jobs, and the jobs ahead of it in its
-            -- queue.
-            SELECT id, row_number() OVER (ORDER BY id) - 1 AS place, turn - first_turn AS ahead
-            FROM waiting JOIN fronts USING (requester)
-        ), moved AS (
-            -- The jobs that gain by moving, with their new positions.
-            SELECT jobs.id, own_queue.turn + place AS turn
+            SELECT id,
+                turn - first_turn AS jobs_ahead_now,
+                row_number() OVER (ORDER BY id) - 1 AS shared_jobs_ahead
+            FROM shared_jobs
+            JOIN other_queues USING (requester)
+        ), gaining_jobs AS (
+            SELECT jobs.id, own_queue.first_free_turn + shared_jobs_ahead AS new_turn
             FROM own_queue, positions JOIN jobs USING (id)
-            WHERE ahead > own_queue.jobs + place AND state = 'queued' AND pool = 'bulk'
+            WHERE jobs_ahead_now > own_queue.length + shared_jobs_ahead
+                AND state = 'queued' AND pool = 'bulk'
             FOR UPDATE OF jobs SKIP LOCKED
         )
-        UPDATE jobs SET requester = {requester}, turn = moved.turn
-        FROM moved WHERE jobs.id = moved.id
+        UPDATE jobs SET requester = {requester}, turn = gaining_jobs.new_turn
+        FROM gaining_jobs
+        WHERE jobs.id = gaining_jobs.id
     """
-    run_sql(connection, query)
+    run_sql(connection, move_jobs)
 
 
 def _create_checks(connection: Connection, domains: Sequence[str], options: BulkRequest) -> int:
     """Insert the domains, their checks and their jobs; return the number of checks created."""
     _add_domains(connection, domains)
     sizes = read_sizes(connection, domains)
-    price_of = price_short_check if options.postpones_full else price_check
-    prices = {domain: price_of(size, options.depth) for domain, size in sizes.items()}
-    jobs, costly_job_ids = [], []
+    prices = {}
+    for domain, size in sizes.items():
+        if options.postpones_full:
+            prices[domain] = price_short_check(size, options.depth)
+        else:
+            prices[domain] = price_check(size, options.depth)
+
+    jobs = []
+    costly_job_ids = []
     for row in _insert_checks(connection, prices, options):
-        name, price = DomainName(row.domain), prices[row.domain]
-        # The schedule's ceiling takes precedence, then an accepted cost, then the default.
-        accepted = price.ceiling if options.is_accepted else None
-        ceiling = price.ceiling_for(accepted, is_unattended=options.is_unattended)
-        ceiling = options.ceilings.get(name, ceiling)
+        name = DomainName(row.domain)
+        price = prices[row.domain]
+        ceiling = _choose_ceiling(name, price, options)
         job = check_job(
             row,
             POOLS[options.reason],
@@ -317,12 +365,20 @@ def _create_checks(connection: Connection, domains: Sequence[str], options: Bulk
             costly_job_ids.append(row.job_id)
     enqueue_jobs(connection, jobs)
     if costly_job_ids and options.payer:
-        query = t"""
+        set_payer = t"""
             UPDATE jobs SET payer = {str(options.payer)}
             WHERE id = ANY(CAST({costly_job_ids} AS bigint[]))
         """
-        run_sql(connection, query)
+        run_sql(connection, set_payer)
     return len(jobs)
+
+
+def _choose_ceiling(domain: DomainName, price: CheckPrice, options: BulkRequest) -> int:
+    if domain in options.ceilings:
+        return options.ceilings[domain]
+    if options.is_accepted:
+        return price.ceiling_for(agreed=price.ceiling)
+    return price.ceiling_for(agreed=None, is_unattended=options.is_unattended)
 
 
 def _add_domains(connection: Connection, domains: Sequence[str]) -> None:
@@ -353,15 +409,15 @@ def _insert_checks(
     """Insert and return one check per domain, unless a concurrent request has just done so."""
     rivals = [domain for domain in prices if DomainName(domain) in options.rivals]
     kinds = [str(price.kind) for price in prices.values()]
-    ends = [price.until for price in prices.values()]
+    read_back_to = [price.until for price in prices.values()]
     # Job IDs decide the queue order, so rivals are numbered last; rows are still locked in the
     # order of their domains.
-    query = t"""
+    insert_checks = t"""
         WITH numbered AS MATERIALIZED (
             SELECT *, nextval('jobs_id_seq') AS job_id
             FROM unnest(
                 CAST({list(prices)} AS text[]), CAST({kinds} AS text[]),
-                CAST({ends} AS timestamptz[])
+                CAST({read_back_to} AS timestamptz[])
             ) AS wanted (domain, kind, until)
             ORDER BY domain = ANY(CAST({rivals} AS text[])), domain
         )
@@ -375,4 +431,4 @@ def _insert_checks(
         ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
         RETURNING id, job_id, domain, until
     """
-    return run_sql(connection, query).all()
+    return run_sql(connection, insert_checks).all()

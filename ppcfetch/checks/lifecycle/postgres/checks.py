@@ -1,8 +1,14 @@
 """Request, read and cancel checks in PostgreSQL.
 
-A request joins the domain's active check, continues a check that has stopped, creates a new check
-with its job, or is refused. A visit is a request triggered merely by opening the domain's page. To
-promote a check is to move it from the bulk to the interactive worker pool.
+When Ada asks for a check of shop.example, `store_request` tries these steps in order:
+
+1. If the shop has an active check, she joins it. A check in the background is also *promoted*,
+   which moves it from the bulk to the interactive worker pool.
+2. If its latest check has stopped early, that check is continued if she agrees to the cost.
+3. Otherwise a new check is created with its job, unless the shop is fresh or she is at a limit.
+
+A *visit* is a request triggered merely by opening the domain's page. An *explicit* request comes
+from a button, the API or a command. `billing.steps` settles the cost at each step.
 """
 
 from datetime import datetime
@@ -14,6 +20,7 @@ from sqlalchemy import Connection, Engine, Row
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.checks.billing.price import is_cancelled_midway, read_price
 from ppcfetch.checks.billing.steps import (
+    Extension,
     bill_continuation,
     bill_joining,
     bill_start,
@@ -104,8 +111,9 @@ def check_from_row(row: Row[Any]) -> Check:
 
 def total_of(row: Row[Any]) -> TotalRange | None:
     """Return how many ads the archive lists, for the row of a check or a domain."""
-    is_known = row.total_lower is not None and row.total_upper is not None
-    return TotalRange(row.total_lower, row.total_upper) if is_known else None
+    if row.total_lower is None or row.total_upper is None:
+        return None
+    return TotalRange(row.total_lower, row.total_upper)
 
 
 _MAX_ATTEMPTS = 5
@@ -129,29 +137,34 @@ def store_request(connection: Connection, request: CheckRequest) -> tuple[Row[An
     if request.limits.at_once is not None and request.asked_by is not None:
         # Serialises a user's requests, so that two cannot both take the last slot for concurrent
         # checks.
-        query = t"""
+        lock_user = t"""
             SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.asker', {request.asked_by}))
         """
-        run_sql(connection, query)
+        run_sql(connection, lock_user)
+
     # Retry if a concurrent transaction ends or creates a check, or deletes the domain.
     for _attempt in range(_MAX_ATTEMPTS):
         if request.trigger is Trigger.VISIT:
             _refuse_if_tried_lately(connection, request)
+
         active = run_sql(connection, _active_check_sql(request.domain)).one_or_none()
         if active is not None:
-            if lock_for_joining(connection, active.id):
-                _join_check(connection, request, active)
-                return active, True
-            continue
-        if stopped := _reuse_stopped_check(connection, request):
+            if not lock_for_joining(connection, active.id):
+                continue  # It has just ended.
+            _join_check(connection, request, active)
+            return active, True
+
+        stopped = _reuse_stopped_check(connection, request)
+        if stopped is not None:
             return stopped, True
+
         _refuse_if_fresh_or_at_limit(connection, request)
-        query = t"""
+        insert_domain = t"""
             INSERT INTO domains (domain, title)
             VALUES ({request.domain.name}, {request.domain.title})
             ON CONFLICT (domain) DO NOTHING
         """
-        run_sql(connection, query)
+        run_sql(connection, insert_domain)
         created = _create_check(connection, request)
         if created is not None:
             return created, False
@@ -168,7 +181,9 @@ def check_job(
     is_newest_page: bool = False,
 ) -> NewJob:
     """Return the job of a new check, from a row with its id, job_id, domain and until."""
-    until: datetime | None = row.until
+    checkpoint = {}
+    if row.until:
+        checkpoint["until"] = row.until.isoformat()
     task = CheckTask(row.id, DomainName(row.domain), is_first, is_newest_page=is_newest_page)
     return NewJob(
         kind=CHECK_JOB,
@@ -176,7 +191,7 @@ def check_job(
         subject=task.domain.name,
         requester=requester,
         pool=pool,
-        checkpoint={"until": until.isoformat()} if until else {},
+        checkpoint=checkpoint,
         id=row.job_id,
         max_searches=max_searches,
     )
@@ -202,7 +217,8 @@ def _join_check(connection: Connection, request: CheckRequest, active: Row[Any])
     if request.is_explicit:
         require_room_to_promote(connection, request, check)
     has_joined = is_requester(connection, check.id, request.asked_by)
-    if not bill_joining(connection, request, check, has_joined=has_joined):
+    may_join = bill_joining(connection, request, check, has_joined=has_joined)
+    if not may_join:  # The user would have to pay for the check, and cannot or will not.
         return
     if request.is_explicit:
         promote_on_request(connection, request, check)
@@ -222,22 +238,41 @@ def _reuse_stopped_check(connection: Connection, request: CheckRequest) -> Row[A
     Reusing it avoids paying for the same pages again. Return None if a new check is needed: there
     is no stopped check, or it is outdated or cannot be continued.
     """
-    query = t"""
-        SELECT {CHECK_COLUMNS}, clock_timestamp() AS now FROM fetches
-        WHERE domain = {request.domain.name} ORDER BY id DESC LIMIT 1
+    select_latest = t"""
+        SELECT {CHECK_COLUMNS}, clock_timestamp() AS now
+        FROM fetches
+        WHERE domain = {request.domain.name}
+        ORDER BY id DESC LIMIT 1
     """
-    stopped = run_sql(connection, query).one_or_none()
-    if stopped is None:
+    latest = run_sql(connection, select_latest).one_or_none()
+    if latest is None:
         return None
-    check = check_from_row(stopped)
-    if not (check.needs_consent or continues_cancelled(request, check, stopped.now)):
+    check = check_from_row(latest)
+    is_reusable = check.needs_consent or continues_cancelled(request, check, latest.now)
+    if not is_reusable:
         return None
-    pool = POOLS[request.reason]
-    extension = grant_extension(connection, request, check) if pool is Pool.INTERACTIVE else None
-    if extension is None:
-        is_recent = is_recently_stopped(connection, stopped.id, request.limits.max_age)
-        return stopped if is_recent else None
-    if not continue_check(connection, check, extension, pool=pool, requester=request.requester):
+
+    # Only somebody who waits for the check can agree to continue it.
+    extension = None
+    if POOLS[request.reason] is Pool.INTERACTIVE:
+        extension = grant_extension(connection, request, check)
+    if extension is not None:
+        return _continue_stopped_check(connection, request, check, extension)
+
+    # The check stays stopped, and is the answer to this request for as long as it is recent.
+    if is_recently_stopped(connection, check.id, request.limits.max_age):
+        return latest
+    return None
+
+
+def _continue_stopped_check(
+    connection: Connection, request: CheckRequest, check: Check, extension: Extension
+) -> Row[Any] | None:
+    """Continue a check at the requester's cost; return its row, or None if that is impossible."""
+    is_continued = continue_check(
+        connection, check, extension, pool=Pool.INTERACTIVE, requester=request.requester
+    )
+    if not is_continued:
         return None
     add_requester(connection, check.id, request.asked_by)
     promote_on_request(connection, request, check)
@@ -272,12 +307,12 @@ def _refuse_if_fresh_or_at_limit(connection: Connection, request: CheckRequest) 
 def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | None:
     """Return the new check; None if somebody else has made one or deleted the domain meanwhile."""
     # A domain without ads may be pruned at this moment: then it has to be added again.
-    query = t"{_freshness_sql(request.domain)} FOR KEY SHARE"
-    domain = run_sql(connection, query).one_or_none()
+    lock_domain = t"{_freshness_sql(request.domain)} FOR KEY SHARE"
+    domain = run_sql(connection, lock_domain).one_or_none()
     if domain is None:
         return None
     price = read_price(connection, request.domain.name, request.limits.depth)
-    query = t"""
+    insert_check = t"""
         INSERT INTO fetches (domain, reason, asked_by, asked_at, kind, until, job_id)
         VALUES (
             {request.domain.name}, {request.reason}, {request.asked_by}, clock_timestamp(),
@@ -286,10 +321,12 @@ def _create_check(connection: Connection, request: CheckRequest) -> Row[Any] | N
         ON CONFLICT (domain) WHERE state = 'active' DO NOTHING
         RETURNING {CHECK_COLUMNS}
     """
-    row = run_sql(connection, query).one_or_none()
+    row = run_sql(connection, insert_check).one_or_none()
     if row is None:
         return None
-    pool, is_first = POOLS[request.reason], domain.checked_at is None
+
+    pool = POOLS[request.reason]
+    is_first = domain.checked_at is None
     # The job's spending limit depends on the cost that the user was shown.
     is_unattended = request.trigger is Trigger.PROGRAM
     ceiling = price.ceiling_for(request.accepted_ceiling, is_unattended=is_unattended)
@@ -305,7 +342,9 @@ def find_check(connection: Connection, check_id: int) -> Check | None:
     """Return the check with this ID, if there is one."""
     query = t"SELECT {CHECK_COLUMNS} FROM fetches WHERE id = {check_id}"
     row = run_sql(connection, query).one_or_none()
-    return check_from_row(row) if row else None
+    if row is None:
+        return None
+    return check_from_row(row)
 
 
 class PostgresChecks:

@@ -1,16 +1,19 @@
 """Continue a check that stopped at its ceiling (its spending limit), or was cancelled.
 
-A new job resumes from the old job's checkpoint. The check keeps its ID, so the ads found so far
-still count. If the page cursor has expired, the job restarts from the first page. A short check
-(newest ads only) of a domain that has never had a complete check is widened to a full check.
+Say a check of a large shop has stopped after 20 pages, and Ada presses *Read all*. A new job then
+resumes at page 21, from the old job's *checkpoint*. That holds a *cursor*, the archive's link to
+the next page; if the cursor has expired, the job restarts from the first page. The check keeps its
+ID, so the ads found so far still count.
 
-Only a person can continue a cancelled check. Watches, lists and imports start a new one.
+A short check (newest ads only) of a domain that has never had a complete check is *widened* to a
+full check. Only a person can continue a cancelled check. Watches, lists and imports start a new
+one.
 """
 
 from datetime import timedelta
 from typing import Any
 
-from sqlalchemy import Connection
+from sqlalchemy import Connection, Row
 
 from ppcfetch.checks.billing.allowance import PAYER_LIMIT_CODES
 from ppcfetch.checks.billing.handover import close_charge
@@ -44,72 +47,97 @@ def continue_check(
     # Adding a check takes a shared lock on this row, so none is added until the transaction ends.
     run_sql(connection, t"SELECT FROM domains WHERE domain = {check.domain.name} FOR UPDATE")
 
-    # The schedule must not continue a check that was cancelled after the schedule had chosen it.
-    is_cancelled = check.state is CheckState.CANCELLED
-    # What the new job inherits. `handover` and `resumed` divide the cost. An empty `wanted_by` is
-    # inherited, or the list or schedule that has withdrawn would count as a requester again.
-    query = t"""
-        SELECT jobs.pages, jobs.searches,
-            jsonb_strip_nulls(jsonb_build_object(
-                'handover', task -> 'handover',
-                'resumed', task -> 'resumed',
-                'wanted_by', CASE WHEN task -> 'wanted_by' = '[]' THEN task -> 'wanted_by' END
-            )) AS inherited_task,
-            checkpoint,
-            (SELECT checked_at IS NULL FROM domains WHERE domain = stopped.domain) AS is_first
-        FROM fetches stopped JOIN jobs ON jobs.id = stopped.job_id
-        WHERE stopped.id = {check.id}
-            AND (stopped.needs_consent OR ({is_cancelled} AND stopped.state = 'cancelled'))
-            AND NOT EXISTS (
-                SELECT FROM fetches newer WHERE domain = stopped.domain AND newer.id > stopped.id
-            )
-    """
-    old_job = run_sql(connection, query).one_or_none()
+    old_job = _read_stopped_job(connection, check)
     if old_job is None:
         return False
 
     inherited_task = old_job.inherited_task
-    if is_cancelled:  # Its requesters have withdrawn or were dismissed, so none may have to pay.
+    if check.state is CheckState.CANCELLED:
+        # Its requesters have withdrawn or were dismissed, so none may have to pay.
         run_sql(connection, t"DELETE FROM followers WHERE fetch_id = {check.id}")
         inherited_task = inherited_task | {"wanted_by": []}
 
-    is_widened = old_job.is_first and check.until is not None
-    query = t"""
-        UPDATE fetches SET state = 'active', needs_consent = false, finished_at = NULL,
-            error = NULL, as_of = NULL, has_recent_gap = false, broke_off = false,
+    is_widened = old_job.is_first and check.began_short
+    reactivate_check = t"""
+        UPDATE fetches SET
+            state = 'active',
             job_id = nextval('jobs_id_seq'),
+            -- Forget how the check ended.
+            needs_consent = false, finished_at = NULL, error = NULL,
+            as_of = NULL, has_recent_gap = false, broke_off = false,
+            -- A domain's first check reads all ads, so it no longer puts off a full check.
             kind = CASE WHEN {is_widened} THEN 'full' ELSE kind END,
-            until = CASE WHEN NOT {is_widened} THEN until END,
+            until = CASE WHEN {is_widened} THEN NULL ELSE until END,
             postpones_full = postpones_full AND NOT {old_job.is_first}
-        WHERE id = {check.id} RETURNING job_id
+        WHERE id = {check.id}
+        RETURNING job_id
     """
-    job_id: int = run_sql(connection, query).scalar_one()
+    job_id: int = run_sql(connection, reactivate_check).scalar_one()
 
-    checkpoint = _widen_checkpoint(old_job.checkpoint) if is_widened else old_job.checkpoint
+    checkpoint = old_job.checkpoint
+    if is_widened:
+        checkpoint = _widen_checkpoint(checkpoint)
     if "cursor" in checkpoint:
         checkpoint = checkpoint | {"is_old": True}  # The cursor may have expired.
-    # The new job inherits the old job's counts, so its limits include them.
-    max_pages = extension.pages and old_job.pages + extension.pages
-    max_searches = extension.searches and old_job.searches + extension.searches
+
+    max_pages = _extend_limit(old_job.pages, extension.pages)
     task = CheckTask(check.id, check.domain, max_pages=max_pages)
     job = NewJob(
         kind=CHECK_JOB,
-        task={**task.to_json(), **inherited_task},
+        task=task.to_json() | inherited_task,
         subject=check.domain.name,
         requester=requester,
         pool=pool,
         checkpoint=checkpoint,
         id=job_id,
-        max_searches=max_searches,
+        max_searches=_extend_limit(old_job.searches, extension.searches),
     )
     enqueue_jobs(connection, [job])
-    # Searches beyond the default ceiling count against an allowance, summed over all jobs of the
-    # check.
-    query = t"""
+
+    # The new job counts on from the old one. Otherwise its first searches would seem to be within
+    # the default ceiling, and would escape the allowance for searches beyond it.
+    inherit_counts = t"""
         UPDATE jobs SET pages = {old_job.pages}, searches = {old_job.searches} WHERE id = {job_id}
     """
-    run_sql(connection, query)
+    run_sql(connection, inherit_counts)
     return True
+
+
+def _read_stopped_job(connection: Connection, check: Check) -> Row[Any] | None:
+    """Return what a new job inherits; None unless the check is stopped, and its domain's latest."""
+    # The caller must have seen the cancellation. The schedule must not continue a check that was
+    # cancelled after the schedule had chosen it.
+    expects_cancelled = check.state is CheckState.CANCELLED
+    select_job = t"""
+        SELECT jobs.pages, jobs.searches, jobs.checkpoint,
+            jsonb_strip_nulls(jsonb_build_object(
+                -- These two keys divide the cost between two users.
+                'handover', task -> 'handover',
+                'resumed', task -> 'resumed',
+                -- An absent `wanted_by` implies the list or schedule that queued the check. An
+                -- empty one shows that it has withdrawn, and so must be kept.
+                'wanted_by', CASE WHEN task -> 'wanted_by' = '[]' THEN task -> 'wanted_by' END
+            )) AS inherited_task,
+            (SELECT checked_at IS NULL FROM domains WHERE domain = stopped.domain) AS is_first
+        FROM fetches AS stopped
+        JOIN jobs ON jobs.id = stopped.job_id
+        WHERE stopped.id = {check.id}
+            AND (
+                stopped.needs_consent  -- It stopped at its ceiling.
+                OR ({expects_cancelled} AND stopped.state = 'cancelled')
+            )
+            AND NOT EXISTS (
+                SELECT FROM fetches newer WHERE domain = stopped.domain AND newer.id > stopped.id
+            )
+    """
+    return run_sql(connection, select_job).one_or_none()
+
+
+def _extend_limit(used: int, more: int | None) -> int | None:
+    """Return the limit of a job that inherits `used` pages or searches, and may use `more`."""
+    if not more:
+        return more
+    return used + more
 
 
 def continue_for_watcher(
@@ -130,7 +158,7 @@ def continue_for_watcher(
         return False
     close_charge(connection, check.id, user_id)
     # Turns the check into a scheduled check of the user, without other requesters.
-    query = t"""
+    make_scheduled = t"""
         WITH updated_domain AS (
             UPDATE domains SET continued_at = now() WHERE domain = {check.domain.name}
         ), updated_job AS (
@@ -143,19 +171,21 @@ def continue_for_watcher(
             is_paced = {is_paced}, also_wanted = false
         WHERE id = {check.id}
     """
-    run_sql(connection, query)
+    run_sql(connection, make_scheduled)
     return True
 
 
 def stop_if_waiting(connection: Connection, check: Check) -> None:
     """Stop a check as if at its ceiling, if it is blocked by the paying user's limit."""
-    query = t"""
+    if not check.job_id:
+        return
+    lock_if_waiting = t"""
         SELECT true FROM jobs
         WHERE id = {check.job_id} AND state = 'queued'
             AND wait_reason = ANY(CAST({PAYER_LIMIT_CODES} AS text[]))
         FOR UPDATE
     """
-    if check.job_id and run_sql(connection, query).scalar():
+    if run_sql(connection, lock_if_waiting).scalar():
         stop_check(connection, check.job_id, "its payer has no searches left")
 
 

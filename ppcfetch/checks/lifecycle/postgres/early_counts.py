@@ -8,7 +8,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import asdict
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.checks.lifecycle.coverage import Coverage
@@ -16,6 +16,7 @@ from ppcfetch.checks.lifecycle.early_count import EarlyCount, choose_count
 from ppcfetch.days import ARCHIVE_LAG, PACIFIC, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
+from ppcfetch.infrastructure.database.sql import run_sql
 
 # One row: the ads running on the `day` of the check (all `stored`, and those that it `found`).
 # An ad is running if it had started by then and was shown within `lag` days.
@@ -38,29 +39,17 @@ SET early_count = %(ads)s, early_count_day = %(day)s, is_early_count_exact = %(i
 WHERE domain = %(domain)s
 """
 
-# One row per domain: its stored count, and a lower bound (`ads`) on the `day` of its latest check.
-_SELECT_COUNTS = text("""
-SELECT domain, early_count, early_count_day, is_early_count_exact, latest.day, active_pages, (
-    -- `ended` counts the ads last shown on a day, and the advertiser '' stands for all.
-    SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
-    WHERE domain = domains.domain AND advertiser_id = '' AND day >= latest.day - :lag
-) AS ads
-FROM domains, LATERAL (
-    SELECT CAST(max(coalesce(finished_at, now())) AT TIME ZONE :zone AS date) AS day,
-        max(pages) FILTER (WHERE state = 'active') AS active_pages
-    FROM fetches WHERE domain = domains.domain AND found > 0
-) latest
-WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at IS NULL AND ads > 0
-ORDER BY domain
-""")
-
-_CALENDAR = {"zone": PACIFIC.key, "lag": ARCHIVE_LAG.days}
-
 
 def store_early_count(raw: RawConnection, check_id: int, coverage: Coverage) -> None:
     """Count the running ads of a check that has just ended. The caller has locked its domain."""
     day = archive_day(coverage.as_of)
-    values = {"fetch": check_id, "day": day, "formats": sorted(FORMATS_BY_CODE), **_CALENDAR}
+    values = {
+        "fetch": check_id,
+        "day": day,
+        "formats": sorted(FORMATS_BY_CODE),
+        "zone": PACIFIC.key,
+        "lag": ARCHIVE_LAG.days,
+    }
     [check] = run_prepared(raw, _COUNT_RUNNING_ADS, values).fetchall()
     running_ads = check.found if coverage.is_exact else check.stored
     counted = EarlyCount(running_ads, day, coverage.is_exact)
@@ -72,9 +61,29 @@ def read_early_counts(
     connection: Connection, domains: Collection[DomainName]
 ) -> Mapping[DomainName, EarlyCount]:
     """Return the counts of the domains without a complete check, except for "at least 0"."""
-    rows = connection.execute(_SELECT_COUNTS, {"domains": list(map(str, domains)), **_CALENDAR})
+    names = [str(domain) for domain in domains]
+    # One row per domain: its stored count, and a lower bound (`ads`) on the `day` of its latest
+    # check.
+    select_counts = t"""
+        SELECT domain, early_count, early_count_day, is_early_count_exact, latest.day, active_pages,
+            (
+                -- `ended` counts the ads last shown on a day, and the advertiser '' stands for all.
+                SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
+                WHERE domain = domains.domain AND advertiser_id = ''
+                    AND day >= latest.day - {ARCHIVE_LAG.days}
+            ) AS ads
+        FROM domains, LATERAL (
+            SELECT
+                CAST(max(coalesce(finished_at, now())) AT TIME ZONE {PACIFIC.key} AS date) AS day,
+                max(pages) FILTER (WHERE state = 'active') AS active_pages
+            FROM fetches
+            WHERE domain = domains.domain AND found > 0
+        ) latest
+        WHERE domain = ANY(CAST({names} AS text[])) AND checked_at IS NULL AND ads > 0
+        ORDER BY domain
+    """
     counts = {}
-    for row in rows:
+    for row in run_sql(connection, select_counts):
         count = _stored_count(row)
         # A check stores its count only when it ends, and some stored checks have none.
         if count is None or row.active_pages:

@@ -1,10 +1,14 @@
 """Lock the checks whose jobs have ended, and gather the facts that decide their final states.
 
-`ends` calls this module, and passes the facts to `lifecycle.ending.decide_ending`.
+Say a job has just read 300 ads of shop.example and finished. Whether its check is complete depends
+on more than the job: how many ads the archive announced, how many were stored before, and whether
+the previous check met the same trouble. This module collects all that in an `EndedCheck`, whose
+fields explain the terms. `ends` passes it on to `lifecycle.ending.decide_ending`.
 """
 
 from collections.abc import Collection
 from dataclasses import replace
+from datetime import timedelta
 from typing import Any
 
 import msgspec
@@ -25,10 +29,9 @@ from ppcfetch.checks.lifecycle.remainder import EarlierChecks
 from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
 from ppcfetch.queue.job import ACTIVE_JOB_STATES, JobState
 
-# One row per check of the given jobs, with its state and the facts for `EndedCheck`. The join with
-# `locked` ensures that the domains are locked before the first check.
+# One row per check of the given jobs, with its state and the facts for `EndedCheck`.
 _LOCK_CHECKS = b"""
-WITH locked AS MATERIALIZED (
+WITH locked_domains AS MATERIALIZED (
     SELECT domain, ads, walked_in, checked_at, doubted_from, partly_read_at, mark, stays_short,
         gap_before, gap_after, may_be_cut_since
     FROM domains
@@ -36,17 +39,28 @@ WITH locked AS MATERIALIZED (
     ORDER BY domain
     FOR NO KEY UPDATE
 )
-SELECT fetches.id, fetches.state, fetches.kind, fetches.pages, fetches.found,
-    fetches.total_lower, fetches.total_upper, fetches.new, fetches.until, fetches.domain,
-    locked.checked_at, locked.ads, locked.walked_in, locked.doubted_from, locked.partly_read_at,
-    locked.mark, locked.stays_short, locked.gap_before, locked.gap_after,
-    -- An earlier release may have ended `stays_short` without resetting this column.
-    CASE WHEN locked.stays_short THEN locked.may_be_cut_since END AS may_be_cut_since,
-    fetches.reason = 'person' AND fetches.asked_by IS NOT NULL AS is_by_user,
+SELECT clock_timestamp() AS now,
+    -- The check.
+    fetches.id, fetches.domain, fetches.state, fetches.kind, fetches.until,
+    fetches.pages, fetches.found, fetches.new, fetches.total_lower, fetches.total_upper,
+    (fetches.reason = 'person' AND fetches.asked_by IS NOT NULL) AS is_by_user,
+    -- Its job, which may have been deleted by hand.
     jobs.state AS job_state, jobs.error, jobs.needs_consent IS true AS needs_consent,
     (jobs.task ? 'confirmed_by') IS true AS is_read_all,
-    jobs.checkpoint -> 'reading' AS reading, clock_timestamp() AS now
-FROM fetches JOIN locked ON locked.domain = fetches.domain
+    jobs.checkpoint -> 'reading' AS reading,
+    -- Its domain.
+    locked_domains.ads, locked_domains.checked_at, locked_domains.partly_read_at,
+    locked_domains.walked_in AS last_full_check_id,
+    locked_domains.mark AS high_water_mark,
+    locked_domains.doubted_from,
+    -- The domain's `Gaps`.
+    locked_domains.stays_short, locked_domains.gap_before, locked_domains.gap_after,
+    -- An earlier release may have ended `stays_short` without resetting this column.
+    CASE WHEN locked_domains.stays_short THEN locked_domains.may_be_cut_since END
+        AS may_be_cut_since
+FROM fetches
+-- This join ensures that the domains are locked before the first check.
+JOIN locked_domains ON locked_domains.domain = fetches.domain
 LEFT JOIN jobs ON jobs.id = fetches.job_id
 WHERE fetches.job_id = ANY(CAST(%(jobs)s AS bigint[]))
 ORDER BY fetches.id
@@ -54,31 +68,45 @@ FOR UPDATE OF fetches
 """
 
 # One row about the checks of a domain that came before the check `fetch`.
-_SELECT_EARLIER_CHECKS = b"""
+_SELECT_HISTORY = b"""
 WITH earlier AS NOT MATERIALIZED (
-    SELECT id, state, finished_at, found, total_lower, total_upper, broke_off,
-        shrunk OR is_doubted AS is_doubted
-    FROM fetches WHERE domain = %(domain)s AND id < %(fetch)s
-), unbroken AS (
+    SELECT id, state, finished_at, found, total_lower, total_upper,
+        broke_off,  -- The archive's listing ended too early.
+        (shrunk OR is_doubted) AS is_doubted  -- The check suspected a loss of ads.
+    FROM fetches
+    WHERE domain = %(domain)s AND id < %(fetch)s
+), last_without_break AS (
     -- Stopped and failed checks say nothing about the listing's end.
-    SELECT coalesce(max(id), 0) AS id FROM earlier WHERE state = 'done' AND NOT broke_off
-), believed AS (
-    -- Until a check is complete, any check that finds ads ends the suspicion of a loss.
-    SELECT coalesce(max(id), 0) AS id FROM earlier
-    WHERE NOT is_doubted AND (state = 'done' OR %(is_first)s AND found > 0)
+    SELECT coalesce(max(id), 0) AS id
+    FROM earlier
+    WHERE state = 'done' AND NOT broke_off
+), last_without_doubt AS (
+    -- Until the domain has a complete check, any check that finds ads ends the suspicion of a loss.
+    SELECT coalesce(max(id), 0) AS id
+    FROM earlier
+    WHERE NOT is_doubted AND (state = 'done' OR (%(is_first)s AND found > 0))
 )
-SELECT EXISTS (SELECT FROM earlier WHERE broke_off AND id > unbroken.id) AS broke_off_before,
+SELECT
+    EXISTS (
+        SELECT FROM earlier WHERE broke_off AND id > last_without_break.id
+    ) AS broke_off_before,
     (
+        -- Where the listing broke off a day or more ago, if it has not been whole since.
         SELECT found FROM earlier
-        WHERE broke_off AND id > unbroken.id AND finished_at <= %(lasting_before)s
+        WHERE broke_off AND id > last_without_break.id AND finished_at <= %(day_ago)s
         ORDER BY id DESC LIMIT 1
     ) AS found_a_day_ago,
-    (SELECT min(finished_at) FROM earlier WHERE is_doubted AND id > believed.id) AS doubted_at,
-    announced.total_lower, announced.total_upper, announced.finished_at AS total_at
-FROM unbroken CROSS JOIN believed LEFT JOIN (
+    (
+        SELECT min(finished_at) FROM earlier WHERE is_doubted AND id > last_without_doubt.id
+    ) AS first_doubted_at,
+    last_total.total_lower, last_total.total_upper, last_total.finished_at AS total_read_at
+FROM last_without_break
+CROSS JOIN last_without_doubt
+LEFT JOIN (
     SELECT total_lower, total_upper, finished_at FROM earlier
-    WHERE NOT is_doubted AND total_lower IS NOT NULL ORDER BY id DESC LIMIT 1
-) announced ON true
+    WHERE NOT is_doubted AND total_lower IS NOT NULL
+    ORDER BY id DESC LIMIT 1
+) last_total ON true
 """
 
 
@@ -89,23 +117,37 @@ def lock_checks(raw: RawConnection, job_ids: Collection[int]) -> list[Any]:
 
 def lock_ended_checks(raw: RawConnection, job_ids: Collection[int]) -> list[EndedCheck]:
     """Lock the checks of some jobs; return those that are active although their jobs have ended."""
-    return [
-        _read_ended_check(raw, row)
-        for row in lock_checks(raw, job_ids)
-        if row.state == CheckState.ACTIVE and row.job_state not in ACTIVE_JOB_STATES
-    ]
+    ended_checks = []
+    for row in lock_checks(raw, job_ids):
+        if row.state == CheckState.ACTIVE and row.job_state not in ACTIVE_JOB_STATES:
+            check = _read_ended_check(raw, row)
+            if check.may_find_losses:
+                check = replace(check, shrinkage=_find_loss(raw, check))
+            ended_checks.append(check)
+    return ended_checks
 
 
 def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
-    """Return the facts about a check in a row of `_LOCK_CHECKS`, with any loss of ads."""
+    """Return the facts about a check in a row of `_LOCK_CHECKS`, except for any loss of ads."""
     parameters = {
         "domain": row.domain,
         "fetch": row.id,
         "is_first": row.checked_at is None,
-        "lasting_before": row.now - CONFIRM_LOSS_AFTER,
+        "day_ago": row.now - CONFIRM_LOSS_AFTER,
     }
-    [earlier] = run_prepared(raw, _SELECT_EARLIER_CHECKS, parameters).fetchall()
-    check = EndedCheck(
+    [history] = run_prepared(raw, _SELECT_HISTORY, parameters).fetchall()
+
+    job_state = None
+    if row.job_state is not None:
+        job_state = JobState(row.job_state)
+    doubted_for = None
+    if history.first_doubted_at is not None:
+        doubted_for = row.now - history.first_doubted_at
+    earlier_total_age = timedelta(0)
+    if history.total_read_at is not None:
+        earlier_total_age = row.now - history.total_read_at
+
+    return EndedCheck(
         id=row.id,
         domain=row.domain,
         kind=CheckKind(row.kind),
@@ -114,57 +156,75 @@ def _read_ended_check(raw: RawConnection, row: Any) -> EndedCheck:
         new=row.new,
         total_lower=row.total_lower,
         until=row.until,
-        coverage=_read_coverage(raw, row, earlier.found_a_day_ago),
+        coverage=_read_coverage(raw, row, history.found_a_day_ago),
         is_by_user=row.is_by_user,
-        job_state=row.job_state and JobState(row.job_state),
+        job_state=job_state,
         error=row.error,
         needs_consent=row.needs_consent,
         is_read_all=row.is_read_all,
         ads=row.ads,
         checked_at=row.checked_at,
         partly_read_at=row.partly_read_at,
-        mark=row.mark,
+        mark=row.high_water_mark,
         gaps=Gaps(row.stays_short, row.gap_before, row.gap_after, row.may_be_cut_since),
-        broke_off_before=earlier.broke_off_before,
-        last_full_check_id=row.walked_in,
-        doubted_for=earlier.doubted_at and row.now - earlier.doubted_at,
+        broke_off_before=history.broke_off_before,
+        last_full_check_id=row.last_full_check_id,
+        doubted_for=doubted_for,
         doubted_from=row.doubted_from,
-        earlier_total=_total_of(earlier),
-        earlier_total_age=row.now - (earlier.total_at or row.now),
+        earlier_total=_total_of(history),
+        earlier_total_age=earlier_total_age,
     )
-    return replace(check, shrinkage=_find_loss(raw, check)) if check.may_find_losses else check
 
 
 def _find_loss(raw: RawConnection, check: EndedCheck) -> Shrinkage:
-    """Return whether a check suspects or confirms a takedown, or suspects a smaller loss."""
+    """Return whether a check suspects or confirms that ads have vanished from the archive."""
     takedown = detect_takedown(raw, check)
     if takedown.is_doubted or check.may_confirm_loss:
         return takedown
+    # A smaller loss is suspected too, if accepting it would complete a partly known domain.
     return Shrinkage(is_doubted=check.would_complete_with_less)
 
 
 def _read_coverage(raw: RawConnection, row: Any, found_a_day_ago: int | None) -> Coverage:
+    """Return which part of the archive's listing the check in a row of `_LOCK_CHECKS` has read."""
     reading = msgspec.convert(row.reading or {}, Reading)
     if row.job_state == JobState.DONE and reading.end is ListingEnd.UNFINISHED:
         # A job that ends without a page, as that of an unknown advertiser does, has read all.
-        end = ListingEnd.LAST_PAGE if row.kind == CheckKind.FULL else ListingEnd.FAR_ENOUGH
+        end = ListingEnd.FAR_ENOUGH
+        if row.kind == CheckKind.FULL:
+            end = ListingEnd.LAST_PAGE
         reading = msgspec.structs.replace(reading, end=end)
+
+    # Earlier checks have stored all ads that were last shown before this time. A suspected loss
+    # clears the high-water mark, and then the time from which ads seem lost takes its place.
+    stored_until = row.high_water_mark or row.doubted_from
+    if stored_until is None and row.checked_at is not None:
+        stored_until = row.until
+
+    missing_ads = 0
     may_be_cut = reading.end in {ListingEnd.ABRUPT, ListingEnd.EMPTY_PAGE}
+    if may_be_cut:
+        missing_ads = count_missing_ads(raw, row.domain, row.id, row.last_full_check_id)
+
     earlier = EarlierChecks(
-        stored_until=row.mark or row.doubted_from or (row.until if row.checked_at else None),
+        stored_until=stored_until,
         is_size_known=_is_size_known(row),
-        missing_ads=count_missing_ads(raw, row.domain, row.id, row.walked_in) if may_be_cut else 0,
+        missing_ads=missing_ads,
         found_a_day_ago=found_a_day_ago,
     )
     return assess(reading, now=row.now, found=row.found, total=_total_of(row), earlier=earlier)
 
 
 def _is_size_known(row: Any) -> bool:
-    """Return whether a check has read the whole listing, or one that may be cut is a day old."""
+    """Return whether earlier checks have shown how many ads the domain has."""
     if row.may_be_cut_since is not None:
+        # The first listing may have been cut by a fault, which is unlikely to last for a day.
         return bool(row.now - row.may_be_cut_since >= CONFIRM_LOSS_AFTER)
+    # Otherwise it takes a complete check that has left no older ads unread.
     return row.checked_at is not None and row.gap_before is None
 
 
 def _total_of(row: Any) -> TotalRange | None:
-    return None if row.total_lower is None else TotalRange(row.total_lower, row.total_upper)
+    if row.total_lower is None:
+        return None
+    return TotalRange(row.total_lower, row.total_upper)

@@ -1,8 +1,13 @@
 """Count the ads that a check expected but did not find, to detect a takedown.
 
-In a takedown, almost all ads vanish from Google's ad archive. The loss is unconfirmed
+Say shop.example had 40 running ads on Monday, and on Tuesday Google's ad archive lists only one.
+That may be a *takedown*, or just a fault of the archive. So the loss is only suspected
 (`is_doubted`) until a full check sees it again. `ended_checks` calls this module as a check
 finishes, and `lifecycle.missing_ads` has the rules.
+
+Check IDs grow with time, and each ad stores the IDs of the first and the last check that found it.
+So `last_fetch_id >= 12` means that check 12 or a later one has found the ad. The *baseline* is the
+last earlier check that is complete, suspected no loss, and missed no running ads.
 """
 
 import json
@@ -33,41 +38,48 @@ SELECT coalesce(sum(ended), 0) AS ads FROM ad_days
 WHERE domain = %(domain)s AND advertiser_id = '' AND day >= %(day)s
 """
 
-# The baseline is the last earlier check that is complete, with no unconfirmed loss or recent gap.
-# Its `start_mark` is the newest last-shown time on its first page.
+# `start_mark` is the newest last-shown time on the check's first page.
 _SELECT_BASELINE = b"""
 SELECT id, start_mark FROM complete_checks
 WHERE domain = %(domain)s AND id < %(fetch)s AND NOT is_doubted AND NOT has_recent_gap
 ORDER BY id DESC LIMIT 1
 """
 
-# One row per advertiser, with its numbers of expected, missing and found ads. OFFSET 0 keeps the
-# planner from merging the subquery.
-_TALLY_SQL = """
-SELECT advertiser_id, count(*) FILTER (WHERE is_expected) AS expected,
+# One row per advertiser, with its numbers of expected, missing and found ads. It is completed
+# below, for all ads and for the running ads.
+_COUNT_BY_ADVERTISER = """
+SELECT advertiser_id,
+    count(*) FILTER (WHERE is_expected) AS expected,
     count(*) FILTER (WHERE is_expected AND NOT is_found) AS missing,
     count(*) FILTER (WHERE is_found) AS found
-FROM fetches, {formats} LATERAL (
-    SELECT advertiser_id, last_fetch_id >= fetches.id AS is_found,
-        -- An ad is expected if the baseline check knew it. Later ads may belong to a third party.
-        first_fetch_id <= %(believed)s
-        -- It must have been seen in or since the last full check,
-        AND last_fetch_id >= %(walked_in)s
-        -- and must not simply have aged out of the archive.
-        AND (
-            last_fetch_id >= fetches.id OR coalesce(last_shown >= asked_at - %(listed_for)s, true)
+FROM {tables}, LATERAL (
+    SELECT advertiser_id,
+        last_fetch_id >= fetches.id AS is_found,
+        (
+            -- An ad is expected if the baseline knew it. Later ads may belong to a third party.
+            first_fetch_id <= %(baseline_id)s
+            -- It must have been seen in or since the last full check,
+            AND last_fetch_id >= %(last_full_check_id)s
+            -- and must not simply have aged out of the archive.
+            AND (
+                last_fetch_id >= fetches.id
+                OR coalesce(last_shown >= asked_at - %(listed_for)s, true)
+            )
         ) AS is_expected
-    FROM ads WHERE domain = %(domain)s {within}
-    OFFSET 0
+    FROM ads
+    WHERE {which_ads}
+    OFFSET 0  -- This keeps the planner from merging the subquery.
 ) stored
 WHERE fetches.id = %(fetch)s
 GROUP BY advertiser_id
 """
-_TALLY_ALL = _TALLY_SQL.format(formats="", within="").encode()
+_COUNT_ALL_ADS = _COUNT_BY_ADVERTISER.format(
+    tables="fetches", which_ads="domain = %(domain)s"
+).encode()
 # The index on `last_shown` begins with the format, so each format is looked up separately.
-_TALLY_RUNNING = _TALLY_SQL.format(
-    formats="unnest(CAST(%(formats)s AS smallint[])) AS wanted (format),",
-    within="AND format = wanted.format AND last_shown >= %(running_from)s",
+_COUNT_RUNNING_ADS = _COUNT_BY_ADVERTISER.format(
+    tables="fetches, unnest(CAST(%(formats)s AS smallint[])) AS wanted (format)",
+    which_ads="domain = %(domain)s AND format = wanted.format AND last_shown >= %(running_from)s",
 ).encode()
 
 # Records how many ads each affected advertiser has left. This includes the advertisers of an
@@ -83,7 +95,7 @@ _COUNT_MISSING_ADS = b"""
 SELECT count(*) AS ads FROM ads
 WHERE domain = %(domain)s
     -- Seen in or since the last full check, but not by this check.
-    AND last_fetch_id >= %(walked_in)s AND last_fetch_id < %(fetch)s
+    AND last_fetch_id >= %(last_full_check_id)s AND last_fetch_id < %(fetch)s
     AND last_shown >= now() - %(listed_for)s
 """
 
@@ -95,7 +107,7 @@ def count_missing_ads(
     parameters = {
         "domain": domain,
         "fetch": check_id,
-        "walked_in": last_full_check_id or 0,
+        "last_full_check_id": last_full_check_id or 0,
         "listed_for": LISTED_FOR,
     }
     return int(run_prepared(raw, _COUNT_MISSING_ADS, parameters).fetchall()[0].ads)
@@ -108,46 +120,75 @@ def detect_takedown(raw: RawConnection, check: EndedCheck) -> Shrinkage:
     """
     if _counters_rule_out_takedown(raw, check):  # This saves the queries that read every ad.
         return Shrinkage()
-    parameters: dict[str, Any] = {"domain": check.domain, "fetch": check.id}
-    baseline = run_prepared(raw, _SELECT_BASELINE, parameters).fetchone()
-    parameters |= {
-        "formats": sorted(FORMATS_BY_CODE),
-        "believed": baseline.id if baseline else check.id - 1,
-        "walked_in": check.last_full_check_id or 0,
+
+    baseline = _read_baseline(raw, check)
+    baseline_id = check.id - 1  # Without a baseline, the ads of all earlier checks are expected.
+    if baseline:
+        baseline_id = baseline.id
+    parameters = {
+        "domain": check.domain,
+        "fetch": check.id,
+        "baseline_id": baseline_id,
+        "last_full_check_id": check.last_full_check_id or 0,
         "listed_for": LISTED_FOR,
+        "formats": sorted(FORMATS_BY_CODE),
         "running_from": running_from(raw, check),
     }
-    running = _sum_rows(run_prepared(raw, _TALLY_RUNNING, parameters).fetchall())
-    is_short = check.kind == CheckKind.SHORT
-    rows = [] if is_short else run_prepared(raw, _TALLY_ALL, parameters).fetchall()
-    all_ads = None if is_short else _sum_rows(rows)
-    shrinkage = evaluate_missing_ads(running, all_ads, was_doubted=check.may_confirm_loss)
+    running_ads = _sum_rows(run_prepared(raw, _COUNT_RUNNING_ADS, parameters).fetchall())
+
+    # Only a full check has read far enough to miss an old ad.
+    advertisers = []
+    all_ads = None
+    if check.kind == CheckKind.FULL:
+        advertisers = run_prepared(raw, _COUNT_ALL_ADS, parameters).fetchall()
+        all_ads = _sum_rows(advertisers)
+
+    shrinkage = evaluate_missing_ads(running_ads, all_ads, was_doubted=check.may_confirm_loss)
     if shrinkage.lost:  # The takedown is confirmed.
-        parameters["advertisers"] = [row.advertiser_id for row in rows if row.missing]
-        parameters["found"] = json.dumps({row.advertiser_id: row.found for row in rows})
-        run_prepared(raw, _RECORD_ADS_LEFT, parameters)
+        ads_left = {
+            "domain": check.domain,
+            "advertisers": [row.advertiser_id for row in advertisers if row.missing],
+            "found": json.dumps({row.advertiser_id: row.found for row in advertisers}),
+        }
+        run_prepared(raw, _RECORD_ADS_LEFT, ads_left)
     return shrinkage
 
 
 def running_from(raw: RawConnection, check: EndedCheck) -> datetime | None:
-    """Return the last-shown time from which ads count as running. An unconfirmed loss pins it."""
+    """Return the last-shown time from which ads count as running.
+
+    While a loss is suspected, the time stays at `doubted_from`, so that each check looks for the
+    same ads. Otherwise it is the time back to which a short check has read, or for a full check,
+    `RUNNING_FOR` before the baseline.
+    """
     since = check.doubted_from or check.until
     if since is not None:
         return since
+    baseline = _read_baseline(raw, check)
+    if baseline is None or baseline.start_mark is None:
+        return None
+    newest_shown_at: datetime = baseline.start_mark
+    return newest_shown_at - RUNNING_FOR
+
+
+def _read_baseline(raw: RawConnection, check: EndedCheck) -> Any:
     parameters = {"domain": check.domain, "fetch": check.id}
-    baseline = run_prepared(raw, _SELECT_BASELINE, parameters).fetchone()
-    return baseline.start_mark - RUNNING_FOR if baseline and baseline.start_mark else None
+    return run_prepared(raw, _SELECT_BASELINE, parameters).fetchone()
 
 
 def _counters_rule_out_takedown(raw: RawConnection, check: EndedCheck) -> bool:
-    found_again = check.found - check.new
-    enough_ads = max(_SHORTCUT_MIN_ADS, check.ads * TAKEDOWN_FRACTION)
-    if check.found >= check.ads or found_again >= enough_ads:
+    """Return whether a check has found so many ads that they need not be compared one by one."""
+    if check.found >= check.ads:  # It has found every stored ad.
         return True
+    found_again = check.found - check.new
+    if found_again >= max(_SHORTCUT_MIN_ADS, check.ads * TAKEDOWN_FRACTION):
+        return True
+
     # For a short check, it is also enough to have found most of the running ads.
     if check.kind != CheckKind.SHORT or check.until is None:
         return False
-    if check.doubted_for is not None or found_again < _SHORTCUT_MIN_RUNNING:
+    is_loss_suspected = check.doubted_for is not None
+    if is_loss_suspected or found_again < _SHORTCUT_MIN_RUNNING:
         return False
     parameters = {"domain": check.domain, "day": archive_day(check.until)}
     running_ads: int = run_prepared(raw, _COUNT_SHOWN_SINCE, parameters).fetchall()[0].ads

@@ -1,11 +1,14 @@
 """Track the users who have requested a check, and let them withdraw.
 
-Several users can share one check. Each has a row in `followers` until they withdraw.
+If Ada and Ben both ask for shop.example, they share one check, and each is one of its *requesters*.
+When Ada presses Stop, she only withdraws her request: the check goes on for Ben if he can take it
+over. The table `followers` has a row for each user who has requested a check.
 """
 
 from collections.abc import Sequence
+from typing import Any
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.checks.billing.agreement import remove_agreement
 from ppcfetch.checks.lifecycle.postgres.ends import cancel_check, stop_check
@@ -18,53 +21,32 @@ from ppcfetch.checks.lifecycle.postgres.shared_checks import (
 from ppcfetch.checks.lifecycle.shared_check import COMMAND
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-
-# Serialises the requests and withdrawals of one check, so that nobody joins a check that is being
-# cancelled. It is taken before any row lock, so it does not affect the lock order.
-_LOCK_REQUESTS = text("SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.follow', :fetch))")
-
-_LOCK_REQUESTS_OF_MANY = text("""
-SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.follow', id))
-FROM unnest(CAST(:ids AS bigint[])) AS asked (id)
-""")
-
-_IS_ACTIVE = text("SELECT true FROM fetches WHERE id = :fetch AND state = 'active'")
-
-# Inserts nothing if the user's account has been deleted.
-_ADD_FOLLOWER = text("""
-INSERT INTO followers (fetch_id, user_id, joined_at)
-SELECT :fetch, id, clock_timestamp() FROM users WHERE id = :user
-ON CONFLICT (fetch_id, user_id) DO NOTHING
-""")
-
-_IS_FOLLOWER = text("""
-SELECT EXISTS (SELECT FROM followers WHERE fetch_id = :fetch AND user_id = :user)
-""")
-
-_SELECT_ACTIVE_CHECKS = text("""
-SELECT fetches.domain, fetches.id FROM followers JOIN fetches ON fetches.id = followers.fetch_id
-WHERE followers.user_id = :user AND fetches.state = 'active'
-ORDER BY fetches.id LIMIT :count
-""")
-
-_REMOVE_FOLLOWER = text("DELETE FROM followers WHERE fetch_id = :fetch AND user_id = :user")
-
-# Keeps the schedule from immediately continuing a check that the user has stopped.
-_DEFER_CONTINUATION = text("""
-UPDATE domains SET continued_at = now()
-WHERE domain = (SELECT domain FROM fetches WHERE id = :fetch)
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def lock_for_joining(connection: Connection, check_id: int) -> bool:
     """Block withdrawals until the transaction ends; return False if the check has already ended."""
-    connection.execute(_LOCK_REQUESTS, {"fetch": check_id})
-    return connection.scalar(_IS_ACTIVE, {"fetch": check_id}) is not None
+    _lock_requests_of(connection, check_id)
+    select_active = t"SELECT true FROM fetches WHERE id = {check_id} AND state = 'active'"
+    return run_sql(connection, select_active).scalar() is not None
+
+
+def _lock_requests_of(connection: Connection, check_id: int) -> None:
+    """Serialise a check's requests and withdrawals, so that nobody joins while it is cancelled.
+
+    This lock is taken before any row lock, so it does not affect the lock order.
+    """
+    lock = t"SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.follow', {check_id}))"
+    run_sql(connection, lock)
 
 
 def lock_requests(connection: Connection, check_ids: Sequence[int]) -> None:
     """Block requests for these checks until the transaction ends. Pass IDs in ascending order."""
-    connection.execute(_LOCK_REQUESTS_OF_MANY, {"ids": check_ids})
+    lock = t"""
+        SELECT pg_advisory_xact_lock(hashtextextended('ppcfetch.follow', id))
+        FROM unnest(CAST({check_ids} AS bigint[])) AS asked (id)
+    """
+    run_sql(connection, lock)
 
 
 def add_requester(connection: Connection, check_id: int, user_id: int | None) -> None:
@@ -74,40 +56,80 @@ def add_requester(connection: Connection, check_id: int, user_id: int | None) ->
     """
     if user_id is None:
         add_background_requester(connection, [check_id], COMMAND)
-    else:
-        connection.execute(_ADD_FOLLOWER, {"fetch": check_id, "user": user_id})
+        return
+    # Inserts nothing if the user's account has been deleted.
+    insert_follower = t"""
+        INSERT INTO followers (fetch_id, user_id, joined_at)
+        SELECT {check_id}, id, clock_timestamp() FROM users WHERE id = {user_id}
+        ON CONFLICT (fetch_id, user_id) DO NOTHING
+    """
+    run_sql(connection, insert_follower)
 
 
 def is_requester(connection: Connection, check_id: int, user_id: int | None) -> bool:
     """Return whether a user has requested a check, and has not withdrawn."""
-    return bool(connection.scalar(_IS_FOLLOWER, {"fetch": check_id, "user": user_id}))
+    has_follower = t"""
+        SELECT EXISTS (SELECT FROM followers WHERE fetch_id = {check_id} AND user_id = {user_id})
+    """
+    return bool(run_sql(connection, has_follower).scalar())
 
 
 def _withdraw(connection: Connection, check_id: int, user_id: int) -> bool:
-    connection.execute(_LOCK_REQUESTS, {"fetch": check_id})
-    requester = f"user:{user_id}"
+    """Withdraw a user; return True only if they have left a check that is kept for others."""
+    _lock_requests_of(connection, check_id)
     active_checks = lock_shared_checks(connection, [check_id])
-    if not active_checks or requester not in active_checks[0]:
+    if not active_checks:
         return False
     [check] = active_checks
+    requester = f"user:{user_id}"
+    if requester not in check:
+        return False
+
     if not check.is_wanted_by_others([requester]):
         cancel_check(connection, check_id)
         return False
+
     remove_agreement(connection, check.job_id, user_id)
-    if check.agreed == (str(user_id),):  # None of the others has agreed to pay for the rest.
+    has_agreed_alone = check.agreed == (str(user_id),)
+    if has_agreed_alone:
+        # None of the others has agreed to pay for the rest, so the check waits until one does.
         stop_check(connection, check.job_id, STOPPED_BY_USER)
-        connection.execute(_DEFER_CONTINUATION, {"fetch": check_id})
-    elif leave_checks(connection, [check], [requester]):  # The others cannot take it over.
-        cancel_check(connection, check_id)
-        return False
-    connection.execute(_REMOVE_FOLLOWER, {"fetch": check_id, "user": user_id})
+        # Keep the schedule from immediately continuing a check that the user has stopped.
+        defer_continuation = t"""
+            UPDATE domains SET continued_at = now()
+            WHERE domain = (SELECT domain FROM fetches WHERE id = {check_id})
+        """
+        run_sql(connection, defer_continuation)
+    else:
+        not_taken_over = leave_checks(connection, [check], [requester])
+        if not_taken_over:
+            cancel_check(connection, check_id)
+            return False
+
+    delete_follower = t"DELETE FROM followers WHERE fetch_id = {check_id} AND user_id = {user_id}"
+    run_sql(connection, delete_follower)
     return True
+
+
+def _read_requested_checks(
+    connection: Connection, user_id: int, max_count: int | None = None
+) -> Sequence[Row[Any]]:
+    """Return the ID and domain of each active check that a user has requested, oldest first."""
+    select_checks = t"""
+        SELECT fetches.domain, fetches.id
+        FROM followers
+        JOIN fetches ON fetches.id = followers.fetch_id
+        WHERE followers.user_id = {user_id} AND fetches.state = 'active'
+        ORDER BY fetches.id
+        LIMIT {max_count}
+    """
+    return run_sql(connection, select_checks).all()
 
 
 def withdraw_look_ups(engine: Engine, user_id: int) -> None:
     """Withdraw a user from every check that they have requested, as the Stop button does."""
     with translate_db_errors(), engine.begin() as connection:
-        checks = connection.execute(_SELECT_ACTIVE_CHECKS, {"user": user_id, "count": None}).all()
+        checks = _read_requested_checks(connection, user_id)
     for check in checks:
         PostgresRequesters(engine, engine).withdraw(check.id, user_id)
 
@@ -127,7 +149,7 @@ class PostgresRequesters:
     def requested_domains(self, user_id: int, count: int) -> Sequence[DomainName]:
         """Return the domains of a user's active checks, oldest first and at most `count`."""
         with translate_db_errors(), self._read_engine.begin() as connection:
-            checks = connection.execute(_SELECT_ACTIVE_CHECKS, {"user": user_id, "count": count})
+            checks = _read_requested_checks(connection, user_id, count)
             return [DomainName(check.domain) for check in checks]
 
     def withdraw(self, check_id: int, user_id: int) -> bool:

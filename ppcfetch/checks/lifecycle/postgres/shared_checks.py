@@ -1,16 +1,19 @@
 """Store who has requested a shared check, and pass on its cost when they withdraw.
 
-`lifecycle.shared_check` has the rules. Users are rows of `followers`. Background requesters, such
-as a user's lists (`lists:7`) or an import, are listed under `wanted_by` in the job's task. Until
-one of them joins or withdraws, that key is absent and the requester that queued the check is
-implied.
+Say Ada's list has queued a check of shop.example, and Ben has joined it on the shop's page. If Ada
+removes the shop from her list, the check goes on for Ben, who pays for the rest.
+`lifecycle.shared_check` has these rules, and its `SharedCheck` explains each role.
+
+Users who want a check, like Ben, are rows of `followers`. *Background requesters*, such as a user's
+lists (`lists:7`) or an import, are listed under `wanted_by` in the job's task. Until one of them
+joins or withdraws, that key is absent and the requester that queued the check is implied.
 """
 
 import json
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.checks.billing.handover import unable_to_take_over
 from ppcfetch.checks.billing.steps import bill_successor
@@ -23,74 +26,58 @@ from ppcfetch.checks.lifecycle.shared_check import (
     SharedCheck,
     background_requester,
 )
+from ppcfetch.infrastructure.database.sql import run_sql
 
 STOPPED_BY_USER = "it was stopped: the rest is read when somebody asks for it"
 """The error of a job that stopped because none of its remaining requesters wants all its pages."""
-
-_LOCK_JOBS = text("""
-SELECT FROM jobs
-WHERE id = ANY(ARRAY(SELECT job_id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[]))))
-ORDER BY id FOR UPDATE
-""")
-
-# One row per check, with the fields of `SharedCheck`. OFFSET 0 forces one lookup per job, so that
-# no batch of an import scans the whole table.
-_SELECT_SHARED_CHECKS = text("""
-SELECT id, job_id, reason, asked_by, also_wanted, payer,
-    task -> 'wanted_by' AS wanted_by,
-    task -> 'confirmed_by' AS confirmed_by,  -- who has accepted the cost
-    task #>> '{handover,to}' AS handed_to, task -> 'pages_per_day' AS pages_per_day,
-    -- If a mere visit to the page promoted the check, promoted_from has the original requester.
-    coalesce(promoted_from, requester, '') AS requester,
-    CASE WHEN promoted_from IS NOT NULL THEN promoted_by END AS visitor,
-    promoted_at IS NOT NULL AND promoted_by IS NULL AS is_promoted_by_command,
-    (task ? 'was_newest_page') IS true AS was_newest_page,
-    ARRAY(
-        SELECT user_id FROM followers JOIN users ON users.id = user_id
-        WHERE fetch_id = fetches.id AND disabled_at IS NULL ORDER BY joined_at
-    ) AS user_ids
-FROM fetches
-LEFT JOIN LATERAL (
-    SELECT task, payer, requester FROM jobs WHERE jobs.id = fetches.job_id OFFSET 0
-) job ON true
-WHERE id = ANY(CAST(:ids AS bigint[])) AND (finished_at IS NULL OR :with_ended)
-ORDER BY id
-""")
-
-_STORE_WANTED_BY = text("""
-UPDATE jobs
-SET task = task || jsonb_build_object('wanted_by', CAST(:parties AS jsonb) -> CAST(id AS text))
-WHERE id = ANY(CAST(:jobs AS bigint[]))
-""")
-
-# Unlike `wanted_by`, this flag outlives the job.
-_MARK_ALSO_WANTED = text("""
-WITH wanted AS (
-    SELECT id FROM fetches WHERE id = ANY(CAST(:ids AS bigint[])) AND NOT also_wanted
-    ORDER BY id FOR UPDATE
-)
-UPDATE fetches SET also_wanted = true WHERE id = ANY(ARRAY(SELECT id FROM wanted))
-""")
-
-_LIMIT_TO_NEWEST_PAGE = text("""
-UPDATE jobs SET task = (task - 'was_newest_page') || '{"newest_page": true}' WHERE id = :job
-RETURNING state = 'running' OR pages > 0 AS has_begun
-""")
 
 
 def read_shared_checks(
     connection: Connection, check_ids: Sequence[int], *, with_ended: bool = False
 ) -> list[SharedCheck]:
     """Return who wants each of the checks, by default only of the active ones."""
-    rows = connection.execute(_SELECT_SHARED_CHECKS, {"ids": check_ids, "with_ended": with_ended})
-    return [_parse_shared_check(row) for row in rows]
+    # One row per check, for `_parse_shared_check`.
+    select_checks = t"""
+        SELECT id, job_id, reason, asked_by, also_wanted, payer,
+            task -> 'wanted_by' AS wanted_by,
+            task -> 'confirmed_by' AS confirmed_by,  -- who has accepted the cost
+            task -> 'handover' ->> 'to' AS handed_to,  -- who has taken over the daily pages
+            task -> 'pages_per_day' AS pages_per_day,
+            (task ? 'was_newest_page') IS true AS was_newest_page,
+            -- If a mere visit to the page made the check urgent, `promoted_by` is the visitor, and
+            -- `promoted_from` is the job's original requester.
+            coalesce(promoted_from, requester, '') AS requester,
+            CASE WHEN promoted_from IS NOT NULL THEN promoted_by END AS visitor_id,
+            (promoted_at IS NOT NULL AND promoted_by IS NULL) AS is_promoted_by_command,
+            ARRAY(
+                SELECT user_id FROM followers JOIN users ON users.id = user_id
+                WHERE fetch_id = fetches.id AND disabled_at IS NULL
+                ORDER BY joined_at
+            ) AS user_ids
+        FROM fetches
+        LEFT JOIN LATERAL (
+            -- OFFSET 0 forces one lookup per job, so that no batch of an import scans the table.
+            SELECT task, payer, requester FROM jobs WHERE jobs.id = fetches.job_id OFFSET 0
+        ) job ON true
+        WHERE id = ANY(CAST({check_ids} AS bigint[])) AND (finished_at IS NULL OR {with_ended})
+        ORDER BY id
+    """
+    return [_parse_shared_check(row) for row in run_sql(connection, select_checks)]
 
 
 def lock_shared_checks(
     connection: Connection, check_ids: Sequence[int], *, with_ended: bool = False
 ) -> list[SharedCheck]:
     """Lock the jobs of the checks, so that their requesters can be changed, and read those."""
-    connection.execute(_LOCK_JOBS, {"ids": check_ids})
+    lock_jobs = t"""
+        SELECT FROM jobs
+        WHERE id = ANY(ARRAY(
+            SELECT job_id FROM fetches WHERE id = ANY(CAST({check_ids} AS bigint[]))
+        ))
+        ORDER BY id
+        FOR UPDATE
+    """
+    run_sql(connection, lock_jobs)
     return read_shared_checks(connection, check_ids, with_ended=with_ended)
 
 
@@ -98,11 +85,25 @@ def add_background_requester(
     connection: Connection, check_ids: Sequence[int], requester: str
 ) -> None:
     """Add a background requester to the given active or stopped checks."""
-    checks = lock_shared_checks(connection, check_ids, with_ended=True)
-    joined = [check for check in checks if requester not in check]
-    background_by_job = {check.job_id: (*check.background, requester) for check in joined}
+    joined_ids = []
+    background_by_job = {}
+    for check in lock_shared_checks(connection, check_ids, with_ended=True):
+        if requester not in check:
+            joined_ids.append(check.check_id)
+            background_by_job[check.job_id] = (*check.background, requester)
     _store_wanted_by(connection, background_by_job)
-    connection.execute(_MARK_ALSO_WANTED, {"ids": [check.check_id for check in joined]})
+
+    # Unlike `wanted_by`, this flag outlives the job.
+    mark_also_wanted = t"""
+        WITH locked_checks AS (
+            SELECT id FROM fetches
+            WHERE id = ANY(CAST({joined_ids} AS bigint[])) AND NOT also_wanted
+            ORDER BY id
+            FOR UPDATE
+        )
+        UPDATE fetches SET also_wanted = true WHERE id = ANY(ARRAY(SELECT id FROM locked_checks))
+    """
+    run_sql(connection, mark_also_wanted)
 
 
 def leave_checks(
@@ -113,48 +114,81 @@ def leave_checks(
     Return the checks that nobody else wants, or only requesters that cannot take them over. These
     are left unchanged, for the caller to end.
     """
-    unwanted, background_by_job = [], {}
+    unwanted = []
+    background_by_job = {}
     for check in checks:
-        excluded = [*leaving, *check.joined_schedules()]
-        excluded += unable_to_take_over(connection, check, excluded)
-        if not check.is_wanted_by_others(excluded):
+        # Besides those who leave, some who stay cannot take over the cost.
+        cannot_pay = [*leaving, *check.joined_schedules()]
+        cannot_pay += unable_to_take_over(connection, check, cannot_pay)
+        if not check.is_wanted_by_others(cannot_pay):
             unwanted.append(check)
             continue
+
         background = check.without(leaving).background
         if background != check.background:
             background_by_job[check.job_id] = background
-        payer = check.next_payer(excluded)
-        if payer and payer.account is None and check.was_newest_page:
+
+        payer = check.next_payer(cannot_pay)
+        returns_to_schedule = payer is not None and payer.account is None
+        if returns_to_schedule and check.was_newest_page:
+            # The schedule had asked for only one page, until a user took the check over.
             _limit_to_newest_page(connection, check.job_id)
-        bill_successor(connection, check.without(excluded), payer)
+        bill_successor(connection, check.without(cannot_pay), payer)
     _store_wanted_by(connection, background_by_job)
     return unwanted
 
 
 def _limit_to_newest_page(connection: Connection, job_id: int) -> None:
     """Limit a job to one page again, and stop it if a worker has begun it without that limit."""
-    if connection.scalar(_LIMIT_TO_NEWEST_PAGE, {"job": job_id}):
+    restore_limit = t"""
+        UPDATE jobs
+        SET task = (task - 'was_newest_page') || jsonb_build_object('newest_page', true)
+        WHERE id = {job_id}
+        RETURNING state = 'running' OR pages > 0
+    """
+    has_begun = run_sql(connection, restore_limit).scalar()
+    if has_begun:
         stop_check(connection, job_id, STOPPED_BY_USER)
 
 
 def _store_wanted_by(connection: Connection, by_job: Mapping[int, Sequence[str]]) -> None:
-    if by_job:
-        connection.execute(_STORE_WANTED_BY, {"jobs": list(by_job), "parties": json.dumps(by_job)})
+    """Replace the background requesters of each job, given by its ID."""
+    if not by_job:
+        return
+    requesters = t"CAST({json.dumps(by_job)} AS jsonb) -> CAST(jobs.id AS text)"
+    update_jobs = t"""
+        UPDATE jobs SET task = task || jsonb_build_object('wanted_by', {requesters})
+        WHERE id = ANY(CAST({list(by_job)} AS bigint[]))
+    """
+    run_sql(connection, update_jobs)
 
 
 def _parse_shared_check(row: Row[Any]) -> SharedCheck:
+    users = []
+    visitor = None
+    for user_id in row.user_ids:
+        if user_id == row.visitor_id:
+            visitor = f"user:{user_id}"
+        else:
+            users.append(f"user:{user_id}")
+
     # An agreement stays in the task after its account has been disabled or deleted.
-    accounts = {COMMAND, *map(str, row.user_ids)}
+    valid_accounts = {str(user_id) for user_id in row.user_ids} | {COMMAND}
+    confirmed_by = row.confirmed_by or []
+    agreed = [account for account in confirmed_by if account in valid_accounts]
+
+    # Both costs fall on whoever started the check, until somebody takes them over.
+    first_account = str(row.asked_by or COMMAND)
     return SharedCheck(
         check_id=row.id,
         job_id=row.job_id,
         queued_by=_queued_by(row),
-        users=tuple(f"user:{user_id}" for user_id in row.user_ids if user_id != row.visitor),
+        users=tuple(users),
         background=_background_requesters(row),
-        visitor=f"user:{row.visitor}" if row.visitor in row.user_ids else None,
-        payer=row.payer or str(row.asked_by or COMMAND),
-        agreed=tuple(account for account in row.confirmed_by or () if account in accounts),
-        charged=row.handed_to or str(row.asked_by or COMMAND),
+        visitor=visitor,
+        payer=row.payer or first_account,
+        agreed=tuple(agreed),
+        charged=row.handed_to or first_account,
         pages_per_day=row.pages_per_day,
         was_newest_page=row.was_newest_page,
     )
@@ -169,15 +203,26 @@ def _queued_by(row: Row[Any]) -> str | None:
         return COMMAND
     if row.asked_by is None:  # An import, perhaps into a list, or the check of a deleted account.
         return background_requester(row.requester)
-    return f"lists:{row.asked_by}" if reason is CheckReason.IMPORT else f"schedule:{row.asked_by}"
+    if reason is CheckReason.IMPORT:
+        return f"lists:{row.asked_by}"
+    return f"schedule:{row.asked_by}"
 
 
 def _background_requesters(row: Row[Any]) -> tuple[str, ...]:
     if row.wanted_by is not None:
         return tuple(row.wanted_by)
-    # Some stored jobs have no `wanted_by`, and `also_wanted` says only that others had joined.
+
+    requesters = []
     queued_by = _queued_by(row)
-    # Stored imports may have `also_wanted` from a repeated import, which is the same requester.
-    has_others = row.is_promoted_by_command if queued_by == IMPORT else row.also_wanted
-    requesters = (queued_by,) if queued_by else ()
-    return (*requesters, UNKNOWN) if has_others else requesters
+    if queued_by:
+        requesters.append(queued_by)
+
+    # Without `wanted_by`, the check's row says at most that others have joined, but not who.
+    if queued_by == IMPORT:
+        # `also_wanted` may come from a repeated import, which is the same requester.
+        has_others = row.is_promoted_by_command
+    else:
+        has_others = row.also_wanted
+    if has_others:
+        requesters.append(UNKNOWN)
+    return tuple(requesters)
