@@ -26,8 +26,10 @@ Some words have a special meaning in this package:
 - `evidence`: the ads that show the old or the new amount.
 - `suspect`: an amount that may have been misread.
 
-The rules use no SQL; start at `evidence_levels`. `postgres` loads their input and stores copy
-changes as events. After changing a rule, raise `postgres.rules_upgrade.REVISION` so that stored
-phrases are parsed again, and compare replays from before and after the change (see
-CONTRIBUTING.md). What users are promised is in web/help/guides/news.md.
+The rules use no SQL. `detector` runs them, and `evidence_levels` has the central rule for prices.
+`postgres` loads their input and stores copy changes as events.
+
+After changing a rule, raise `postgres.rules_upgrade.REVISION` so that stored phrases are parsed
+again, and compare replays from before and after the change (see CONTRIBUTING.md). What users are
+promised is in web/help/guides/news.md.
 """

@@ -1,7 +1,9 @@
-"""Compute `CopyChange.share`: the fraction of a domain's ads that a copy change affects.
+"""Count the ads that a copy change affects, so that big news ranks above small news.
 
-The fraction is measured before and after the copy change, and the larger counts. Multiplied by the
-copy change's size, it gives the *impact* that ranks news.
+A 25% price cut in 10 of a domain's 100 running ads has the *size* 0.25 and the *share* 0.1. Their
+product, 0.025, is its *impact*. The share is measured with the old text and with the new text, and
+the larger counts. Two further rules depend on these counts: an offer that was too small to report
+may grow into news, and a text that one ad showed for one day is no news.
 """
 
 from collections.abc import Sequence
@@ -17,38 +19,81 @@ from ppcfetch.ad_copy.copy_changes import (
     size_for_impact,
 )
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog, build_event
-from ppcfetch.ad_copy.history import MAX_SIGHTINGS, PhraseHistory, Sighting, last_seen
+from ppcfetch.ad_copy.history import (
+    ALL_ADVERTISERS,
+    MAX_SIGHTINGS,
+    AdVersion,
+    PhraseHistory,
+    Sighting,
+    last_seen,
+)
 from ppcfetch.ad_copy.offer_keys import variant_hash
 from ppcfetch.ad_copy.runs import OfferRun, join_runs
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.news_kinds import CopyChangeKind
 
 _DAY = timedelta(days=1)
+_SHARE_DIGITS = 6
+
+
+def update_ad_count(
+    history: PhraseHistory, event: CopyEvent, *, added: list[Sighting], shown: list[Sighting]
+) -> None:
+    """Raise an event's count of ads and its share, if the `added` sightings bring further ads.
+
+    `shown` has all sightings of the event's phrase. For an event that is not stored yet, `added`
+    must have them all too.
+    """
+    latest_first = sorted(added, key=lambda sighting: sighting.version.first_day, reverse=True)
+    added_ads = dict.fromkeys(sighting.version.ad for sighting in latest_first)
+    if event.is_stored:
+        listed_ads = {(event.advertiser_id, creative_id) for creative_id in event.creative_ids}
+        ad_count = event.ads + len(added_ads.keys() - listed_ads)
+    else:
+        ad_count = len(added_ads)
+    if ad_count <= event.ads:
+        return
+
+    creative_ids = list(event.creative_ids)
+    for advertiser_id, creative_id in added_ads:
+        if advertiser_id == event.advertiser_id:
+            creative_ids.append(creative_id)
+    event.ads = ad_count
+    event.creative_ids = list(dict.fromkeys(creative_ids))
+    widen_share(history, event, shown, by=event.day + RECENT_PERIOD)
 
 
 def widen_share(
     history: PhraseHistory, event: CopyEvent, shown: Sequence[Sighting], by: date
 ) -> None:
-    """Raise a copy change's `share` to that of the ads `shown`, counted no later than day `by`."""
-    _raise_share(history, event, *_count_shown(shown, by))
+    """Raise an event's share to that of the ads `shown`, counted no later than the day `by`."""
+    ad_count, counted_on = _count_shown(shown, by)
+    _raise_share(history, event, ad_count, counted_on)
 
 
-def widen_share_by_old_ads(history: PhraseHistory, change: CopyEvent, *others: CopyEvent) -> None:
-    """Raise each change's fraction to cover the ads that the change replaced."""
+def widen_share_by_old_ads(history: PhraseHistory, *events: CopyEvent) -> None:
+    """Raise the share of each changed amount to that of the ads which showed the old amount."""
 
     @cache  # Thousands of changes may replace one phrase.
-    def count_replaced(phrase_id: int, day: date, last: date) -> tuple[int, date] | None:
-        shown = history.sightings.get(variant_hash(history.phrases[phrase_id]), ())
-        replaced = [seen for seen in shown if day - RECENT_PERIOD <= seen.version.last_day <= last]
-        return _count_shown(replaced, day - _DAY) if replaced else None
+    def count_replaced(phrase_id: int, day: date, last_day: date) -> tuple[int, date] | None:
+        sightings = history.sightings.get(variant_hash(history.phrases[phrase_id]), ())
+        replaced = [
+            sighting
+            for sighting in sightings
+            if day - RECENT_PERIOD <= sighting.version.last_day <= last_day
+        ]
+        if not replaced:
+            return None
+        return _count_shown(replaced, by=day - _DAY)
 
-    for event in (change, *others):
-        copy_change, day = event.change, event.day
-        if copy_change.kind not in REPLACING_KINDS or not copy_change.old_phrase_id:
+    for event in events:
+        change = event.change
+        if change.kind not in REPLACING_KINDS or not change.old_phrase_id:
             continue
-        last_day = max(day, copy_change.old_last_day or day)
-        if counted := count_replaced(copy_change.old_phrase_id, day, last_day):
-            _raise_share(history, event, *counted)
+        last_day = max(event.day, change.old_last_day or event.day)
+        if counted := count_replaced(change.old_phrase_id, event.day, last_day):
+            ad_count, counted_on = counted
+            _raise_share(history, event, ad_count, counted_on)
 
 
 def find_outgrown(
@@ -56,66 +101,90 @@ def find_outgrown(
 ) -> CopyEvent | None:
     """Return an `OFFER_SPREAD` event if an offer too small to report has since grown enough."""
     offer = shown[0].phrase
-    launches = log.changes_to(offer.topic, offer.advertiser_id, day - ACTIVE_PERIOD)
-    is_stored = launches and all(launch.event_id and launch.day < day for launch in launches)
+    launches = log.changes_to(offer.topic, offer.advertiser_id, since=day - ACTIVE_PERIOD)
+    if not launches:
+        return None
+    if any(not launch.is_stored or launch.day >= day for launch in launches):
+        return None
+
     # Ignore `is_single_day`: such a launch is itself reported once more ads show the offer.
-    impact = sum(
+    impact_so_far = sum(
         copy_change_impact(replace(launch.change, is_single_day=False)) for launch in launches
     )
-    if not is_stored or impact >= MIN_IMPACT:
+    if impact_so_far >= MIN_IMPACT:
         return None
-    size, ads = size_for_impact(launches[0].change), history.count_showing(offer, day)
-    has_doubled = ads >= max(MIN_SPREAD_ADS, 2 * history.count_showing(offer, day - RECENT_PERIOD))
-    # The second test is `size * ads / running ads >= MIN_IMPACT`: the offer is now big enough.
-    if has_doubled and size * ads >= MIN_IMPACT * _count_running(history, day):
-        return build_event(CopyChangeKind.OFFER_SPREAD, day, shown, size=size)
-    return None
+
+    ad_count = history.count_showing(offer, day)
+    count_week_ago = history.count_showing(offer, day - RECENT_PERIOD)
+    if ad_count < MIN_SPREAD_ADS or ad_count < 2 * count_week_ago:
+        return None
+
+    # The impact is now `size * ad_count / running ads`. The comparison avoids the division.
+    size = size_for_impact(launches[0].change)
+    if size * ad_count < MIN_IMPACT * _count_running(history, day):
+        return None
+    return build_event(CopyChangeKind.OFFER_SPREAD, day, shown, size=size)
 
 
 def mark_single_day(history: PhraseHistory, event: CopyEvent) -> None:
-    """Flag a copy change whose text only one ad showed, for one day. Proven changes are exempt.
+    """Set or clear `is_single_day`: whether only one ad showed an event's text, for one day.
 
-    The flag makes the copy change minor, both in the news and in the table of offers over time. It
-    can only be set four days later, so a daily check may already have reported the copy change. If
-    not, users are notified if the text returns within a week.
+    The flag makes the event minor, both in the news and in the table of offers over time. It can
+    only be set four days later, so a daily check may already have reported the event. An event that
+    the flag has held back is reported after all if its text returns within a week.
     """
-    copy_change, day = event.change, event.away_since or event.day
-    is_candidate = event.ads == 1 and copy_change.level != 1 and not copy_change.is_minor
-    is_single_day = is_candidate and _was_single_day(history, copy_change.topic, day)
-    if is_single_day is not None and is_single_day != copy_change.is_single_day:
-        event.change = replace(copy_change, is_single_day=is_single_day)
+    change = event.change
+    if event.ads != 1 or change.has_proven_direction or change.is_minor:
+        is_single_day = False
+    else:
+        day = event.away_since or event.day
+        versions = [sighting.version for sighting in history.sample(change.topic)]
+        run = _find_run(versions, day)
+        if run is None:
+            return  # The ads of that day are not loaded, so the flag stays as it is.
+        # The archive may list a new ad with its first day only, although the ad still runs.
+        has_stopped = day < history.today - ARCHIVE_LAG
+        ads_of_day = {version.ad for version in versions if version.first_day == day}
+        is_single_day = has_stopped and run.first_day == run.last_day and len(ads_of_day) == 1
+
+    if is_single_day != change.is_single_day:
+        event.change = replace(change, is_single_day=is_single_day)
 
 
-def _was_single_day(history: PhraseHistory, topic: int, day: date) -> bool | None:
-    """Return whether a topic's run is one ad on that day; None if the history lacks the run."""
-    ads = [sighting.version for sighting in history.sample(topic)]
-    runs = join_runs(OfferRun(ad.first_day, ad.last_day, ad.longest_pause) for ad in ads)
-    run = next((run for run in runs if run.first_day <= day <= run.last_day), None)
-    if run is None:
-        return None
-    # The archive may list a new ad with its first day only, although the ad still runs.
-    has_stopped = day < history.today - ARCHIVE_LAG
-    showing = {version.ad for version in ads if version.first_day == day}
-    return has_stopped and run.first_day == run.last_day and len(showing) == 1
+def _find_run(versions: Sequence[AdVersion], day: date) -> OfferRun | None:
+    """Return the period around `day` in which these ads together showed a text, if any."""
+    periods = [
+        OfferRun(version.first_day, version.last_day, version.longest_pause) for version in versions
+    ]
+    for run in join_runs(periods):
+        if run.first_day <= day <= run.last_day:
+            return run
+    return None
 
 
 def _count_shown(shown: Sequence[Sighting], by: date) -> tuple[int, date]:
     """Return (ad count, day of the count). The day is `by`, or the ads' last day if earlier."""
     day = min(by, last_seen(shown))
     # Count simultaneous ads only: successive ads with one phrase do not add impact.
-    ads = {
-        version.ad for version, _ in shown if version.first_day <= day <= version.last_day + _DAY
-    }
+    ads = set()
+    for version, _phrase in shown:
+        if version.first_day <= day <= version.last_day + _DAY:
+            ads.add(version.ad)
     return len(ads), day
 
 
-def _raise_share(history: PhraseHistory, event: CopyEvent, ads: int, day: date) -> None:
-    if event.event_id and ads >= MAX_SIGHTINGS:  # Only a sample of the older ads is loaded.
-        ads = max(ads, event.ads)
-    running = max(ads, _count_running(history, day))
-    event.change = replace(event.change, share=max(round(ads / running, 6), event.change.share))
+def _raise_share(history: PhraseHistory, event: CopyEvent, ad_count: int, day: date) -> None:
+    if event.is_stored and ad_count >= MAX_SIGHTINGS:
+        # Only a sample of the older ads is loaded, so the stored count may be the better one.
+        ad_count = max(ad_count, event.ads)
+    running_count = max(ad_count, _count_running(history, day))
+    share = round(ad_count / running_count, _SHARE_DIGITS)
+    event.change = replace(event.change, share=max(share, event.change.share))
 
 
 def _count_running(history: PhraseHistory, day: date) -> int:
-    """Count running ads on `day` or, if more, `ARCHIVE_LAG` earlier: some ads are listed late."""
-    return max(1, *(history.count_ads("", when) for when in (day, day - ARCHIVE_LAG)))
+    """Count the domain's running ads, as at least 1."""
+    count_on_day = history.count_ads(ALL_ADVERTISERS, day)
+    # The archive lists some ads late, so the count of a few days earlier may be more complete.
+    earlier_count = history.count_ads(ALL_ADVERTISERS, day - ARCHIVE_LAG)
+    return max(1, count_on_day, earlier_count)

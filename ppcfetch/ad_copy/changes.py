@@ -1,16 +1,16 @@
-"""Classify the change between two offers, and test whether an OCR error could explain it.
+"""Compare the amounts of two offers, and test whether an OCR error could explain the difference.
 
-The rules that detect price changes call these functions with `Terms`: the parsed amounts, trial
-length or bundle of one phrase in an ad.
+"Tents $80" becomes "Tents $60": a lower price, by a quarter. But if it becomes "Tents $30", OCR may
+only have misread the 8. The functions take `Terms`: a phrase's parsed amounts, trial or bundle.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from decimal import Decimal
 
 from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.text.prices.amounts import PERCENT
 from ppcfetch.text.prices.roles import AmountRole
-from ppcfetch.text.prices.terms import OfferKind, Terms, changed_terms
+from ppcfetch.text.prices.terms import OfferKind, OfferTerm, Terms, changed_terms
 
 _LOOKALIKES = {"0": "8", "1": "7", "3": "8", "5": "6", "6": "5", "7": "1", "8": "039", "9": "8"}
 """Maps a digit to the digits that OCR confuses with it."""
@@ -20,6 +20,8 @@ _USUAL_CHANGE = Decimal("0.2")
 """A price change of up to this fraction is ordinary."""
 _DIRECTED_ROLES = frozenset({AmountRole.PRICE, AmountRole.DISCOUNT})
 """Only amounts with these roles are reported as going up or down."""
+_NOMINAL_SIZE = 0.15
+"""The size by which an offer without amounts, such as a free trial, is ranked."""
 
 
 def can_replace(old: Terms, new: Terms) -> bool:
@@ -27,7 +29,9 @@ def can_replace(old: Terms, new: Terms) -> bool:
     if old.kind is not new.kind or new.kind is OfferKind.PERK:
         return False
     if new.kind is OfferKind.AMOUNT:
+        # Here `detail` is a period or a unit, which must stay: $8 a month is not $80 a year.
         return old.detail == new.detail and bool(changed_terms(old, new))
+    # Here `detail` is the value itself, such as the days of a trial.
     return bool(old.detail and new.detail) and old.detail != new.detail
 
 
@@ -36,43 +40,66 @@ def classify_change(old: Terms, new: Terms) -> tuple[CopyChangeKind, float]:
 
     If the direction is unclear, as when two prices changed, return `OFFER_CHANGED` and 0.
     """
-    pairs = changed_terms(old, new)
-    roles = [after.role for _before, after in pairs]
-    if not pairs or not _DIRECTED_ROLES.issuperset(roles) or roles.count(roles[0]) > 1:
+    changed_pairs = changed_terms(old, new)
+    if not changed_pairs or not _has_direction(old, new, changed_pairs):
         return CopyChangeKind.OFFER_CHANGED, 0
-    before, after = pairs[0]
-    old_value, new_value = before.amount.value, after.amount.value
-    is_paired = len(old.of_role(after.role)) == len(new.of_role(after.role))
-    # A plain $ may be another dollar than US$.
-    is_other_dollar = (before.amount.unit == "$") != (after.amount.unit == "$")
-    is_implausible = after.role is AmountRole.PRICE and _is_implausible_jump(old_value, new_value)
-    if not is_paired or not old_value or is_other_dollar or is_implausible:
-        return CopyChangeKind.OFFER_CHANGED, 0
-    if after.role is AmountRole.PRICE and len(new.amounts) == 1 and (old.is_up_to or new.is_up_to):
-        # "Gifts Under $50" is a ceiling, not a product's price.
-        return CopyChangeKind.OFFER_CHANGED, 0
-    if after.role is AmountRole.PRICE and after.amount.unit == PERCENT:
-        return CopyChangeKind.OFFER_CHANGED, 0  # A percentage of a percentage would only confuse.
-    # Percentages change by points: from 20% off to 30% off has the size 0.1.
-    size = float(abs(new_value - old_value) / (100 if after.amount.unit == PERCENT else old_value))
-    is_higher = new_value > old_value
+
+    before, after = changed_pairs[0]
+    difference = after.amount.value - before.amount.value
+    if after.amount.unit == PERCENT:
+        # Percentages change by points: from 20% off to 30% off has the size 0.1.
+        size = float(abs(difference) / 100)
+    else:
+        size = float(abs(difference) / before.amount.value)
+
     if after.role is AmountRole.DISCOUNT:
-        return (
-            CopyChangeKind.BIGGER_DISCOUNT if is_higher else CopyChangeKind.SMALLER_DISCOUNT,
-            size,
-        )
-    return CopyChangeKind.HIGHER_PRICE if is_higher else CopyChangeKind.LOWER_PRICE, size
+        if difference > 0:
+            return CopyChangeKind.BIGGER_DISCOUNT, size
+        return CopyChangeKind.SMALLER_DISCOUNT, size
+    if difference > 0:
+        return CopyChangeKind.HIGHER_PRICE, size
+    return CopyChangeKind.LOWER_PRICE, size
+
+
+def _has_direction(
+    old: Terms, new: Terms, changed_pairs: Sequence[tuple[OfferTerm, OfferTerm]]
+) -> bool:
+    """Return whether the first changed amount can be said to have gone up or down."""
+    before, after = changed_pairs[0]
+    changed_roles = [new_term.role for _old_term, new_term in changed_pairs]
+    if not _DIRECTED_ROLES.issuperset(changed_roles):
+        return False
+    if changed_roles.count(after.role) > 1:
+        return False  # Two prices, or two discounts, have changed.
+    if len(old.of_role(after.role)) != len(new.of_role(after.role)):
+        return False  # An amount was added or dropped, so the pair may be wrong.
+    if before.amount.value == 0:
+        return False
+    if (before.amount.unit == "$") != (after.amount.unit == "$"):
+        return False  # A plain $ may be another dollar than US$.
+    if after.role is AmountRole.DISCOUNT:
+        return True
+
+    if _is_implausible_jump(before.amount.value, after.amount.value):
+        return False
+    if len(new.amounts) == 1 and (old.is_up_to or new.is_up_to):
+        return False  # "Gifts Under $50" is a ceiling, not a product's price.
+    # If the price is itself a percentage, a percentage of it would only confuse.
+    return after.amount.unit != PERCENT
 
 
 def size_of_launch(terms: Terms) -> float:
-    """Return the fraction that a new offer takes off, or a nominal 0.15 if it has no amounts."""
+    """Return the fraction that a new offer takes off: 0.25 for "Was $80, Now $60" or "25% Off"."""
     prices = terms.of_role(AmountRole.PRICE)
     if terms.former and prices and terms.former.value > prices[0].value:
         return float(1 - prices[0].value / terms.former.value)
-    percents = [
-        amount.value for amount in terms.of_role(AmountRole.DISCOUNT) if amount.unit == PERCENT
-    ]
-    return float(max(percents, default=0) / 100) or (0 if terms.amounts else 0.15)
+    if not terms.amounts:
+        return _NOMINAL_SIZE
+    discounts = terms.of_role(AmountRole.DISCOUNT)
+    percentages = [discount.value for discount in discounts if discount.unit == PERCENT]
+    if not any(percentages):
+        return 0
+    return float(max(percentages) / 100)
 
 
 def may_be_misread(read: Terms, other: Terms, *, tolerance: float, any_digit: bool) -> bool:
@@ -81,33 +108,40 @@ def may_be_misread(read: Terms, other: Terms, *, tolerance: float, any_digit: bo
     The corrected amount may differ by the fraction `tolerance`. Unless `any_digit` is set, only
     look-alike digits are tried.
     """
-    pairs = changed_terms(other, read)
-    if read.kind is other.kind is OfferKind.TRIAL and read.detail and other.detail:
-        return Decimal(other.detail) in _ocr_corrections(Decimal(read.detail), any_digit=False)
-    if len(pairs) != 1:
+    are_trials = read.kind is OfferKind.TRIAL and other.kind is OfferKind.TRIAL
+    if are_trials and read.detail and other.detail:
+        read_days, other_days = Decimal(read.detail), Decimal(other.detail)
+        return other_days in _ocr_corrections(read_days, any_digit=False)
+
+    changed_pairs = changed_terms(other, read)
+    if len(changed_pairs) != 1:
         return False
-    expected, value = (term.amount.value for term in pairs[0])
-    margin = expected * Decimal(tolerance)
-    if abs(value - expected) <= margin:
-        return False
-    return any(
-        abs(fixed - expected) <= margin for fixed in _ocr_corrections(value, any_digit=any_digit)
-    )
+    other_term, read_term = changed_pairs[0]
+    other_value, read_value = other_term.amount.value, read_term.amount.value
+    margin = other_value * Decimal(tolerance)
+    if abs(read_value - other_value) <= margin:
+        return False  # The amount is close enough without a correction.
+    corrections = _ocr_corrections(read_value, any_digit=any_digit)
+    return any(abs(corrected - other_value) <= margin for corrected in corrections)
 
 
 def may_be_reversed(read: Terms, other: Terms) -> bool:
     """Return whether one misread digit could reverse a change: after $66, $39 may be $89."""
-    pairs = changed_terms(other, read)
-    if not pairs or pairs[0][0].role is not AmountRole.PRICE:
+    changed_pairs = changed_terms(other, read)
+    if not changed_pairs:
         return False
-    baseline, value = (term.amount.value for term in pairs[0])
-    margin = max(abs(value - baseline), baseline * _USUAL_CHANGE)
-    candidates = (
-        fixed
-        for fixed in _ocr_corrections(value, any_digit=False)
-        if abs(fixed - baseline) <= margin
-    )
-    return any((fixed > baseline) != (value > baseline) for fixed in candidates)
+    other_term, read_term = changed_pairs[0]
+    if other_term.role is not AmountRole.PRICE:
+        return False
+
+    other_price, read_price = other_term.amount.value, read_term.amount.value
+    # A correction is plausible if it makes the change an ordinary one, or at least no bigger.
+    margin = max(abs(read_price - other_price), other_price * _USUAL_CHANGE)
+    for corrected in _ocr_corrections(read_price, any_digit=False):
+        is_plausible = abs(corrected - other_price) <= margin
+        if is_plausible and (corrected > other_price) != (read_price > other_price):
+            return True
+    return False
 
 
 def _is_implausible_jump(first: Decimal, second: Decimal) -> bool:
@@ -120,6 +154,9 @@ def _ocr_corrections(value: Decimal, *, any_digit: bool) -> Iterator[Decimal]:
     yield from (value * 100, value / 100)
     text = f"{value:f}"
     for index, digit in enumerate(text):
-        others = "0123456789" if any_digit and digit != "." else _LOOKALIKES.get(digit, "")
-        for other in others:
-            yield Decimal(text[:index] + other + text[index + 1 :])
+        if any_digit and digit != ".":
+            replacements = "0123456789"
+        else:
+            replacements = _LOOKALIKES.get(digit, "")
+        for replacement in replacements:
+            yield Decimal(text[:index] + replacement + text[index + 1 :])

@@ -1,9 +1,13 @@
-"""Define and rank copy changes: changes in an advertiser's ad text, such as a cut from $80 to $60.
+"""Define and rank copy changes: news about an advertiser's ad text, such as a cut from $80 to $60.
 
-Each is stored in an event. News is ranked by *impact*: the size times the fraction of ads affected.
-A *family* is one change made in several similar phrases, such as a cut in 42 towns.
+A user who watches many competitors should read the biggest news first. So each copy change has an
+*impact*: its size times the fraction of ads affected. A 25% cut in a tenth of the ads has 0.025.
+
+Phrases that mean or offer the same share a *topic* ID. A *family* is one change made in several
+similar phrases, such as a cut in 42 towns, and takes one row in the news.
 """
 
+from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import date, timedelta
 
@@ -27,6 +31,7 @@ PRICE_CHANGE_KINDS = frozenset(
         CopyChangeKind.PRICE_RESTORED,
     }
 )
+"""A price has gone up or down."""
 CONFIRMED_KINDS = {
     CopyChangeKind.LOWER_PRICE: CopyChangeKind.PRICE_CUT,
     CopyChangeKind.HIGHER_PRICE: CopyChangeKind.PRICE_RISE,
@@ -37,28 +42,29 @@ UNDIRECTED = frozenset({CopyChangeKind.OFFER_CHANGED, CopyChangeKind.ALSO_ADVERT
 ENDINGS = frozenset(
     {CopyChangeKind.OFFER_ENDED, CopyChangeKind.OFFER_UNSEEN, CopyChangeKind.PHRASE_ENDED}
 )
-
-_EVIDENCE_LEVELS = {
-    **dict.fromkeys(
-        (*PRICE_CHANGE_KINDS, CopyChangeKind.BIGGER_DISCOUNT, CopyChangeKind.SMALLER_DISCOUNT), 1
-    ),
-    **dict.fromkeys(UNDIRECTED, 2),
-    **dict.fromkeys(
-        (CopyChangeKind.NEW_OFFER, CopyChangeKind.NEW_AMOUNT, CopyChangeKind.OFFER_SPREAD), 3
-    ),
+"""An offer or a phrase is no longer shown."""
+_DIRECTED_KINDS = PRICE_CHANGE_KINDS | {
+    CopyChangeKind.BIGGER_DISCOUNT,
+    CopyChangeKind.SMALLER_DISCOUNT,
 }
-REPLACING_KINDS = frozenset(
-    {
-        CopyChangeKind.OFFER_CHANGED,
-        *(kind for kind in _EVIDENCE_LEVELS if _EVIDENCE_LEVELS[kind] == 1),
-    }
+"""A price or a discount has gone up or down."""
+_NEW_OFFER_KINDS = frozenset(
+    {CopyChangeKind.NEW_OFFER, CopyChangeKind.NEW_AMOUNT, CopyChangeKind.OFFER_SPREAD}
 )
+"""An offer has appeared, with no older amount to compare it with."""
+REPLACING_KINDS = _DIRECTED_KINDS | {CopyChangeKind.OFFER_CHANGED}
 """The copy changes after which the old amount is no longer shown in the same words."""
 
 MIN_IMPACT = 0.005
-"""News with less impact is minor. This is a 10% cut in one ad of 20, or anything in one of 220."""
+"""News with less impact is minor. A 10% cut in one ad out of 20 just reaches this impact.
+
+Even a change of the greatest size falls short if it affects only one ad out of 220.
+"""
 CAPPED_KINDS = UNDIRECTED | {CopyChangeKind.PRICE_RESTORED}
-"""Kinds capped at their default size: the amounts may be for two products, or a cut just ended."""
+"""Kinds that never rank above their default size, however much their amounts differ.
+
+Without a direction, the amounts may be for two products. A restored price merely ends a cut.
+"""
 PERK_SIZE = 0.05
 """A perk, such as free delivery, ranks like a price cut by this fraction."""
 
@@ -69,8 +75,10 @@ class CopyChange:
 
     kind: CopyChangeKind
     phrase_id: int
+    """The phrase that the news is about: "Tents $60"."""
     topic: int
     old_phrase_id: int | None = None
+    """The phrase that it is compared with, if any: "Tents $80"."""
     old_topic: int | None = None
     family: int | None = None
     """Shared by phrases that follow one template, and by one change in several wordings."""
@@ -98,11 +106,33 @@ class CopyChange:
 
     @property
     def level(self) -> int | None:
-        """What the ads prove about an amount; None for other copy changes, such as endings.
+        """The evidence level, as the API gives it; None for endings and other copy changes."""
+        if self.kind in _DIRECTED_KINDS:
+            return 1  # The ads prove that an amount went up or down.
+        if self.kind in UNDIRECTED:
+            return 2  # An old and a new ad differ.
+        if self.kind in _NEW_OFFER_KINDS:
+            return 3  # A new ad shows the offer.
+        return None
 
-        1: it went up or down. 2: an old and a new ad differ. 3: only that a new ad shows it.
-        """
-        return _EVIDENCE_LEVELS.get(self.kind)
+    @property
+    def has_proven_direction(self) -> bool:
+        """Whether the ads prove that a price or a discount went up or down."""
+        return self.kind in _DIRECTED_KINDS
+
+    @property
+    def announces_offer(self) -> bool:
+        """Whether this is the launch, the spread or the change of an offer."""
+        return self.level is not None
+
+    @property
+    def replaces_offer(self) -> bool:
+        """Whether an offer is compared with an older offer. Only offers have a `wording`."""
+        return bool(self.old_topic and self.wording)
+
+    def concerns(self, topics: Collection[int]) -> bool:
+        """Return whether the new phrase or the old phrase has one of these topics."""
+        return self.topic in topics or self.old_topic in topics
 
     @property
     def is_minor(self) -> bool:
@@ -111,7 +141,10 @@ class CopyChange:
 
     @property
     def is_further_subject(self) -> bool:
-        """Whether an existing offer was only extended to another product."""
+        """Whether an existing offer was only extended to another product.
+
+        Such a copy change is stored as a variant whose family is the offer's own topic.
+        """
         return self.kind is CopyChangeKind.VARIANT and self.family == self.topic
 
     @property
@@ -127,11 +160,13 @@ class CopyChange:
 
 def size_for_impact(copy_change: CopyChange) -> float:
     """Return a copy change's size for ranking: its relative change, or else its kind's default."""
-    default = NEWS[copy_change.kind].size
+    default_size = NEWS[copy_change.kind].size
     if copy_change.is_perk:
-        return min(default, PERK_SIZE)
-    max_size = default if copy_change.kind in CAPPED_KINDS else 1
-    return min(copy_change.size or default, max_size)
+        return min(default_size, PERK_SIZE)
+    size = copy_change.size or default_size
+    if copy_change.kind in CAPPED_KINDS:
+        return min(size, default_size)
+    return min(size, 1)
 
 
 def copy_change_impact(copy_change: CopyChange, ads: int = 0, read_ads: int | None = None) -> float:
@@ -142,5 +177,7 @@ def copy_change_impact(copy_change: CopyChange, ads: int = 0, read_ads: int | No
     """
     if copy_change.is_single_day:
         return 0
-    fraction_of_read = min(1, ads / read_ads) if read_ads else 0
-    return size_for_impact(copy_change) * max(copy_change.share, fraction_of_read)
+    share = copy_change.share
+    if read_ads:
+        share = max(share, min(1, ads / read_ads))
+    return size_for_impact(copy_change) * share

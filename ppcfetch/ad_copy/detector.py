@@ -1,84 +1,89 @@
-"""Detect copy changes in a domain's ads: phrases and offers that appear, change or end.
+"""Find what is new in the text of a domain's ads, one day at a time.
 
-`write_copy_changes` feeds `CopyChangeDetector` with *versions*: an ad's text over a range of days.
-A *sighting* is one phrase in a version, and equivalent phrases share a *topic* ID. Copy changes are
-revised as more ads are read: "now also advertises" becomes a cut, or an OCR result is confirmed.
+A user watches a competitor, and a check reads a new ad: "Sleep Better Outdoors - Tents From $60".
+`CopyChangeDetector` compares each phrase of the ad with the phrases of older ads. The first phrase
+may be a new message, and the second a price cut from $80. Each finding becomes a `CopyEvent`.
 
-The history may be partial. The rules only need the latest sightings of the topics in question, and
-of the phrases that share a search key with them.
+- A *version* is one ad's text over a range of days. A *sighting* is one phrase in a version.
+- A *topic* is the ID shared by phrases that mean or offer the same: "Only $60" and "Tents $60".
+- A *minor* event is only counted, not described, where space is short.
+
+The history need not be complete. The rules only need the latest sightings of the topics in
+question, and of the phrases that share a search key with them.
 """
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
-from functools import cached_property
 from itertools import groupby
 
-from ppcfetch.ad_copy.affected_ads import mark_single_day, widen_share, widen_share_by_old_ads
-from ppcfetch.ad_copy.copy_changes import ENDINGS, REPLACEMENT_GRACE
+from ppcfetch.ad_copy.endings import EndingDetector
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog, build_event
+from ppcfetch.ad_copy.families import assign_families
 from ppcfetch.ad_copy.history import (
+    ALL_ADVERTISERS,
+    AdKey,
     AdVersion,
     PhraseHistory,
     Sighting,
+    ads_of,
     best_phrase,
-    is_certain,
-    last_seen,
 )
-from ppcfetch.ad_copy.launches import day_of_end, is_unnamed_perk
 from ppcfetch.ad_copy.messages import is_rewording, is_worth_reading
-from ppcfetch.ad_copy.misreadings import without_misread_repeats
+from ppcfetch.ad_copy.misreadings import flag_misreadings, without_misread_repeats
 from ppcfetch.ad_copy.offer_changes import OfferChangeDetector
-from ppcfetch.ad_copy.offer_keys import benefit_hashes, variant_hash
 from ppcfetch.ad_copy.phrase import Phrase, numberless_key, terms_of
 from ppcfetch.ad_copy.phrasebook import Phrasebook
-from ppcfetch.ad_copy.slots import find_families
-from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
-from ppcfetch.days import RECENT_PERIOD
+from ppcfetch.ad_copy.revisions import EventReviser
 from ppcfetch.news_kinds import CopyChangeKind
-
-_NEW_PHRASE_KINDS = frozenset(
-    {CopyChangeKind.NEW_PHRASE, CopyChangeKind.RARE_PHRASE, CopyChangeKind.VARIANT}
-)
 
 
 class CopyChangeDetector:
-    """Detects and revises copy changes, adding to a domain's history and its log of events."""
+    """Adds ad versions to a domain's history, and the resulting events to its log."""
 
     def __init__(self, history: PhraseHistory, log: CopyEventLog, first_day: date) -> None:
         """Copy changes before `first_day` are not reported."""
-        self._history, self._log, self._first_day = history, log, first_day
+        self._history = history
+        self._log = log
+        self._first_day = first_day
         self.offers = OfferChangeDetector(history, log)
-        self._as_stored = {event.event_id: replace(event) for event in log.events}
-        self._by_numberless_key: dict[str, Sighting] = {}
+        self._endings = EndingDetector(history, log, first_day)
+        self._reviser = EventReviser(history, log)
+
         self._known_words: set[str] = set()
-        self._newly_shown: defaultdict[int, list[Sighting]] = defaultdict(list)
-        """The sightings in ads that did not show their topic before."""
-        sightings = (seen for topic in history.topics for seen in history.sightings[topic])
-        self._index_words(sorted(sightings, key=lambda sighting: sighting.version.first_day))
+        self._by_numberless_key: dict[str, Sighting] = {}
+        """Finds "Over 200 Stores" when an ad begins to say "Over 300 Stores"."""
+        known_sightings: list[Sighting] = []
+        for topic in history.topics:
+            known_sightings += history.sightings[topic]
+        known_sightings.sort(key=lambda sighting: sighting.version.first_day)
+        self._remember_words(known_sightings)
 
     def judge(self, versions: Iterable[AdVersion], *, is_inferred: bool) -> list[CopyEvent]:
-        """Add ad versions to the history, day by day, and return the copy changes that they show.
+        """Add ad versions to the history, day by day, and return the events that they cause.
 
-        `is_inferred` means that the copy changes were not observed, but follow from the ads' dates.
+        `is_inferred` means that no check saw these ads begin, so that only their dates show it.
         """
-        history, events = self._history, list[CopyEvent]()
-        in_order = sorted(versions, key=lambda version: version.first_day)
-        quote_offers(history.phrases, in_order)
-        for day, group in groupby(in_order, key=lambda version: version.first_day):
-            # The earliest ads that the archive still lists were not the first to say their words.
-            is_earliest = is_inferred and day <= history.first_day
-            day_versions = list(group)
-            edited = {topic for ad in day_versions if ad.is_edit for topic in history.topics_in(ad)}
+        history = self._history
+        oldest_first = sorted(versions, key=lambda version: version.first_day)
+        quote_offers(history.phrases, oldest_first)
+
+        events = []
+        for day, same_day in groupby(oldest_first, key=lambda version: version.first_day):
+            day_versions = list(same_day)
+            are_oldest_ads = is_inferred and day <= history.first_day
+            edited_topics: set[int] = set()
+            for version in day_versions:
+                if version.is_edit:
+                    edited_topics.update(history.topics_in(version))
+
             for event in self._detect_day(day, day_versions):
-                if is_earliest and event.change.kind is CopyChangeKind.NEW_PHRASE:
-                    event.change = replace(event.change, kind=CopyChangeKind.RARE_PHRASE)
-                if is_earliest and event.change.kind is CopyChangeKind.NEW_OFFER:
-                    ads_before = history.count_ads("", day - timedelta(days=1))
-                    event.change = replace(event.change, is_earliest=not ads_before)
-                is_edited = event.change.topic in edited
-                event.change = replace(event.change, is_inferred=is_inferred and not is_edited)
+                if are_oldest_ads:
+                    self._weaken_claim_of_novelty(event, day)
+                # An edit is always observed, since only a check can notice it.
+                is_from_edit = event.change.topic in edited_topics
+                event.change = replace(event.change, is_inferred=is_inferred and not is_from_edit)
                 events.append(self._log.add(event))
         return events
 
@@ -86,279 +91,141 @@ class CopyChangeDetector:
         self, unshown: timedelta, topics: Collection[int] | None = None
     ) -> list[CopyEvent]:
         """Record and return the endings of offers and headline parts absent for `unshown`."""
-        history, endings = self._history, []
-        for topic in sorted(history.topics if topics is None else topics):
-            sample = history.sample(topic)
-            if not sample:
-                continue
-            last_day = last_seen(sample)
-            day = last_day + unshown
-            if sample[0].phrase.terms:  # A rarely shown offer must be absent for longer.
-                day = max(day, day_of_end(sample))
-            previous = self._log.ended.get(topic)
-            is_reported = previous is not None and (previous.away_since or previous.day) >= last_day
-            if is_reported or not self._first_day <= day <= history.today:
-                continue
-            sightings = history.sightings[topic]
-            final = [seen for seen in sightings if seen.version.last_day > last_day - unshown]
-            if kind := self.kind_of_ending(topic, final):
-                event = build_event(kind, day, final)
-                event.away_since = last_day
-                self._update_ad_count(event, final, final)
-                endings.append(self._log.add(event))
-        return endings
-
-    def revise(self, topics: Collection[int] | None = None) -> list[CopyEvent]:
-        """Update the events from the history, and return the stored events that changed.
-
-        If `topics` is given, stored copy changes about other topics are skipped.
-        """
-        offer_events = []
-        for event in self._log.events:
-            copy_change = event.change
-            own_topics = (copy_change.topic, copy_change.old_topic)
-            is_concerned = topics is None or any(topic in topics for topic in own_topics)
-            if event.event_id and not is_concerned:
-                continue
-            if event.event_id and copy_change.kind in {
-                CopyChangeKind.NEW_PHRASE,
-                CopyChangeKind.NEW_OFFER,
-            }:
-                self._backdate_launch(event)
-            is_recent = event.event_id is None or event.day >= self._history.today - RECENT_PERIOD
-            if is_recent and copy_change.kind not in ENDINGS:
-                self._revise_event(event)
-            # Only an offer's launch, spread or change has a level. Later ads may confirm it.
-            if copy_change.level:
-                self.offers.reevaluate(event)
-                offer_events.append(event)
-            mark_single_day(self._history, event)
-        if offer_events:
-            widen_share_by_old_ads(self._history, *offer_events)
-        self._newly_shown.clear()
-        stored = (event for event in self._log.events if event.event_id)
-        return [event for event in stored if event != self._as_stored.get(event.event_id)]
+        return self._endings.find(unshown, topics)
 
     def kind_of_ending(self, topic: int, final: list[Sighting]) -> CopyChangeKind | None:
-        """Classify a topic's ending from its last sightings; None if it is not reported."""
-        if self._was_replaced(topic, last_seen(final)) or self._log.is_suspect(topic):
-            return None
-        phrase = best_phrase(final)
-        if phrase.terms and (is_unnamed_perk(phrase) or self.offers.runs_for_others(phrase)):
-            return None
-        have_ads_stopped = all(seen.version.is_current for seen in final)  # None was edited.
-        if not phrase.is_offer:
-            is_headline = phrase.place is Place.HEADLINE and not ends_in_ellipsis(phrase.text)
-            return CopyChangeKind.PHRASE_ENDED if is_headline and have_ads_stopped else None
-        start = self._log.began.get(topic)
-        if not start and self._is_duplicate_ending(phrase, last_seen(final)):
-            return None
-        # Say only that the offer is no longer seen if it is a minor sale, if OCR may have misread
-        # it, or if a single ad has dropped it in an edit.
-        is_minor = start.change.is_minor if start else phrase.place is not Place.HEADLINE
-        is_minor_sale = phrase.is_sale and is_minor
-        may_be_misread = not is_certain(self._history.sample(topic))
-        is_single_edit = not have_ads_stopped and len(_ads_of(final)) == 1
-        if is_minor_sale or may_be_misread or is_single_edit:
-            return CopyChangeKind.OFFER_UNSEEN
-        return CopyChangeKind.OFFER_ENDED
+        """Classify a topic's ending from its `final` sightings; None if it is not reported."""
+        return self._endings.classify(topic, final)
 
-    def _was_replaced(self, topic: int, last_day: date) -> bool:
-        """Return whether a topic was replaced since its latest start, and near its `last_day`."""
-        replaced_on = self._log.replaced_on.get(topic)
-        if replaced_on is None or replaced_on < last_day - REPLACEMENT_GRACE:
-            return False
-        start = self._log.began.get(topic)
-        return start is None or replaced_on >= start.day
+    def revise(self, topics: Collection[int] | None = None) -> list[CopyEvent]:
+        """Update the events with the ads read since, and return the stored events that changed."""
+        return self._reviser.revise(topics)
 
-    def _is_duplicate_ending(self, offer: Phrase, last_day: date) -> bool:
-        """Return whether the same amounts end that day in other words, reported instead."""
-        benefits = benefit_hashes(offer)
-        return any(
-            other.is_offer and other.topic in self._log.began
-            for version, other in self._history.sample(benefits[0], offer.advertiser_id)
-            if version.last_day == last_day and benefit_hashes(other) == benefits
-        )
+    def _weaken_claim_of_novelty(self, event: CopyEvent, day: date) -> None:
+        """Allow for the archive's oldest ads, which were not the first to say their words."""
+        if event.change.kind is CopyChangeKind.NEW_PHRASE:
+            event.change = replace(event.change, kind=CopyChangeKind.RARE_PHRASE)
+        elif event.change.kind is CopyChangeKind.NEW_OFFER:
+            ads_on_day_before = self._history.count_ads(ALL_ADVERTISERS, day - timedelta(days=1))
+            event.change = replace(event.change, is_earliest=not ads_on_day_before)
 
     def _detect_day(self, day: date, versions: Sequence[AdVersion]) -> list[CopyEvent]:
-        """Add the versions that began on one day; return events of offers, then other phrases."""
+        """Add the versions that began on one day. Return events for offers, then other phrases."""
         history = self._history
-        shown: defaultdict[int, list[Sighting]] = defaultdict(list)
+        shown_by_topic: defaultdict[int, list[Sighting]] = defaultdict(list)
         for version in versions:
             phrases = [*history.topics_in(version).values(), *history.offers_in(version)]
             for phrase in dict.fromkeys(phrases):
-                shown[phrase.topic].append(Sighting(version, phrase))
+                shown_by_topic[phrase.topic].append(Sighting(version, phrase))
+
         # Look up what was known before this day, while the history still lacks the day's versions.
-        offers = [
-            group for group in shown.values() if group[0].phrase.terms and day >= self._first_day
-        ]
-        earlier = {group[0].phrase.topic: history.related(group) for group in offers}
-        new_phrases = [
-            group
-            for topic, group in shown.items()
-            if day >= self._first_day and topic not in earlier and not history.sample(topic)
-        ]
-        previous = {version.ad: history.latest.get(version.ad) for version in versions}
+        earlier_by_offer: dict[int, list[Sighting]] = {}
+        new_phrases = []
+        if day >= self._first_day:
+            for topic, shown in shown_by_topic.items():
+                if shown[0].phrase.terms:
+                    earlier_by_offer[topic] = history.related(shown)
+                elif not history.sample(topic):
+                    new_phrases.append(shown)
+        previous_versions = {version.ad: history.latest.get(version.ad) for version in versions}
+
         for version in versions:
-            self._add_version(version)
-        events = self._detect_offers(day, offers, earlier, previous)
-        events += self._detect_phrases(day, new_phrases, shown, events)
-        self._index_words(sighting for group in shown.values() for sighting in group)
+            self._reviser.note_added_phrases(version)
+            history.add(version)
+
+        offer_events = self._detect_offers(day, shown_by_topic, earlier_by_offer, previous_versions)
+        phrase_events = self._detect_phrases(day, new_phrases, shown_by_topic, offer_events)
+        for shown in shown_by_topic.values():
+            self._remember_words(shown)
+        return offer_events + phrase_events
+
+    def _detect_offers(
+        self,
+        day: date,
+        shown_by_topic: Mapping[int, list[Sighting]],
+        earlier_by_offer: Mapping[int, list[Sighting]],
+        previous_versions: Mapping[AdKey, AdVersion | None],
+    ) -> list[CopyEvent]:
+        """Return the events for one day's offers.
+
+        `earlier_by_offer` maps each offer's topic to the related sightings of earlier days.
+        `previous_versions` has the text of each ad before this day, or None for a new ad.
+        """
+        history = self._history
+        offers = [shown_by_topic[topic] for topic in earlier_by_offer]
+        # "20% Off Boots From $50" comes first, so that "20% Off" is not a second launch.
+        offers.sort(key=_completeness, reverse=True)
+
+        events: list[CopyEvent] = []
+        judged_topics: set[int] = set()
+        for shown in offers:
+            topic = shown[0].phrase.topic
+            earlier = list(earlier_by_offer[topic])
+            # The offers of this day that have already been judged count as earlier too.
+            for sighting in history.related(shown[:1]):
+                if sighting.phrase.topic in judged_topics:
+                    earlier.append(sighting)
+
+            replaced_versions = set()
+            for sighting in shown:
+                if previous := previous_versions[sighting.version.ad]:
+                    replaced_versions.add(previous)
+
+            detected = self.offers.detect(day, shown, earlier, replaced_versions)
+            events += without_misread_repeats(history, self._log, detected)
+            judged_topics.add(topic)
+
+        flag_misreadings(history, events)
+        assign_families(history, self._log, events)
         return events
 
     def _detect_phrases(
         self,
         day: date,
         new_phrases: Iterable[list[Sighting]],
-        shown: Mapping[int, list[Sighting]],
+        shown_by_topic: Mapping[int, list[Sighting]],
         offer_events: Sequence[CopyEvent],
     ) -> list[CopyEvent]:
-        """Return an event for each new phrase: minor if other events quote it or cover its ads."""
-        reported_ads: set[tuple[str, str]] = set()
-        quoted = set()
+        """Return an event for each new phrase that offers nothing.
+
+        Users should hear of a new ad only once. So a phrase is minor if other events of the day
+        cover all its ads, or already quote it as the headline of an offer.
+        """
+        reported_ads: set[AdKey] = set()
+        quoted_headlines = set()
         for offer_event in offer_events:
-            reported_ads |= _ads_of(shown[offer_event.change.topic])
+            reported_ads |= ads_of(shown_by_topic[offer_event.change.topic])
             if not offer_event.change.is_minor:
                 offer = self._history.phrases[offer_event.change.phrase_id]
-                quoted.add((offer.advertiser_id, offer.headline))
+                quoted_headlines.add((offer.advertiser_id, offer.headline))
+
         events = []
-        for group in sorted(new_phrases, key=_prominence):
-            is_quoted = all((phrase.advertiser_id, phrase.text) in quoted for _, phrase in group)
-            is_reported = is_quoted or _ads_of(group) <= reported_ads
-            event = self._classify_phrase(day, group, is_reported=is_reported)
+        for shown in sorted(new_phrases, key=_prominence):
+            texts = {(phrase.advertiser_id, phrase.text) for _version, phrase in shown}
+            is_reported = texts <= quoted_headlines or ads_of(shown) <= reported_ads
+            event = self._classify_phrase(day, shown, is_reported=is_reported)
             events.append(event)
             if not event.change.is_minor:
-                reported_ads |= _ads_of(group)
+                reported_ads |= ads_of(shown)
         return events
-
-    def _detect_offers(
-        self,
-        day: date,
-        offers: Iterable[list[Sighting]],
-        earlier: Mapping[int, list[Sighting]],
-        previous: Mapping[tuple[str, str], AdVersion | None],
-    ) -> list[CopyEvent]:
-        """Return a day's events of offers, given related sightings and each ad's last version."""
-        history, events, done_topics = self._history, list[CopyEvent](), set[int]()
-        # "20% Off Boots From $50" comes first, so that "20% Off" is not a second launch.
-        for group in sorted(offers, key=_completeness, reverse=True):
-            topic = group[0].phrase.topic
-            same_day = [
-                seen for seen in history.related(group[:1]) if seen.phrase.topic in done_topics
-            ]
-            replaced = {old for seen in group if (old := previous[seen.version.ad])}
-            detected = self.offers.detect(day, group, earlier[topic] + same_day, replaced)
-            events += without_misread_repeats(history, self._log, detected)
-            done_topics.add(topic)
-        self.offers.flag_misreadings(events)
-        self.offers.assign_families(events)
-        return events
-
-    def _add_version(self, version: AdVersion) -> None:
-        history = self._history
-        previous_topics = history.topics_in(history.latest.get(version.ad))
-        for topic, phrase in history.topics_in(version).items():
-            if topic not in previous_topics:
-                self._newly_shown[topic].append(Sighting(version, phrase))
-        history.add(version)
 
     def _classify_phrase(self, day: date, shown: list[Sighting], *, is_reported: bool) -> CopyEvent:
-        """Return a new phrase's copy change, which is minor if its ads are already reported."""
+        """Return a new phrase's event: a changed number, a rewording, a message or a rarity."""
         phrase = best_phrase(shown)
-        if old := self._by_numberless_key.get(numberless_key(phrase)):
-            return build_event(CopyChangeKind.PHRASE_CHANGED, day, shown).replacing(old)
+        with_other_number = self._by_numberless_key.get(numberless_key(phrase))
+        if with_other_number:
+            event = build_event(CopyChangeKind.PHRASE_CHANGED, day, shown)
+            return event.replacing(with_other_number)
         if is_rewording(phrase, self._known_words):
             return build_event(CopyChangeKind.VARIANT, day, shown)
-        is_major = not is_reported and is_worth_reading(self._history, shown, self._known_words)
-        return build_event(
-            CopyChangeKind.NEW_PHRASE if is_major else CopyChangeKind.RARE_PHRASE, day, shown
-        )
+        if not is_reported and is_worth_reading(self._history, shown, self._known_words):
+            return build_event(CopyChangeKind.NEW_PHRASE, day, shown)
+        return build_event(CopyChangeKind.RARE_PHRASE, day, shown)
 
-    def _backdate_launch(self, launch: CopyEvent) -> None:
-        """Backdate and demote a launch if a newly read ad had the phrase over a week earlier."""
-        days = [
-            sighting.version.first_day
-            for sighting in self._newly_shown[launch.change.topic]
-            if sighting.phrase.advertiser_id == launch.advertiser_id
-            and sighting.version.first_day < launch.day - RECENT_PERIOD
-            and sighting.version.last_day >= launch.day - RECENT_PERIOD
-        ]
-        if days:
-            launch.day = min(days)
-            launch.change = replace(
-                launch.change, kind=CopyChangeKind.RARE_PHRASE, is_inferred=True
-            )
-
-    def _revise_event(self, event: CopyEvent) -> None:
-        """Recount a copy change's ads, and update its kind, family and `is_doubted`."""
-        history, copy_change = self._history, event.change
-        phrase = history.phrases[copy_change.phrase_id]
-        # A change of amount is about one wording of an offer, and a launch about all wordings.
-        is_amount_change = bool(copy_change.old_topic and copy_change.wording)
-        key = variant_hash(phrase) if is_amount_change else copy_change.topic
-
-        def showing(sightings: Iterable[Sighting]) -> list[Sighting]:
-            current = [seen for seen in sightings if seen.version.last_day >= event.day]
-            if is_amount_change:
-                return [seen for seen in current if variant_hash(seen.phrase) == key]
-            return current
-
-        old_count = event.ads
-        shown = showing(history.sightings[key])
-        added = showing(self._newly_shown[copy_change.topic]) if event.event_id else shown
-        self._update_ad_count(event, added, shown)
-        if copy_change.old_topic and not is_amount_change:
-            topics = (copy_change.topic, copy_change.old_topic)
-            event.is_doubted = not all(is_certain(history.sample(topic)) for topic in topics)
-        elif copy_change.kind in _NEW_PHRASE_KINDS and not phrase.terms:
-            self._reclassify_phrase(event, shown, has_gained_ads=0 < old_count < event.ads)
-
-    def _reclassify_phrase(
-        self, event: CopyEvent, shown: list[Sighting], *, has_gained_ads: bool
-    ) -> None:
-        """Demote a phrase that follows an older template; promote a rare one that gained ads."""
-        history, kind = self._history, event.change.kind
-        family = event.change.family or self._families.get(event.change.topic)
-        template_sightings = history.sample(family) if family else []
-        if any(seen.version.first_day < event.day for seen in template_sightings):
-            kind = CopyChangeKind.VARIANT
-        elif (
-            kind is CopyChangeKind.RARE_PHRASE
-            and has_gained_ads
-            and is_worth_reading(history, shown)
-        ):
-            kind = CopyChangeKind.NEW_PHRASE
-        event.change = replace(event.change, kind=kind, family=family)
-
-    @cached_property
-    def _families(self) -> Mapping[int, int]:
-        """Family IDs by topic: "Sofas in Ely" and "Sofas in Leeds" share one. Stored IDs win."""
-        first_topics, began = find_families(self._history), self._log.began
-        stored = {
-            topic: event.change.family for topic, event in began.items() if event.change.family
-        }
-        return {topic: stored.get(first, first) for topic, first in first_topics.items()}
-
-    def _update_ad_count(
-        self, event: CopyEvent, added: list[Sighting], shown: list[Sighting]
-    ) -> None:
-        """Add ads to a stored copy change's count, or count a new copy change's ads."""
-        latest_first = sorted(added, key=lambda sighting: sighting.version.first_day, reverse=True)
-        ads = dict.fromkeys(sighting.version.ad for sighting in latest_first)
-        listed_ads = {(event.advertiser_id, creative) for creative in event.creative_ids}
-        count = event.ads + len(ads.keys() - listed_ads) if event.event_id else len(ads)
-        if count > event.ads:
-            creatives = [
-                creative for advertiser, creative in ads if advertiser == event.advertiser_id
-            ]
-            event.ads = count
-            event.creative_ids = [*dict.fromkeys([*event.creative_ids, *creatives])]
-            widen_share(self._history, event, shown, event.day + RECENT_PERIOD)
-
-    def _index_words(self, sightings: Iterable[Sighting]) -> None:
+    def _remember_words(self, sightings: Iterable[Sighting]) -> None:
         """Remember the words of these phrases, so that later ads with those words are not new."""
-        latest = {sighting.phrase.id: sighting for sighting in sightings}.values()
-        for sighting in latest:
+        last_by_phrase = {sighting.phrase.id: sighting for sighting in sightings}
+        for sighting in last_by_phrase.values():
             self._known_words.update(sighting.phrase.words)
             if not sighting.phrase.terms:
                 self._by_numberless_key[numberless_key(sighting.phrase)] = sighting
@@ -367,13 +234,24 @@ class CopyChangeDetector:
 def quote_offers(
     phrases: dict[int, Phrase], versions: Iterable[AdVersion], book: Phrasebook | None = None
 ) -> None:
-    """Join each offer with the headline of its ad. Fills `named_ids` and adds to `phrases`."""
-    unquoted = {ad: [phrases[key] for key in ad.phrase_ids] for ad in versions if not ad.named_ids}
-    ads = {ad: parts for ad, parts in unquoted.items() if any(phrase.terms for phrase in parts)}
-    if not ads:
+    """Join each offer with its ad's headline, so that news can say "Tents - From $60".
+
+    The joined phrases are added to `phrases`, and their IDs to each version's `named_ids`.
+    """
+    unquoted_ads: dict[AdVersion, list[Phrase]] = {}
+    for version in versions:
+        if version.named_ids:
+            continue
+        ad_phrases = [phrases[phrase_id] for phrase_id in version.phrase_ids]
+        if any(phrase.terms for phrase in ad_phrases):
+            unquoted_ads[version] = ad_phrases
+    if not unquoted_ads:
         return
-    book = book or Phrasebook(phrases.values())
-    for version, offers in zip(ads, book.quote(list(ads.values())), strict=True):
+
+    if book is None:
+        book = Phrasebook(phrases.values())
+    offers_by_ad = book.quote(list(unquoted_ads.values()))
+    for version, offers in zip(unquoted_ads, offers_by_ad, strict=True):
         version.named_ids[:] = [offer.id for offer in offers]
         phrases.update({offer.id: offer for offer in offers})
     phrases.update({phrase.id: phrase for phrase in book.added})
@@ -382,16 +260,8 @@ def quote_offers(
 def _completeness(shown: Sequence[Sighting]) -> tuple[bool, bool, int, bool]:
     """Return a sort key that is higher for offers that state more."""
     offer = shown[0].phrase
-    return (
-        offer.says_was,
-        offer.is_offer,
-        len(terms_of(offer).amounts),
-        bool(terms_of(offer).detail),
-    )
-
-
-def _ads_of(shown: Iterable[Sighting]) -> frozenset[tuple[str, str]]:
-    return frozenset(sighting.version.ad for sighting in shown)
+    terms = terms_of(offer)
+    return offer.says_was, offer.is_offer, len(terms.amounts), bool(terms.detail)
 
 
 def _prominence(shown: Sequence[Sighting]) -> tuple[int, int]:

@@ -1,12 +1,18 @@
-"""Test whether two offers, or two whole ads, are identical except for one amount.
+"""Tell a changed price from the price of another product.
 
-`evidence_levels` uses this to tell a price change from another product's price. Every word, symbol
-and date counts, but case does not. If either text came from OCR, look-alike letters are equal too.
+After "Tents From $80 - Oakly", the ad "Oakly - Tents From $60" shows a price cut, but "Kids' Tents
+From $60 - Oakly" does not. There are two tests, for `evidence_levels`:
 
-A *bare* amount, like "From $80", names no product.
+- `are_equal_ads` is strict, and proves a change. Every word, symbol and date counts, but case does
+  not. If either text came from OCR, look-alike letters are equal too.
+- `are_comparable` is looser, and only allows news to quote the two ads side by side.
+
+A *bare* amount, like "From $80", names no product. An offer's `own_words` are its text with `#` for
+amounts, plus its headline if it is bare. Its `subject` is those words without the stop words.
 """
 
 import re
+from datetime import date
 from functools import lru_cache
 from itertools import pairwise
 
@@ -21,7 +27,13 @@ from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.text.prices.terms import changed_terms
 
 _SYMBOL_PATTERN = re.compile(r"\d+|[^\w\s.,:;!'’®™–—-]")
-_NUMBER_PATTERN = re.compile(r"(?<![^\W\d]{2})\d+(?![^\W\d]{2})|\d\d+|\+")
+"""Matches numbers, and symbols such as "%" or "&", but not ordinary punctuation."""
+_LETTER = r"[^\W\d]"
+_NUMBER_PATTERN = re.compile(
+    rf"(?<!{_LETTER}{{2}})\d+(?!{_LETTER}{{2}})"  # Digits without two letters on either side.
+    r"|\d\d+"  # Two or more digits anywhere.
+    r"|\+"
+)
 """Matches numbers and "+", but not a misread letter such as the 0 in "Fr0m"."""
 
 
@@ -31,46 +43,58 @@ def are_equal_ads(history: PhraseHistory, new: Sighting, old: Sighting) -> bool:
         return False
     if not _differ_in_one_amount(new.phrase, old.phrase):
         return False
-    new_ad, old_ad = (history.phrases_in(sighting.version) for sighting in (new, old))
-    is_price = bool(terms_of(new.phrase).of_role(AmountRole.PRICE))
-    if is_price and not any(phrase.words for phrase in new_ad):
-        return False  # Only the ad's image shows which product the price is for.
-    # Truncation may have removed the model or town that distinguishes the ads.
-    quoted_parts = [new.phrase.text, *new.phrase.headline.split(QUOTE_JOINER)]
-    if any(map(ends_in_ellipsis, quoted_parts)):
+    new_ad = history.phrases_in(new.version)
+    old_ad = history.phrases_in(old.version)
+    if _is_product_unclear(new.phrase, new_ad) or _may_be_reversed_route(
+        new.phrase, new_ad, old_ad
+    ):
         return False
-    if _may_be_reversed_route(new.phrase, new_ad, old_ad):
-        return False
+
     # Ignore the order, unless it assigns prices to products: "Sofas - £399 - Beds - £199".
     place = new.phrase.place
     bare_amounts = {phrase.topic for phrase in new_ad if phrase.is_bare and phrase.place is place}
     if len(bare_amounts) <= 1:
-        new_ad, old_ad = sorted(new_ad, key=_sort_key), sorted(old_ad, key=_sort_key)
+        new_ad.sort(key=_sort_key)
+        old_ad.sort(key=_sort_key)
+
     is_exact = new.version.picture is None and old.version.picture is None
-    # Other phrases may repeat the offer's change of amount, but must not differ in anything else.
     offer_change = _changed_values(new.phrase, old.phrase)
-    return all(
-        _is_same_text(_masked_text(new_phrase), _masked_text(old_phrase), is_exact=is_exact)
-        and (
-            new_phrase.text == old_phrase.text
-            or _changed_values(new_phrase, old_phrase) <= offer_change
-        )
-        for new_phrase, old_phrase in zip(new_ad, old_ad, strict=True)
-    )
+    for new_phrase, old_phrase in zip(new_ad, old_ad, strict=True):
+        if not _is_same_text(_masked_text(new_phrase), _masked_text(old_phrase), is_exact=is_exact):
+            return False
+        if new_phrase.text == old_phrase.text:
+            continue
+        # Another phrase may repeat the offer's change of amount, but make no change of its own.
+        if not _changed_values(new_phrase, old_phrase) <= offer_change:
+            return False
+    return True
+
+
+def _is_product_unclear(offer: Phrase, ad: list[Phrase]) -> bool:
+    """Return whether ads with this text could still be for different products."""
+    is_price = bool(terms_of(offer).of_role(AmountRole.PRICE))
+    if is_price and not any(phrase.words for phrase in ad):
+        return True  # Only the ad's image shows which product the price is for.
+    # Truncation may have removed the model or town that distinguishes the ads.
+    quoted_parts = [offer.text, *offer.headline.split(QUOTE_JOINER)]
+    return any(ends_in_ellipsis(part) for part in quoted_parts)
 
 
 def _may_be_reversed_route(offer: Phrase, new_ad: list[Phrase], old_ad: list[Phrase]) -> bool:
     """Return whether two ads are like "London - Paris - From £49" and "Paris - London - £79"."""
-    swapped = {(second.topic, first.topic) for first, second in pairwise(old_ad)}
+    old_neighbours = {(first.topic, second.topic) for first, second in pairwise(old_ad)}
     has_swapped_names = any(
-        (first.topic, second.topic) in swapped and _is_short_name(first) and _is_short_name(second)
+        (second.topic, first.topic) in old_neighbours
+        and _is_short_name(first)
+        and _is_short_name(second)
         for first, second in pairwise(new_ad)
     )
-    journeys = (
-        vocab_pattern(ENGLISH, "journeys").search(lower_unaccented(phrase.text))
-        for phrase in new_ad
-    )
-    return has_swapped_names and (offer.is_bare or any(journeys))
+    if not has_swapped_names:
+        return False
+    if offer.is_bare:
+        return True
+    journey_pattern = vocab_pattern(ENGLISH, "journeys")
+    return any(journey_pattern.search(lower_unaccented(phrase.text)) for phrase in new_ad)
 
 
 def _is_short_name(phrase: Phrase) -> bool:
@@ -81,28 +105,45 @@ def are_comparable(history: PhraseHistory, new: Sighting, old: Sighting) -> bool
     """Return whether two ads' offers are similar enough to quote side by side.
 
     Google recombines headlines, so "Tents - From $80 - Oakly" may be followed by "Free Returns -
-    Tents - From $60". A bare amount is taken to belong to the phrases never shown without it.
+    Tents - From $60".
     """
     if new.phrase.topic == old.phrase.topic or new.phrase.advertiser_id != old.phrase.advertiser_id:
         return False
     if _differ_in_one_amount(new.phrase, old.phrase) or _is_was_price_for(new.phrase, old.phrase):
         return True
+
     # Differently worded offers need a bare amount, and an old ad that stopped just before the new.
     day = new.version.first_day
-    is_followed = day - ARCHIVE_LAG <= old.version.last_day < day
-    if not (is_followed and (old.phrase.is_bare or new.phrase.is_bare)):
+    has_just_stopped = day - ARCHIVE_LAG <= old.version.last_day < day
+    if not has_just_stopped or not (old.phrase.is_bare or new.phrase.is_bare):
         return False
     if not can_replace(terms_of(old.phrase), terms_of(new.phrase)):
         return False
-    # The new offer must name the old product. `own_words` includes a bare amount's headline.
-    product_words = set(old.phrase.words)
-    for phrase in history.phrases_in(old.version):
-        if not phrase.terms and phrase.text in old.phrase.own_words.split(QUOTE_JOINER):
-            ads = (ad for ad, _ in history.sample(phrase.topic, phrase.advertiser_id))
-            recent_ads = (ad for ad in ads if ad.first_day < day <= ad.last_day + RECENT_PERIOD)
-            if all(old.phrase.topic in history.topics_in(ad) for ad in recent_ads):
-                product_words |= phrase.words
+    # The new offer must also name the old product.
+    product_words = _product_words(history, old, day)
     return bool(product_words) and product_words <= new.phrase.subject
+
+
+def _product_words(history: PhraseHistory, sighting: Sighting, day: date) -> set[str]:
+    """Return the words that name an offer's product, judging by the ads of the week before `day`.
+
+    A bare amount belongs to the phrases that were never shown without it. In "Tents - From $80 -
+    Oakly", that is "Tents" if "Oakly" was in other ads too.
+    """
+    offer = sighting.phrase
+    offer_parts = offer.own_words.split(QUOTE_JOINER)
+    words = set(offer.words)
+    for phrase in history.phrases_in(sighting.version):
+        if phrase.terms or phrase.text not in offer_parts:
+            continue
+        recent_versions = [
+            version
+            for version, _phrase in history.sample(phrase.topic, phrase.advertiser_id)
+            if version.first_day < day <= version.last_day + RECENT_PERIOD
+        ]
+        if all(offer.topic in history.topics_in(version) for version in recent_versions):
+            words |= phrase.words
+    return words
 
 
 @lru_cache(maxsize=1_000)
@@ -124,8 +165,8 @@ def names_old_price(new: Phrase, old: Phrase) -> bool:
     former = terms_of(new).former
     if not (former and _is_was_price_for(new, old)):
         return False
-    was, _now = changed_terms(terms_of(old), terms_of(new))[0]
-    return was.amount.value == former.value
+    old_term, _new_term = changed_terms(terms_of(old), terms_of(new))[0]
+    return old_term.amount.value == former.value
 
 
 def _is_was_price_for(new: Phrase, old: Phrase) -> bool:
@@ -135,21 +176,27 @@ def _is_was_price_for(new: Phrase, old: Phrase) -> bool:
     """
     if not (new.says_was and can_replace(terms_of(old), terms_of(new))):
         return False
-    fewer, more = sorted((new.subject, old.subject), key=len)
-    return bool(fewer) and fewer <= more
+    fewer_words, more_words = sorted((new.subject, old.subject), key=len)
+    return bool(fewer_words) and fewer_words <= more_words
 
 
 def _changed_values(new: Phrase, old: Phrase) -> set[tuple[object, object]]:
     """Return the (old, new) values that differ, pairing the phrases' amounts in order."""
     pairs = zip(_offer_values(old), _offer_values(new), strict=False)
-    return {(was, now) for was, now in pairs if was != now}
+    return {(old_value, new_value) for old_value, new_value in pairs if old_value != new_value}
 
 
 def _offer_values(phrase: Phrase) -> list[object]:
-    if (terms := phrase.terms) is None:
+    """Return the values in a phrase that may change: its amounts, including a former price."""
+    terms = phrase.terms
+    if terms is None:
         return []
-    amounts = [*(term.amount for term in terms.amounts), terms.former]
-    return [(amount.value, amount.currency) for amount in amounts if amount] or [terms.detail]
+    amounts = [term.amount for term in terms.amounts]
+    if terms.former:
+        amounts.append(terms.former)
+    if not amounts:
+        return [terms.detail]  # The days of a trial, or the numbers of a bundle, for example.
+    return [(amount.value, amount.currency) for amount in amounts]
 
 
 def _masked_text(phrase: Phrase) -> str:
@@ -174,7 +221,8 @@ def _is_nearly_same_text(first: str, second: str, *, is_exact: bool) -> bool:
     if is_exact:
         return first.casefold() == second.casefold()
     first_key, second_key = ocr_key(first), ocr_key(second)
-    find_numbers = _NUMBER_PATTERN.findall
-    if first_key != second_key and find_numbers(first) != find_numbers(second):
+    if first_key == second_key:
+        return True
+    if _NUMBER_PATTERN.findall(first) != _NUMBER_PATTERN.findall(second):
         return False
     return within_one_edit(first_key, second_key)

@@ -1,6 +1,10 @@
-"""A domain's copy changes with their days and ads, indexed so that rules can consult earlier ones.
+"""The news found so far about a domain's ad text, indexed so that rules can consult it.
 
-The package's docstring explains *topic* and *wording*.
+A price goes from $60 to $80. Whether users read "raised a price" or "restored a price" depends on
+whether a cut from $80 was reported lately. `CopyEventLog` answers such questions.
+
+"Tents $60" has the same *topic* as "Boots $60" (the same offer), and the same *wording* as "Tents
+$80" (the same text apart from the amount). A change leads from its `old_topic` to its `topic`.
 """
 
 from collections import defaultdict
@@ -17,6 +21,10 @@ from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.text.prices.roles import AmountRole
 from ppcfetch.text.prices.terms import OfferKind, Terms
 
+_MAX_SIZE = 100
+"""The largest relative change that is stored."""
+_SIZE_DIGITS = 4
+
 
 @dataclass(slots=True)
 class CopyEvent:
@@ -26,14 +34,22 @@ class CopyEvent:
     day: date
     advertiser_id: str
     ads: int = 0
+    """How many ads show the new text."""
     creative_ids: Sequence[str] = ()
+    """The advertiser's ads that show the new text. News quotes the first of them."""
     old_creative_id: str | None = None
+    """The ad that news quotes for the old text."""
     is_doubted: bool = False
     """Whether the copy change depends on an unconfirmed OCR result."""
     away_since: date | None = None
     """For an ending, the last day on which the phrase was shown; otherwise None."""
     event_id: int | None = None
     """None until the copy change is stored."""
+
+    @property
+    def is_stored(self) -> bool:
+        """Whether the event is in the database already."""
+        return bool(self.event_id)
 
     @property
     def is_ending(self) -> bool:
@@ -46,17 +62,20 @@ class CopyEvent:
         return replace(self, change=copy_change, old_creative_id=old.version.creative_id)
 
     def restate(self, better: CopyEvent) -> None:
-        """Replace the kind and the quoted ads, as when "now also advertises" becomes a cut."""
-        copy_change = self.change
+        """Take over a better event's kind and quoted ads, as when a change proves to be a cut.
+
+        The event keeps its day, its row in the news, its count of ads and how it was observed.
+        """
         self.change = replace(
             better.change,
-            family=copy_change.family,
-            share=copy_change.share,
-            is_inferred=copy_change.is_inferred,
-            follows_pause=copy_change.follows_pause,
+            family=self.change.family,
+            share=self.change.share,
+            is_inferred=self.change.is_inferred,
+            follows_pause=self.change.follows_pause,
         )
-        self.creative_ids = [*dict.fromkeys([*better.creative_ids, *self.creative_ids])]
-        self.old_creative_id, self.is_doubted = better.old_creative_id, better.is_doubted
+        self.creative_ids = list(dict.fromkeys([*better.creative_ids, *self.creative_ids]))
+        self.old_creative_id = better.old_creative_id
+        self.is_doubted = better.is_doubted
 
 
 class CopyEventLog:
@@ -65,12 +84,17 @@ class CopyEventLog:
     def __init__(self, stored: Iterable[CopyEvent]) -> None:
         self.events: list[CopyEvent] = []
         self.began: dict[int, CopyEvent] = {}
-        """The latest event that introduced each topic. The next three are keyed by topic too."""
-        self.replaced_on: dict[int, date] = {}
-        self.replaced_by: dict[int, CopyEvent] = {}
+        """By topic: the latest event that introduced it."""
         self.ended: dict[int, CopyEvent] = {}
+        """By topic: its latest ending."""
+        self.replaced_by: dict[int, CopyEvent] = {}
+        """By topic: the latest event that led away from it, such as a cut from its price."""
+        self.replaced_on: dict[int, date] = {}
+        """By topic: the day of the event in `replaced_by`."""
         self._by_offer: defaultdict[tuple[str, int], list[CopyEvent]] = defaultdict(list)
+        """By (advertiser ID, topic): all events that introduced the topic."""
         self._last_changes: dict[tuple[str, int], CopyEvent] = {}
+        """By (advertiser ID, wording): the latest change from one amount to another."""
         for event in stored:
             self.add(event)
 
@@ -82,61 +106,67 @@ class CopyEventLog:
 
     def index(self, event: CopyEvent) -> None:
         """Index a copy change by its topics. Call this again after `CopyEvent.restate`."""
-        copy_change, advertiser_id = event.change, event.advertiser_id
+        change = event.change
         if event.is_ending:
-            self.ended[copy_change.topic] = event
+            self.ended[change.topic] = event
         else:
-            self.began[copy_change.topic] = event
-            self._by_offer[advertiser_id, copy_change.topic].append(event)
-        if copy_change.old_topic and copy_change.kind is not CopyChangeKind.VARIANT:
-            self.replaced_on[copy_change.old_topic] = event.day
-            self.replaced_by[copy_change.old_topic] = event
-        # A copy change with both an old topic and a level is a change from one amount to another.
-        if copy_change.old_topic and copy_change.level:
-            self._last_changes[advertiser_id, copy_change.wording] = event
+            self.began[change.topic] = event
+            self._by_offer[event.advertiser_id, change.topic].append(event)
+
+        if not change.old_topic:
+            return
+        # A variant joins the old phrase, like one more price in a range, and does not replace it.
+        if change.kind is not CopyChangeKind.VARIANT:
+            self.replaced_on[change.old_topic] = event.day
+            self.replaced_by[change.old_topic] = event
+        if change.announces_offer:
+            self._last_changes[event.advertiser_id, change.wording] = event
 
     def last_in_wording(self, offer: Phrase) -> CopyEvent | None:
         """Return the last event for this amount in these words: "Tents $60", not "Boots $60"."""
-        events, wording = self._by_offer[offer.advertiser_id, offer.topic], wording_hash(offer)
-        return next((event for event in reversed(events) if event.change.wording == wording), None)
+        wording = wording_hash(offer)
+        for event in reversed(self._by_offer[offer.advertiser_id, offer.topic]):
+            if event.change.wording == wording:
+                return event
+        return None
 
     def last_changes(self, topics: Collection[int] | None) -> list[CopyEvent]:
-        """Return each wording's latest change, if it is from or to `topics` (None: any)."""
-        return [
-            event
-            for event in self._last_changes.values()
-            if topics is None or event.change.topic in topics or event.change.old_topic in topics
-        ]
+        """Return each wording's latest change. With `topics`, only changes from or to those."""
+        events = list(self._last_changes.values())
+        if topics is None:
+            return events
+        return [event for event in events if event.change.concerns(topics)]
 
     def is_latest(self, event: CopyEvent) -> bool:
-        """Return whether no later copy change takes the same wording to the same amount."""
-        later = self.changes_to(event.change.topic, event.advertiser_id, event.day)
-        return all(
-            other.day == event.day or other.change.wording != event.change.wording
-            for other in later
-        )
+        """Return whether this is the latest event that takes its wording to its amount."""
+        for other in self.changes_to(event.change.topic, event.advertiser_id, since=event.day):
+            if other.day > event.day and other.change.wording == event.change.wording:
+                return False
+        return True
 
-    def changes_to(self, topic: int, advertiser_id: str, since: date) -> list[CopyEvent]:
+    def changes_to(self, topic: int | None, advertiser_id: str, since: date) -> list[CopyEvent]:
         """Return an advertiser's major copy changes that led to a topic, on or after `since`."""
+        if topic is None:
+            return []
         events = self._by_offer[advertiser_id, topic]
         return [event for event in events if event.day >= since and not event.change.is_minor]
 
     def same_change(self, event: CopyEvent, within: timedelta) -> CopyEvent | None:
         """Return an earlier change between the same two amounts, in any words."""
-        topic, old_topic = event.change.topic, event.change.old_topic
-        earlier = self.changes_to(topic, event.advertiser_id, event.day - within)
-        return next((other for other in earlier if other.change.old_topic == old_topic), None)
+        for other in self.changes_to(event.change.topic, event.advertiser_id, event.day - within):
+            if other.change.old_topic == event.change.old_topic:
+                return other
+        return None
 
     def undoes_cut(self, rise: CopyEvent) -> bool:
         """Return whether a rise only restores the price before a cut of the last 30 days."""
-        since = rise.day - ACTIVE_PERIOD
-        recent = self.changes_to(rise.change.old_topic or 0, rise.advertiser_id, since)
-        return any(
-            event.change.old_topic == rise.change.topic
-            and event.change.wording == rise.change.wording
-            for event in recent
-            if event.day <= rise.day
-        )
+        low_price = rise.change.old_topic
+        high_price = rise.change.topic
+        for event in self.changes_to(low_price, rise.advertiser_id, rise.day - ACTIVE_PERIOD):
+            is_same_wording = event.change.wording == rise.change.wording
+            if is_same_wording and event.change.old_topic == high_price and event.day <= rise.day:
+                return True
+        return False
 
     def has_ended(self, sighting: Sighting, day: date) -> bool:
         """Return whether an offer was reported as ended between a sighting of it and `day`."""
@@ -154,18 +184,17 @@ class CopyEventLog:
 def build_event(
     kind: CopyChangeKind, day: date, shown: Sequence[Sighting], *, size: float = 0
 ) -> CopyEvent:
-    """Build a copy change that quotes the best phrase in `shown`. Its ads are counted later."""
+    """Build an event that quotes the best phrase in `shown`. Its ads are counted later."""
     phrase = best_phrase(shown)
-    copy_change = CopyChange(kind, phrase.id, phrase.topic, size=round(min(size, 100), 4))
+    stored_size = round(min(size, _MAX_SIZE), _SIZE_DIGITS)
+    change = CopyChange(kind, phrase.id, phrase.topic, size=stored_size)
     if phrase.terms:
         is_cut = kind is CopyChangeKind.PRICE_CUT
-        copy_change = replace(copy_change, wording=wording_hash(phrase), is_lower=is_cut)
-    if phrase.terms and _is_perk(phrase.terms):
-        copy_change = replace(copy_change, is_perk=True, size=0)
-    creative_id = next(
-        sighting.version.creative_id for sighting in shown if sighting.phrase is phrase
-    )
-    return CopyEvent(copy_change, day, phrase.advertiser_id, creative_ids=[creative_id])
+        change = replace(change, wording=wording_hash(phrase), is_lower=is_cut)
+        if _is_perk(phrase.terms):
+            change = replace(change, is_perk=True, size=0)
+    quoted = next(sighting for sighting in shown if sighting.phrase is phrase)
+    return CopyEvent(change, day, phrase.advertiser_id, creative_ids=[quoted.version.creative_id])
 
 
 def _is_perk(terms: Terms) -> bool:

@@ -1,7 +1,10 @@
-"""Collect the ads to compare with a new amount: those that show other amounts in the same words.
+"""Collect the older ads that a new amount should be compared with.
 
-`offer_changes` uses the result to decide whether a price has changed. Offers with equal amounts
-share a `topic`; a *wording* ignores the amount.
+A new ad says "Tents $60". To tell whether that is a price cut, `offer_changes` needs the ads that
+said "Tents $80" or "Tents $90", but not those that said "Boots $80".
+
+A *sighting* is an offer in one ad, with its days. "Tents $60" has the same *topic* as "Boots $60",
+and the same *wording* as "Tents $80".
 """
 
 from collections import defaultdict
@@ -20,6 +23,7 @@ from ppcfetch.ad_copy.evidence_levels import AmountSightings
 from ppcfetch.ad_copy.history import (
     MAX_COUNTED_ADS,
     MAX_SIGHTINGS,
+    AdKey,
     AdVersion,
     PhraseHistory,
     Sighting,
@@ -38,41 +42,47 @@ def split_by_wording(
     earlier: Iterable[Sighting],
     replaced: set[AdVersion],
 ) -> Iterator[tuple[list[Sighting], list[Sighting]]]:
-    """Yield (new sightings, similar older ones) for each wording: "Tents $60", "Boots $60".
+    """Split one offer's sightings by wording: "Tents $60" apart from "Boots $60".
 
-    The older ones include matches in `earlier`, and in the versions that edits have `replaced`.
+    Yield (new sightings, similar older sightings) for each wording. The older sightings come from
+    `earlier`, from the versions that edits have `replaced`, and from ads for the same product.
     """
-
-    # Sightings are similar if they share their wording, the other phrases of their ad, or the ad.
-    def lookup_keys(sighting: Sighting) -> tuple[object, ...]:
-        return wording_hash(sighting.phrase), history.rest_of_ad(sighting), sighting.version.ad
-
-    older_by_key, by_wording = defaultdict(list), defaultdict(list)
-    edited = (
-        Sighting(ad, offer)
-        for ad in sorted(replaced, key=lambda version: version.ad)
-        for offer in history.offers_in(ad)
-    )
-    for sighting in (*edited, *earlier):
-        for key in lookup_keys(sighting):
+    older_sightings = []
+    for version in sorted(replaced, key=lambda version: version.ad):
+        older_sightings += [Sighting(version, offer) for offer in history.offers_in(version)]
+    older_sightings += earlier
+    older_by_key = defaultdict(list)
+    for sighting in older_sightings:
+        for key in _similarity_keys(history, sighting):
             older_by_key[key].append(sighting)
+
+    new_by_wording = defaultdict(list)
     for sighting in shown:
-        by_wording[sighting.phrase.advertiser_id, wording_hash(sighting.phrase)].append(sighting)
-    for group in by_wording.values():
-        group_keys = dict.fromkeys(
-            key for sighting in group[:MAX_SIGHTINGS] for key in lookup_keys(sighting)
-        )
-        similar = [
-            sighting for key in group_keys for sighting in older_by_key[key][-MAX_COUNTED_ADS:]
-        ]
-        yield group, similar + history.beside_same_phrases(group[0])
+        offer = sighting.phrase
+        new_by_wording[offer.advertiser_id, wording_hash(offer)].append(sighting)
+
+    # One wording may be in thousands of ads, so both sides are limited to a sample.
+    for new in new_by_wording.values():
+        keys: list[int | AdKey] = []
+        for sighting in new[:MAX_SIGHTINGS]:
+            keys += _similarity_keys(history, sighting)
+        similar = []
+        for key in dict.fromkeys(keys):
+            similar += older_by_key[key][-MAX_COUNTED_ADS:]
+        yield new, similar + history.offers_for_same_product(new[0])
+
+
+def _similarity_keys(history: PhraseHistory, sighting: Sighting) -> list[int | AdKey]:
+    """Return what similar sightings may share: the wording, the ad's other phrases, or the ad."""
+    return [wording_hash(sighting.phrase), history.rest_of_ad(sighting), sighting.version.ad]
 
 
 def group_by_amount(
     history: PhraseHistory, new: Sequence[Sighting], known: Iterable[Sighting], since: date
 ) -> dict[int, list[Sighting]]:
     """For "Tents $60", return the recent ads with "Tents $60", "Tents $80" and so on, by topic."""
-    offer, by_topic = new[0].phrase, defaultdict(list)
+    offer = new[0].phrase
+    by_topic = defaultdict(list)
     for sighting in dict.fromkeys([*known, *history.related(new)]):
         other = sighting.phrase
         if other.advertiser_id != offer.advertiser_id or sighting.version.last_day < since:
@@ -86,38 +96,51 @@ def group_by_amount(
 def gather_evidence(
     history: PhraseHistory, day: date, new: list[Sighting], old: list[Sighting]
 ) -> AmountSightings:
-    """Return both sides of a change, and whether a third amount disputes its direction."""
+    """Return both sides of a change, and whether a third amount disputes its direction.
+
+    A change from $80 to $60 is disputed if an otherwise equal ad said $50 until then.
+    """
+    # Sort the comparable ads of the time into the new amount, the old amount and third amounts.
+    by_topic = group_by_amount(history, new, known=(), since=day - _DAY)
+    by_topic.pop(new[0].phrase.topic, None)
+    further_old = by_topic.pop(old[0].phrase.topic, [])
+    all_old = list(dict.fromkeys(old + further_old))
+    third_amounts = by_topic.values()
+
     kind, _size = change_of(new, old)
-    ad_keys = {history.rest_of_ad(sighting) for sighting in (*new, *old)}
-    other_amounts = group_by_amount(history, new, (), day - _DAY)
-    other_amounts.pop(new[0].phrase.topic, None)
-    old = [*dict.fromkeys([*old, *other_amounts.pop(old[0].phrase.topic, ())])]
+    ad_texts = {history.rest_of_ad(sighting) for sighting in new + old}
+    is_disputed = False
+    for third in third_amounts:
+        if first_seen(third) > day:
+            continue
+        if not any(history.rest_of_ad(sighting) in ad_texts for sighting in third):
+            continue
+        # An older third amount may be the real old amount. Otherwise it may be the real new amount.
+        if first_seen(third) < day:
+            other_kind, _size = change_of(new, third)
+        else:
+            other_kind, _size = change_of(third, old)
+        if other_kind is not kind:
+            is_disputed = True
+            break
 
-    def kind_with(third: list[Sighting]) -> CopyChangeKind:
-        """Put a third amount in place of the old amount, or of the new if it began on `day`."""
-        return (change_of(new, third) if first_seen(third) < day else change_of(third, old))[0]
-
-    # The change is disputed if a third amount from otherwise equal ads gives a different kind.
-    is_disputed = any(
-        kind_with(third) is not kind
-        for third in other_amounts.values()
-        if first_seen(third) <= day and not ad_keys.isdisjoint(map(history.rest_of_ad, third))
-    )
-    latest_first = sorted(old, key=lambda sighting: sighting.version.last_day, reverse=True)
+    latest_first = sorted(all_old, key=lambda sighting: sighting.version.last_day, reverse=True)
     return AmountSightings(day, new, latest_first, is_disputed)
 
 
 def new_and_old_ads(
     history: PhraseHistory, event: CopyEvent
 ) -> tuple[list[Sighting], list[Sighting]]:
-    """Return the sightings of a change's new amount, and those of its old amount."""
-    new_id, old_id = event.change.phrase_id, event.change.old_phrase_id
-    new = _sightings_of(history, history.phrases[new_id])
-    old = _sightings_of(history, history.phrases[old_id]) if old_id else []
-    return [sighting for sighting in new if sighting.version.last_day >= event.day], old
+    """Return the sightings of a change's new amount since its day, and those of its old amount."""
+    all_new = _sightings_of(history, history.phrases[event.change.phrase_id])
+    new = [sighting for sighting in all_new if sighting.version.last_day >= event.day]
+    if not event.change.old_phrase_id:
+        return new, []
+    return new, _sightings_of(history, history.phrases[event.change.old_phrase_id])
 
 
 def _sightings_of(history: PhraseHistory, offer: Phrase) -> list[Sighting]:
+    """Return an advertiser's latest sightings of this amount in these words."""
     shown = history.sample(variant_hash(offer), offer.advertiser_id)
     return [sighting for sighting in shown if is_same_wording(offer, sighting.phrase)]
 
@@ -126,7 +149,7 @@ def have_equal_ads(
     history: PhraseHistory, new: Iterable[Sighting], old: Iterable[Sighting]
 ) -> bool:
     """Return whether any new ad equals any old ad except for one amount."""
-    return any(are_equal_ads(history, *pair) for pair in product(new, old))
+    return any(are_equal_ads(history, new_ad, old_ad) for new_ad, old_ad in product(new, old))
 
 
 def change_of(new: Sequence[Sighting], old: Sequence[Sighting]) -> tuple[CopyChangeKind, float]:

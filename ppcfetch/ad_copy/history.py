@@ -1,10 +1,14 @@
-"""An in-memory index of which ads showed which phrases and when, for detecting changed offers.
+"""An in-memory index of which of a domain's ads showed which phrases, and when.
 
-A *version* is one ad's text over a range of days, so an edit adds a version. A *sighting* is one
-phrase (headline part, sentence or title) in a version. A *topic* is the ID shared by phrases with
-the same meaning or amounts, such as "Only $80" and "Tents $80".
+When a new ad says "Tents $60", the rules ask questions such as "Has any ad shown $60 before?" and
+"Which ads said the same with another price?". `PhraseHistory` answers them without SQL.
 
-Sightings are indexed by topic, and by the negative hash keys of `offer_keys`.
+- A *version* is one ad's text over a range of days. Editing the ad adds a version.
+- A *sighting* is one phrase (a headline part, a sentence or a title) in a version.
+- A *topic* is the ID shared by phrases that mean or offer the same: "Only $80" and "Tents $80".
+
+Sightings are found by an *index key*. A positive key is a topic. A negative key is a hash from
+`offer_keys`, such as that of "Tents <any price>". One database column stores both kinds.
 """
 
 from bisect import insort
@@ -23,6 +27,11 @@ MAX_SIGHTINGS = 16
 """The rules inspect this many of the latest sightings per topic and advertiser."""
 MAX_COUNTED_ADS = 4 * MAX_SIGHTINGS
 """An offer's spread to more ads is only detected if it began in fewer ads than this."""
+ALL_ADVERTISERS = ""
+"""Takes the place of an advertiser's ID to count the ads of the whole domain."""
+
+type AdKey = tuple[str, str]
+"""Identifies an ad: (advertiser ID, creative ID)."""
 
 
 @dataclass(frozen=True, slots=True, eq=False)
@@ -36,16 +45,18 @@ class AdVersion:
     """The ad's first day or, after an edit, the day of the check that saw the edit."""
     last_day: date
     is_current: bool = True
+    """False if an edit has since replaced this text."""
     is_edit: bool = False
+    """Whether this text replaced an earlier text of the same ad."""
     picture: bytes | None = None
     """Identifies the picture that OCR read the text from. None if the text is exact."""
     named_ids: list[int] = field(default_factory=list)
-    """The phrase IDs of the ad's offers as quoted in news, that is with the whole headline."""
+    """The IDs of the ad's offers as news quotes them: "Tents - From $80" for "From $80"."""
     longest_pause: int = 0
     """The longest observed gap in the ad's showings, in days."""
 
     @property
-    def ad(self) -> tuple[str, str]:
+    def ad(self) -> AdKey:
         """The IDs of advertiser and creative."""
         return self.advertiser_id, self.creative_id
 
@@ -69,20 +80,29 @@ class PhraseHistory:
         active: Counter[str] | None = None,
         count_ads: Callable[[str, date], int] | None = None,
     ) -> None:
-        """Index only `topics` if given; the caller must then supply `active` and `count_ads`."""
-        self.count_ads = count_ads or self._count_ads
-        """Counts the ads that an advertiser showed on a day; with an empty ID, those of all."""
-        self._versions: list[AdVersion] = []
+        """Start an empty history, to be filled with `add`.
+
+        A large domain is loaded only in part. Then `topics` has the keys to index, and the caller
+        supplies `active` and `count_ads`, because the added versions would give too low a count.
+        """
         self.phrases = phrases if isinstance(phrases, dict) else dict(phrases)
-        self.today, self._topics = today, topics
-        self.sightings: defaultdict[int, list[Sighting]] = defaultdict(list)
-        self.latest: dict[tuple[str, str], AdVersion] = {}
-        """The last version of each ad."""
-        self.active, self._counts_active = active or Counter[str](), active is None
-        """The number of active ads by advertiser ID."""
+        self.today = today
         self.first_day = date.max
         """The first day of any version."""
+        self.latest: dict[AdKey, AdVersion] = {}
+        """The last version of each ad."""
+        self.sightings: defaultdict[int, list[Sighting]] = defaultdict(list)
+        """All sightings by index key."""
+        self.active = active or Counter[str]()
+        """The number of active ads by advertiser ID."""
+        self.count_ads = count_ads or self._count_ads
+        """Counts the ads that an advertiser, or `ALL_ADVERTISERS`, showed on a day."""
+
+        self._keys_to_index = topics
+        self._must_count_active = active is None
+        self._versions: list[AdVersion] = []
         self._samples: defaultdict[int, dict[str, list[Sighting]]] = defaultdict(dict)
+        """The latest `MAX_SIGHTINGS` sightings, by index key and then by advertiser ID."""
 
     @property
     def topics(self) -> list[int]:
@@ -95,26 +115,33 @@ class PhraseHistory:
         self._versions.append(version)
         self.first_day = min(self.first_day, version.first_day)
         is_active = version.is_current and version.last_day > self.today - ACTIVE_PERIOD
-        if self._counts_active and is_active:
+        if self._must_count_active and is_active:
             self.active[version.advertiser_id] += 1
-        for topic, phrase in index_keys(version, self.phrases):
-            if self._topics is None or topic in self._topics:
-                sighting = Sighting(version, phrase)
-                self.sightings[topic].append(sighting)
-                sample = self._samples[topic].setdefault(version.advertiser_id, [])
-                insort(sample, sighting, key=lambda seen: (seen[0].last_day, seen[0].is_current))
-                del sample[:-MAX_SIGHTINGS]
 
-    def sample(self, topic: int, advertiser_id: str | None = None) -> list[Sighting]:
-        """Return the latest sightings of a topic, for one advertiser or for all."""
-        samples = self._samples.get(topic, {})
+        for key, phrase in index_keys(version, self.phrases):
+            if self._keys_to_index is not None and key not in self._keys_to_index:
+                continue
+            sighting = Sighting(version, phrase)
+            self.sightings[key].append(sighting)
+            sample = self._samples[key].setdefault(version.advertiser_id, [])
+            insort(sample, sighting, key=_recency)
+            del sample[:-MAX_SIGHTINGS]
+
+    def sample(self, key: int, advertiser_id: str | None = None) -> list[Sighting]:
+        """Return the latest sightings under an index key, for one advertiser or for all."""
+        by_advertiser = self._samples.get(key, {})
         if advertiser_id is not None:
-            return list(samples.get(advertiser_id, ()))
-        return [sighting for sample in samples.values() for sighting in sample]
+            return list(by_advertiser.get(advertiser_id, ()))
+        sightings: list[Sighting] = []
+        for sample in by_advertiser.values():
+            sightings += sample
+        return sightings
 
     def topics_in(self, version: AdVersion | None) -> Mapping[int, Phrase]:
         """Return the first phrase of each topic in a version."""
-        return topics_of(version, self.phrases) if version else {}
+        if version is None:
+            return {}
+        return topics_of(version, self.phrases)
 
     def phrases_in(self, version: AdVersion) -> list[Phrase]:
         """Return the phrases of a version in their order."""
@@ -130,72 +157,104 @@ class PhraseHistory:
 
     def related(self, shown: Iterable[Sighting]) -> list[Sighting]:
         """Return recent offers that share a wording, a benefit or the other phrases of an ad."""
-        keys = set[int]()
+        keys: set[int] = set()
         for version, offer in shown:
             keys.update(offer_keys.offer_hashes(offer, self.phrases_in(version)))
-            keys.update(offer_keys.benefit_hashes(offer), [offer_keys.former_price_hash(offer)])
-        return [*dict.fromkeys(sighting for key in sorted(keys) for sighting in self.sample(key))]
+            keys.update(offer_keys.benefit_hashes(offer))
+            keys.add(offer_keys.former_price_hash(offer))
+        sightings: list[Sighting] = []
+        for key in sorted(keys):
+            sightings += self.sample(key)
+        return list(dict.fromkeys(sightings))
 
-    def beside_same_phrases(self, sighting: Sighting) -> list[Sighting]:
-        """For the price in "Tents - From $60", return the offers of all ads that say "Tents"."""
-        version, offer = sighting
-        quoted = (phrase for phrase in self.phrases_in(version) if phrase.text in offer.own_words)
-        ads = (ad for phrase in quoted for ad, _ in self.sample(phrase.topic, offer.advertiser_id))
-        return [Sighting(ad, phrase) for ad in ads for phrase in self.offers_in(ad)]
+    def offers_for_same_product(self, sighting: Sighting) -> list[Sighting]:
+        """For the price in "Tents - From $60", return the offers of recent ads that say "Tents"."""
+        offer = sighting.phrase
+        offer_sightings = []
+        for phrase in self.phrases_in(sighting.version):
+            if phrase.text not in offer.own_words:
+                continue
+            for version, _phrase in self.sample(phrase.topic, offer.advertiser_id):
+                offer_sightings += [Sighting(version, other) for other in self.offers_in(version)]
+        return offer_sightings
 
     def is_confirmed(self, shown: Sequence[Sighting]) -> bool:
         """Return whether an amount is exact text, or was read from two different pictures.
 
         Besides `shown`, ads count that have the same amount and began or ended on the same day.
         """
-        together = (
-            other
-            for version, offer in shown[:1]
-            for other in self.sample(offer.topic, offer.advertiser_id)
-            if other.version.first_day == version.first_day
-            or other.version.last_day == version.last_day < self.today
-        )
-        return is_certain(shown) or is_certain([*shown, *together])
+        if not shown:
+            return False
+        if is_certain(shown):
+            return True
+        version, offer = shown[0]
+        has_ended = version.last_day < self.today
+        witnesses = list(shown)
+        for other in self.sample(offer.topic, offer.advertiser_id):
+            began_together = other.version.first_day == version.first_day
+            ended_together = has_ended and other.version.last_day == version.last_day
+            if began_together or ended_together:
+                witnesses.append(other)
+        return is_certain(witnesses)
 
     def count_showing(self, offer: Phrase, day: date) -> int:
         """Return how many of an advertiser's ads showed an offer on a day."""
-        return self._count_shown_on(
-            (ad for ad, _ in self.sightings[offer.topic]), offer.advertiser_id, day
-        )
+        versions = (sighting.version for sighting in self.sightings[offer.topic])
+        return _count_shown_on(versions, offer.advertiser_id, day)
 
     def _count_ads(self, advertiser_id: str, day: date) -> int:
-        return self._count_shown_on(self._versions, advertiser_id, day)
-
-    def _count_shown_on(self, versions: Iterable[AdVersion], advertiser_id: str, day: date) -> int:
-        selected = (version for version in versions if advertiser_id in {"", version.advertiser_id})
-        return len(
-            {version.ad for version in selected if version.first_day <= day <= version.last_day}
-        )
+        return _count_shown_on(self._versions, advertiser_id, day)
 
     def is_running(self, version: AdVersion) -> bool:
         """Return whether an ad still runs with the words of this version."""
         return version.is_current and version.last_day >= self.today - ARCHIVE_LAG
 
 
+def _recency(sighting: Sighting) -> tuple[date, bool]:
+    return sighting.version.last_day, sighting.version.is_current
+
+
+def _count_shown_on(versions: Iterable[AdVersion], advertiser_id: str, day: date) -> int:
+    ads = set()
+    for version in versions:
+        is_selected = advertiser_id in {ALL_ADVERTISERS, version.advertiser_id}
+        if is_selected and version.first_day <= day <= version.last_day:
+            ads.add(version.ad)
+    return len(ads)
+
+
 def topics_of(version: AdVersion, phrases: Mapping[int, Phrase]) -> Mapping[int, Phrase]:
     """Map each topic in a version to its first phrase. Offers include their headline."""
-    offers = [phrases[key] for key in version.named_ids]
-    others = [phrases[key] for key in version.phrase_ids if not (offers and phrases[key].terms)]
-    return {phrase.topic: phrase for phrase in reversed(others + offers)}
+    ad_phrases = [phrases[phrase_id] for phrase_id in version.phrase_ids]
+    if version.named_ids:
+        # Swap the plain offers for their copies that are joined with the headline.
+        ad_phrases = [phrase for phrase in ad_phrases if not phrase.terms]
+        ad_phrases += [phrases[phrase_id] for phrase_id in version.named_ids]
+    # Go backwards, so that a topic's first phrase overwrites its later ones.
+    return {phrase.topic: phrase for phrase in reversed(ad_phrases)}
 
 
 def index_keys(version: AdVersion, phrases: Mapping[int, Phrase]) -> list[tuple[int, Phrase]]:
     """Return the (key, phrase) pairs that index a version: its topics and its `offer_keys`."""
-    ad = [phrases[key] for key in version.phrase_ids]
-    offers = [phrases[key] for key in version.named_ids]
-    keys = [(key, offer) for offer in offers for key in offer_keys.offer_hashes(offer, ad)]
-    mentioned = {
-        key: phrase
-        for phrase in (*ad, *offers)
-        if phrase.terms
-        for key in offer_keys.mentioned_hashes(phrase.text, phrase.terms)
-    }
-    return [*topics_of(version, phrases).items(), *keys, *mentioned.items()]
+    ad_phrases = [phrases[phrase_id] for phrase_id in version.phrase_ids]
+    offers = [phrases[phrase_id] for phrase_id in version.named_ids]
+
+    entries = list(topics_of(version, phrases).items())
+    for offer in offers:
+        entries += [(key, offer) for key in offer_keys.offer_hashes(offer, ad_phrases)]
+
+    # Each benefit is indexed once, with the last phrase that mentions it.
+    phrase_by_benefit = {}
+    for phrase in ad_phrases + offers:
+        if phrase.terms:
+            for key in offer_keys.mentioned_hashes(phrase.text, phrase.terms):
+                phrase_by_benefit[key] = phrase
+    return entries + list(phrase_by_benefit.items())
+
+
+def ads_of(sightings: Iterable[Sighting]) -> frozenset[AdKey]:
+    """Return the ads in which the sightings are."""
+    return frozenset(sighting.version.ad for sighting in sightings)
 
 
 def is_certain(sightings: Iterable[Sighting]) -> bool:
@@ -207,18 +266,20 @@ def is_certain(sightings: Iterable[Sighting]) -> bool:
 def best_phrase(sightings: Sequence[Sighting]) -> Phrase:
     """Pick the phrase to quote, preferring offers, untruncated text, then the most frequent."""
     counts = Counter(sighting.phrase.id for sighting in sightings)
-    return max(
-        {sighting.phrase.id: sighting.phrase for sighting in sightings}.values(),
-        key=lambda phrase: (
+    phrases_by_id = {sighting.phrase.id: sighting.phrase for sighting in sightings}
+
+    def preference(phrase: Phrase) -> tuple[int, ...]:
+        return (
             phrase.terms is not None,
             not ends_in_ellipsis(phrase.text),
             counts[phrase.id],
             phrase.is_exact,
             phrase.place is Place.HEADLINE,
             bool(phrase.words),
-            -phrase.id,
-        ),
-    )
+            -phrase.id,  # The oldest phrase wins a tie.
+        )
+
+    return max(phrases_by_id.values(), key=preference)
 
 
 def first_seen(sightings: Iterable[Sighting]) -> date:

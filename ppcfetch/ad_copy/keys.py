@@ -1,8 +1,14 @@
-"""Build comparison keys for ad phrases, which ignore OCR errors, amounts or deadlines.
+"""Reduce a phrase to a key, so that it is recognised when it is misread or slightly changed.
 
-The keys let `Phrasebook` recognise a known phrase when it is misread or slightly reworded. `terms`
-are a phrase's parsed offer, if any. Names such as "countdowns" refer to lists of expressions in
-`ppcfetch.text.languages`; `OTHER_LANGUAGES` selects the list for unsupported languages.
+A competitor's ad says "3 Days Left" today and "2 Days Left" tomorrow, and OCR may read "Tents" as
+"Tenfs". Neither is news. Each of these functions ignores more than the one before it:
+
+- `ocr_key` ignores case, spaces, punctuation and look-alike letters.
+- `shape_of` also ignores an offer's amounts, and deadlines.
+- `outline_of` also ignores numbers that drift: years, ratings and counts.
+
+`terms` are a phrase's parsed offer, if any. Names such as "countdowns" refer to lists of
+expressions in `ppcfetch.text.languages`; `OTHER_LANGUAGES` has the lists for unsupported languages.
 """
 
 import re
@@ -14,17 +20,24 @@ from ppcfetch.text.languages.loader import OTHER_LANGUAGES, lower_unaccented, vo
 from ppcfetch.text.prices.terms import OfferKind, Terms
 
 _SYMBOL_LOOKALIKES = str.maketrans({"$": "s", "£": "e", "€": "e", "™": ""})
-_LOOKALIKES = str.maketrans("a0i1c5f", "oollest")
+_LOOKALIKES = str.maketrans({"a": "o", "0": "o", "i": "l", "1": "l", "c": "e", "5": "s", "f": "t"})
+"""Merges the characters that OCR confuses. Keys are only compared, and need not be readable."""
 _OCR_CORRECTIONS = {"l": "i", "I": "l", "1": "l", "0": "o", "o": "a", "c": "e", "f": "t"}
 """Maps a character in OCR output to the letter that it may really be."""
 _NON_DIGIT_PATTERN = re.compile(r"\D")
 _LOST_SPACE_PATTERN = re.compile(r"(?<=[a-z]{2})(?=[A-Z])")
+"""Matches the place of the missing space in "FreeDelivery"."""
 _PLURAL_PATTERN = re.compile(r"(?<=tch|.sh)es$|s$")
+"""Matches the plural ending of "watches", "brushes" or "tents"."""
 _MIN_FUZZY_LENGTH = 6
 """Keys shorter than this must match exactly."""
-_CJK_RANGES = ("\u3041-\u309f", "\u30a1-\u30fa\u30fc", "\u3400-\u9fff", "\uac00-\ud7af")
+_HIRAGANA = "\u3041-\u309f"
+_KATAKANA = "\u30a1-\u30fa\u30fc"
+_HAN = "\u3400-\u9fff"
+_HANGUL = "\uac00-\ud7af"
 _WORD_PATTERN = re.compile(
-    "|".join([*(f"[{script}]+" for script in _CJK_RANGES), rf"[^\W_{''.join(_CJK_RANGES)}]+"])
+    f"[{_HIRAGANA}]+|[{_KATAKANA}]+|[{_HAN}]+|[{_HANGUL}]+"
+    rf"|[^\W_{_HIRAGANA}{_KATAKANA}{_HAN}{_HANGUL}]+"  # Letters and digits of all other scripts.
 )
 """Matches a word. In Chinese, Japanese and Korean, a change of script also ends a word."""
 
@@ -58,39 +71,50 @@ def sale_name(text: str, language: str) -> str:
     """Return the keys of the words that lead up to "sale": "spring" of "Shop the Spring Sale"."""
     words = lower_unaccented(text)
     sale = vocab_pattern(language, "sale").search(words)
-    before = re.split(r"[,:;!?#]", words[: sale.end() if sale else 0])[-1]
-    return " ".join(sorted(content_words(before, language)))
+    if sale is None:
+        return ""
+    last_clause = re.split(r"[,:;!?#]", words[: sale.end()])[-1]
+    return " ".join(sorted(content_words(last_clause, language)))
 
 
 @lru_cache(maxsize=50_000)
 def content_words(text: str, language: str = "") -> frozenset[str]:
     """Return the keys of a text's words, except stop words. "Now only # a month" has none."""
-    language = language or language_of(text) or OTHER_LANGUAGES
-    spaced = lower_unaccented(_LOST_SPACE_PATTERN.sub(" ", text))
-    words = vocab_pattern(language, "per").sub("#", spaced)
-    tokens = _WORD_PATTERN.findall(
-        _strip_vocabulary(words, language, "countdowns", "stop_words", "discount_words")
-    )
-    return frozenset(
-        ocr_key(_PLURAL_PATTERN.sub("", word) if word[1:].isalpha() else word) for word in tokens
-    )
+    language = _known_or_detected(language, text)
+    text = lower_unaccented(_LOST_SPACE_PATTERN.sub(" ", text))
+    # A period or a unit, such as "a month", belongs to the amount and names no product.
+    text = vocab_pattern(language, "per").sub("#", text)
+    text = _strip_vocabulary(text, language, "countdowns", "stop_words", "discount_words")
+    return frozenset(ocr_key(_singular(word)) for word in _WORD_PATTERN.findall(text))
+
+
+def _singular(word: str) -> str:
+    # Leave a model's name such as "a52s" alone. A digit at the start may be a misread letter.
+    if not word[1:].isalpha():
+        return word
+    return _PLURAL_PATTERN.sub("", word)
+
+
+def _known_or_detected(language: str, text: str) -> str:
+    return language or language_of(text) or OTHER_LANGUAGES
 
 
 @lru_cache(maxsize=50_000)
 def may_be_stop_words(text: str, language: str) -> bool:
     """Return whether correcting one letter leaves only stop words, as in "Startlng at #"."""
-    corrections = (
-        text[:index] + _OCR_CORRECTIONS[letter] + text[index + 1 :]
-        for index, letter in enumerate(text)
-        if letter in _OCR_CORRECTIONS
-    )
-    return any(not content_words(corrected, language) for corrected in corrections)
+    for index, letter in enumerate(text):
+        if letter not in _OCR_CORRECTIONS:
+            continue
+        corrected = text[:index] + _OCR_CORRECTIONS[letter] + text[index + 1 :]
+        if not content_words(corrected, language):
+            return True
+    return False
 
 
 def is_message(text: str, language: str = "") -> bool:
     """Return whether a phrase addresses the reader or announces something, unlike a name."""
     words = lower_unaccented(text).strip()
-    language = language or language_of(text) or OTHER_LANGUAGES
+    language = _known_or_detected(language, text)
     return words.endswith(("?", "!")) or bool(vocab_pattern(language, "message").search(words))
 
 
@@ -127,8 +151,10 @@ def digits_of(text: str, terms: Terms | None) -> str:
 
 
 def _shared_prefix_length(first: str, second: str) -> int:
-    pairs = enumerate(zip(first, second, strict=False))
-    return next((index for index, (a, b) in pairs if a != b), min(len(first), len(second)))
+    for index, (first_letter, second_letter) in enumerate(zip(first, second, strict=False)):
+        if first_letter != second_letter:
+            return index
+    return min(len(first), len(second))
 
 
 def without_amounts(text: str, terms: Terms | None) -> str:
@@ -141,14 +167,18 @@ def without_amounts(text: str, terms: Terms | None) -> str:
 
 
 def _written_amounts(terms: Terms | None) -> list[str]:
-    """Return the amounts as they are written, the longest first."""
-    amounts = [*(term.amount for term in terms.amounts), terms.former] if terms else []
-    return sorted((amount.written for amount in amounts if amount), key=len, reverse=True)
+    """Return the amounts as they are written, longest first, so that "$80" goes before "$8"."""
+    if not terms:
+        return []
+    amounts = [term.amount.written for term in terms.amounts]
+    if terms.former:
+        amounts.append(terms.former.written)
+    return sorted(amounts, key=len, reverse=True)
 
 
-def _strip_vocabulary(words: str, language: str, *parts: str) -> str:
-    for part in parts:
-        words = vocab_pattern(language, part).sub(" ", words)
+def _strip_vocabulary(words: str, language: str, *list_names: str) -> str:
+    for list_name in list_names:
+        words = vocab_pattern(language, list_name).sub(" ", words)
     return words
 
 

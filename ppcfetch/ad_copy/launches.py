@@ -1,15 +1,17 @@
-"""Decide whether an offer in an ad is newly launched, and when it has ended.
+"""Decide whether an offer that replaces no other is news.
 
-An offer is identified by what it promises (its `topic`), not by its text. So "Only $6/month" is not
-a launch while another ad says "Protect your photos for $6/month", and has not ended while that ad
-runs. A known offer can still *spread* to many more ads.
+A competitor's new ad says "Only $6/month". That is a *launch* if the price is new, but not while
+another ad says "Protect your photos for $6/month": an offer is identified by what it promises (its
+*topic*), not by its text. A known offer is news again if it *spreads* to many more ads.
+
+A *sighting* is a phrase in one ad, with its days. A *perk* is something free, such as delivery.
 """
 
 import re
 from collections.abc import Sequence
 from datetime import date
 
-from ppcfetch.ad_copy.copy_changes import MANY, MIN_SPREAD_ADS
+from ppcfetch.ad_copy.copy_changes import MIN_SPREAD_ADS
 from ppcfetch.ad_copy.event_log import CopyEvent, build_event
 from ppcfetch.ad_copy.evidence_levels import AmountSightings, strongest_claim
 from ppcfetch.ad_copy.history import (
@@ -31,35 +33,50 @@ from ppcfetch.text.prices.amounts import find_amounts
 from ppcfetch.text.prices.roles import AmountRole
 
 _SPLIT_DECIMAL_PATTERN = re.compile(r"(?<![\d.,])(\d+,) (\d\d)(?!\d)")
+"""Matches "2, 99", and captures the parts on each side of the space."""
+_MIN_WORDS_OF_ASIDE = 3
+"""A sale whose name has this many content words is mentioned in passing, not announced."""
+_MIN_GAINED_ADS = 3
+"""An offer must gain this many ads in a week to count as spreading."""
+_BASELINE_DAYS = 6
+"""On how many earlier days an offer's ads are counted, to tell whether it has spread."""
 
 
 def find_launch(
     history: PhraseHistory, day: date, shown: list[Sighting], earlier: list[Sighting]
 ) -> CopyEvent | None:
-    """Return the launch or spread of an offer that replaces no other, or None if it is neither.
+    """Return the launch or spread of an offer, or None if it is neither.
 
     `shown` are the offer's sightings that begin on `day`; `earlier` are those of related offers.
     """
     offer = best_phrase(shown)
     if _has_stray_space(offer, day, earlier):
         return None
+
+    # A known offer can only spread.
     recent_keys = _recent_offer_keys(history, offer, day, earlier)
     is_known = offer.topic in recent_keys or recent_keys.issuperset(benefit_hashes(offer))
     if is_known or _accompanies_new_discount(history, offer, day):
-        is_spread = offer.is_offer and _has_doubled(history, offer, day)
-        return build_event(CopyChangeKind.OFFER_SPREAD, day, shown) if is_spread else None
+        if offer.is_offer and _has_spread(history, offer, day):
+            return build_event(CopyChangeKind.OFFER_SPREAD, day, shown)
+        return None
+
+    # These offers are new, but say so little that they get a minor kind of event.
     if is_unnamed_perk(offer) or (offer.is_sale and _is_routine_sale(history, shown, day)):
         return build_event(CopyChangeKind.VARIANT, day, shown)
+
     # Prefer to quote "Was $80, Now $60", which proves a cut without an older ad.
-    with_former_price = [sighting for sighting in shown if sighting.phrase.says_was]
-    quoted = with_former_price or [sighting for sighting in shown if sighting.phrase is offer]
-    claim = strongest_claim(history, AmountSightings(day, quoted))
-    # The only new amounts are neither prices nor discounts. In job ads, they may be wages.
-    if _new_roles(offer, recent_keys) == {AmountRole.UNKNOWN}:
-        kind = (
-            CopyChangeKind.RARE_PHRASE if are_job_ads(history, shown) else CopyChangeKind.NEW_AMOUNT
-        )
-        return build_event(kind, day, [claim.new])
+    quotable = [sighting for sighting in shown if sighting.phrase.says_was]
+    if not quotable:
+        quotable = [sighting for sighting in shown if sighting.phrase is offer]
+    claim = strongest_claim(history, AmountSightings(day, quotable))
+
+    if _roles_of_new_amounts(offer, recent_keys) == {AmountRole.UNKNOWN}:
+        # The new amounts are neither prices nor discounts. In job ads, they may be wages.
+        if are_job_ads(history, shown):
+            return build_event(CopyChangeKind.RARE_PHRASE, day, [claim.new])
+        return build_event(CopyChangeKind.NEW_AMOUNT, day, [claim.new])
+
     launch = build_event(claim.kind, day, [claim.new], size=claim.size)
     launch.is_doubted = claim.kind is CopyChangeKind.PRICE_CUT and not is_certain(shown)
     return launch
@@ -67,63 +84,79 @@ def find_launch(
 
 def day_of_end(shown: Sequence[Sighting]) -> date:
     """Return the day from which an offer counts as ended, given its latest sightings."""
-    runs = (OfferRun(ad.first_day, ad.last_day, ad.longest_pause) for ad, _ in shown)
-    return join_runs(runs)[-1].ends_on
+    periods = [
+        OfferRun(version.first_day, version.last_day, version.longest_pause)
+        for version, _phrase in shown
+    ]
+    return join_runs(periods)[-1].ends_on
 
 
 def _recent_offer_keys(
     history: PhraseHistory, offer: Phrase, day: date, earlier: list[Sighting]
 ) -> set[int]:
-    """Return the keys of the offers, amounts and perks in similar ads of the last 30 days."""
-    if offer.says_was:  # Another product at the new price must not hide this cut.
-        words = content_words(without_amounts(offer.quote, offer.terms))
-        earlier = [
-            seen for seen in earlier if not words or words & content_words(seen.phrase.quote)
-        ]
-    # A reseller's offer is news again when an advertiser with more ads adopts it.
-    ad_count = history.active[offer.advertiser_id]
-    return {
-        key
-        for version, other in earlier
-        if history.active[other.advertiser_id] >= ad_count
-        and version.last_day >= day - ACTIVE_PERIOD
-        for key in (other.topic, *mentioned_hashes(other.text, terms_of(other)))
-    }
+    """Return the topics and benefit hashes of what similar ads offered in the last 30 days."""
+    # For "Tents: Was $80, Now $60", only ads about tents count. Boots at $60 must not hide the cut.
+    product_words: frozenset[str] = frozenset()
+    if offer.says_was:
+        product_words = content_words(without_amounts(offer.quote, offer.terms))
+
+    own_ad_count = history.active[offer.advertiser_id]
+    keys = set()
+    for version, other in earlier:
+        if version.last_day < day - ACTIVE_PERIOD:
+            continue
+        if product_words and product_words.isdisjoint(content_words(other.quote)):
+            continue
+        # A reseller's offer is news again when an advertiser with more ads adopts it.
+        if history.active[other.advertiser_id] < own_ad_count:
+            continue
+        keys.add(other.topic)
+        keys.update(mentioned_hashes(other.text, terms_of(other)))
+    return keys
 
 
 def _has_stray_space(offer: Phrase, day: date, earlier: list[Sighting]) -> bool:
-    """Return whether an offer with "2, 99 €" only repeats a recent one with "2,99 €".
+    """Return whether an offer with "2, 99 €" only repeats a recent offer with "2,99 €".
 
     Without that earlier offer, the space may be meant, as in "Pack of 2, 99 €".
     """
     rejoined = _SPLIT_DECIMAL_PATTERN.sub(r"\1\2", offer.text)
     if rejoined == offer.text:
         return False
-    amounts = {(amount.value, amount.currency) for amount in find_amounts(rejoined)}
-    return bool(amounts) and any(
-        amounts <= {(amount.value, amount.currency) for amount in find_amounts(other.text)}
-        for version, other in earlier
-        if version.last_day >= day - ACTIVE_PERIOD
-    )
+    amounts = _amounts_in(rejoined)
+    if not amounts:
+        return False
+    for version, other in earlier:
+        if version.last_day >= day - ACTIVE_PERIOD and amounts <= _amounts_in(other.text):
+            return True
+    return False
 
 
-def _new_roles(offer: Phrase, recent_keys: set[int]) -> set[AmountRole]:
-    """Return the roles of those amounts of an offer that were not shown before."""
-    amounts = zip(terms_of(offer).amounts, benefit_hashes(offer), strict=False)
-    return {term.role for term, key in amounts if key not in recent_keys}
+def _amounts_in(text: str) -> set[tuple[object, ...]]:
+    return {(amount.value, amount.currency) for amount in find_amounts(text)}
+
+
+def _roles_of_new_amounts(offer: Phrase, recent_keys: set[int]) -> set[AmountRole]:
+    """Return the roles, such as price or discount, of the amounts that were not shown before."""
+    roles = set()
+    for term, benefit_hash in zip(terms_of(offer).amounts, benefit_hashes(offer), strict=False):
+        if benefit_hash not in recent_keys:
+            roles.add(term.role)
+    return roles
 
 
 def _accompanies_new_discount(history: PhraseHistory, offer: Phrase, day: date) -> bool:
-    """Return whether an offer is a sale whose discount another ad launches on the same day."""
+    """Return whether "Spring Sale" begins on the day on which "Spring Sale - 20% Off" does."""
     if not offer.is_sale:
         return False
-    shown = history.sample(benefit_hashes(offer)[0], offer.advertiser_id)
-    return any(
-        terms_of(other).of_role(AmountRole.DISCOUNT)
-        and all(ad.first_day == day for ad, _ in history.sample(other.topic))
-        for version, _ in shown
-        for other in history.offers_in(version)
-    )
+    sale_hash = benefit_hashes(offer)[0]
+    for version, _sale in history.sample(sale_hash, offer.advertiser_id):
+        for other in history.offers_in(version):
+            if not terms_of(other).of_role(AmountRole.DISCOUNT):
+                continue
+            if all(sighting.version.first_day == day for sighting in history.sample(other.topic)):
+                return True
+    return False
 
 
 def is_unnamed_perk(offer: Phrase) -> bool:
@@ -134,32 +167,39 @@ def is_unnamed_perk(offer: Phrase) -> bool:
 
 def _is_routine_sale(history: PhraseHistory, shown: list[Sighting], day: date) -> bool:
     """Return whether a sale joins two other sales, or is only mentioned in a long text."""
-    offer = best_phrase(shown)
-    is_aside = len(sale_name(offer.text, offer.language).split()) >= MANY or all(
-        has_long_description(history.phrases_in(sighting.version)) for sighting in shown
-    )
-    other_sales = {
-        other.topic
-        for version, other in history.sample(ANY_SALE, offer.advertiser_id)
-        if other.is_sale and version.first_day < day <= version.last_day + RECENT_PERIOD
-    }
-    return len(other_sales) > 1 or (offer.place is Place.DESCRIPTION and is_aside)
+    sale = best_phrase(shown)
+    other_sales = set()
+    for version, other in history.sample(ANY_SALE, sale.advertiser_id):
+        if other.is_sale and version.first_day < day <= version.last_day + RECENT_PERIOD:
+            other_sales.add(other.topic)
+    if len(other_sales) > 1:
+        return True
 
-
-def _has_doubled(history: PhraseHistory, offer: Phrase, day: date) -> bool:
-    """Return whether, in a week, an offer gained three ads and doubled its fraction of all ads.
-
-    The offer must have had fewer than 64 ads, and must now have at least five.
-    """
-    advertiser, week_ago = offer.advertiser_id, day - RECENT_PERIOD
-    # An ad's previews rotate, so one day's count may be low by chance. Take the highest of six.
-    before = max(history.count_showing(offer, week_ago - step * ARCHIVE_LAG) for step in range(6))
-    new_count = history.count_showing(offer, day)
-    if not 0 < before < MAX_COUNTED_ADS or new_count < max(MIN_SPREAD_ADS, before + MANY):
+    if sale.place is not Place.DESCRIPTION:
         return False
+    if len(sale_name(sale.text, sale.language).split()) >= _MIN_WORDS_OF_ASIDE:
+        return True
+    return all(has_long_description(history.phrases_in(sighting.version)) for sighting in shown)
+
+
+def _has_spread(history: PhraseHistory, offer: Phrase, day: date) -> bool:
+    """Return whether an offer has doubled its fraction of its advertiser's ads in a week."""
+    week_ago = day - RECENT_PERIOD
+    # An ad's previews rotate, so one day's count may be low by chance. Take the highest of several.
+    baseline_days = [week_ago - step * ARCHIVE_LAG for step in range(_BASELINE_DAYS)]
+    old_count = max(history.count_showing(offer, earlier_day) for earlier_day in baseline_days)
+    new_count = history.count_showing(offer, day)
+    if old_count == 0 or old_count >= MAX_COUNTED_ADS:
+        return False
+    if new_count < MIN_SPREAD_ADS or new_count < old_count + _MIN_GAINED_ADS:
+        return False
+
     # Google's archive lists some running ads late, so the count of the last days is too low.
-    total = max(
-        history.count_ads(advertiser, when) for when in (day, min(day, history.today - ARCHIVE_LAG))
+    last_complete_day = min(day, history.today - ARCHIVE_LAG)
+    new_total = max(
+        history.count_ads(offer.advertiser_id, day),
+        history.count_ads(offer.advertiser_id, last_complete_day),
     )
+    old_total = history.count_ads(offer.advertiser_id, week_ago)
     # This compares the two fractions of all ads, cross-multiplied to avoid dividing by zero.
-    return new_count * history.count_ads(advertiser, week_ago) >= 2 * before * total
+    return new_count * old_total >= 2 * old_count * new_total

@@ -26,7 +26,9 @@ def quote_message(message: Phrase, ad: Sequence[Phrase]) -> str:
     """
     parts = [phrase.text for phrase in ad if phrase.place is Place.HEADLINE]
     if parts != [message.text]:
-        return QUOTE_JOINER.join(parts if message.text in parts else [*parts, message.text])
+        if message.text not in parts:
+            parts.append(message.text)
+        return QUOTE_JOINER.join(parts)
     for sentence in (phrase for phrase in ad if phrase.place is Place.DESCRIPTION):
         if sentence.terms or sum(map(len, parts[1:])) >= _OPENING_CHARS:
             break
@@ -51,7 +53,9 @@ def is_worth_reading(
     phrase, version = best_phrase(shown), shown[0].version
     language, words = phrase.language, phrase.words
     # Punctuation alone does not turn two words into a message: "Great Choice!".
-    text = phrase.text.rstrip("!?") if phrase.text.count(" ") == 1 else phrase.text
+    text = phrase.text
+    if text.count(" ") == 1:
+        text = text.rstrip("!?")
     addresses_reader = is_message(text, language) or not (language or _may_be_a_name(text))
     is_in_offer = any(phrase.text in offer.own_words for offer in history.offers_in(version))
     if ends_in_ellipsis(phrase.text) or not words or (is_in_offer and not addresses_reader):
@@ -94,6 +98,9 @@ def _is_widespread(shown: Sequence[Sighting]) -> bool:
     """Return whether enough ads show a phrase to rule out a misreading and a chance preview."""
     is_headline = any(sighting.phrase.place is Place.HEADLINE for sighting in shown)
     ad_count = len({sighting.version.ad for sighting in shown})
+    if not is_certain(shown):
+        return False
+    if is_headline:
+        return ad_count > 1
     is_sentence = sum(map(str.isalpha, shown[0].phrase.text.split())) >= MANY
-    has_enough_ads = ad_count > 1 if is_headline else ad_count >= MANY and is_sentence
-    return is_certain(shown) and has_enough_ads
+    return is_sentence and ad_count >= MANY

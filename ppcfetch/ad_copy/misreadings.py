@@ -6,13 +6,16 @@ with $30 has the amount evaluated again.
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from ppcfetch.ad_copy.changes import may_be_misread
-from ppcfetch.ad_copy.copy_changes import MANY
+from ppcfetch.ad_copy.copy_changes import MANY, SMALL_CHANGE
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
+from ppcfetch.ad_copy.evidence import change_of, new_and_old_ads
 from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, is_certain
 from ppcfetch.ad_copy.phrase import terms_of
 from ppcfetch.days import ARCHIVE_LAG
+from ppcfetch.news_kinds import CopyChangeKind
 
 
 def is_misread(
@@ -68,6 +71,37 @@ def without_misread_repeats(
         return any(is_misread(history, old_ads, [sighting]) for sighting in same_ad)
 
     return [change for change in changes if not is_repeat(change)]
+
+
+def flag_misreadings(history: PhraseHistory, events: list[CopyEvent]) -> None:
+    """Among a day's many small changes, flag a big change that one wrong digit would explain.
+
+    A product feed moves many prices by a few per cent. If one of them seems to fall from $82 to
+    $33, the new price is probably $83.
+    """
+    changes = []
+    small_change_count = 0
+    feed_words: set[str] = set()
+    for event in events:
+        if not event.change.old_topic:
+            continue
+        new, old = new_and_old_ads(history, event)
+        if not new or not old:
+            continue
+        changes.append((event, new, old))
+        _kind, size = change_of(new, old)
+        if 0 < size <= SMALL_CHANGE:
+            small_change_count += 1
+            feed_words |= new[0].phrase.subject
+    if small_change_count < MANY:
+        return
+
+    tolerance = 2 * SMALL_CHANGE
+    for event, new, old in changes:
+        if feed_words.isdisjoint(new[0].phrase.subject):
+            continue
+        if is_misread(history, new, old, tolerance) or is_misread(history, old, new, tolerance):
+            event.change = replace(event.change, kind=CopyChangeKind.PERHAPS_CHANGED)
 
 
 def credibility(history: PhraseHistory, read: Sequence[Sighting]) -> tuple[bool, int, bool, int]:

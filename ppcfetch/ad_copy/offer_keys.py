@@ -1,7 +1,11 @@
-"""Hash keys for finding the ads that an offer should be compared with.
+"""Hash an offer in several ways, to find the older ads that it should be compared with.
 
-`PhraseHistory` indexes ads by these keys and by *topic* (the positive ID of equivalent phrases).
-The keys are negative, so that both fit in one index and one database column.
+For a new ad with "Tents $60", the rules look up the ads with tents at any price (`wording_hash`),
+with tents at $60 (`variant_hash`), and with $60 for anything (`benefit_hashes`). A *benefit* is one
+thing that an offer promises: an amount, a trial, a bundle, a sale, or a perk such as free delivery.
+
+`PhraseHistory` indexes ads by these hashes and by *topic* (the positive ID of equivalent phrases).
+The hashes are negative, so that both fit in one index and one database column.
 """
 
 from collections.abc import Sequence
@@ -17,79 +21,106 @@ from ppcfetch.text.prices.terms import OfferKind, Terms, read_terms
 
 
 def offer_hashes(offer: Phrase, ad: Sequence[Phrase]) -> tuple[int, int, int]:
-    """Return an offer's keys for: its wording, its wording and amount, the rest of its ad."""
+    """Return the hashes of an offer's wording, its wording and amount, and the rest of its ad."""
     return wording_hash(offer), variant_hash(offer), rest_of_ad_hash(offer, ad)
 
 
 def wording_hash(offer: Phrase) -> int:
-    """Return the key that "Tents From $80" shares with "Tents From $60"."""
+    """Return the hash that "Tents From $80" shares with "Tents From $60"."""
     return _hash_key("wording", ocr_key(offer.own_words))
 
 
 def variant_hash(offer: Phrase) -> int:
-    """Return a key that "Tents $60" shares neither with "Tents $80" nor with "Boots $60"."""
+    """Return a hash that "Tents $60" shares neither with "Tents $80" nor with "Boots $60"."""
     return _hash_key("variant", ocr_key(offer.own_words), offer.topic)
 
 
 def rest_of_ad_hash(offer: Phrase, ad: Sequence[Phrase]) -> int:
-    """Return the key that is equal for ads whose other phrases differ only in their amounts."""
-    others = (part for part in ad if part.text != offer.text)
-    return _hash_key(
-        "rest", *sorted(part.own_shape if part.terms else str(part.topic) for part in others)
-    )
+    """Return the hash that is equal for ads whose other phrases differ only in their amounts."""
+    parts = []
+    for phrase in ad:
+        if phrase.text == offer.text:
+            continue
+        if phrase.terms:
+            parts.append(phrase.own_shape)  # The text without amounts and deadlines.
+        else:
+            parts.append(str(phrase.topic))
+    return _hash_key("rest", *sorted(parts))
 
 
 def benefit_hashes(offer: Phrase) -> list[int]:
-    """Return a key for each amount of an offer, or else one for its perk, trial, bundle or sale."""
-    return _keys_of_terms(offer.text, terms_of(offer))
+    """Return a hash for each amount of an offer, or else one for its other benefit."""
+    return _hash_terms(offer.text, terms_of(offer))
 
 
 def former_price_hash(offer: Phrase) -> int:
-    """Return the key of the ads that have shown the $80 of "Was $80, Now $60"; 0 without one."""
+    """Return the hash of the $80 in "Was $80, Now $60", or 0, which finds nothing."""
     former = terms_of(offer).former
-    return _amount_key(AmountRole.PRICE, former) if former else 0
+    if not former:
+        return 0
+    return _hash_amount(AmountRole.PRICE, former)
 
 
 @lru_cache(maxsize=50_000)
 def mentioned_hashes(text: str, terms: Terms) -> frozenset[int]:
-    """Return the keys of all benefits in a phrase: "Spring Sale: 20% Off" also shows the sale."""
-    keys = _keys_of_terms(text, terms)
-    # Amounts take precedence in parsing, so parse again without them to find a sale or a perk.
+    """Return the hashes of all benefits in a phrase, including those that its terms leave out.
+
+    The terms of "Spring Sale: 20% Off" are only the discount, but the ad shows the sale too.
+    """
+    hashes = _hash_terms(text, terms)
     if terms.amounts:
-        words = without_amounts(text, terms)
-        if extra := read_terms(words):
-            keys += (
-                _keys_of_terms(words, extra) if extra.amounts else mentioned_hashes(words, extra)
-            )
-    if not terms.detail:  # An amount of unknown role may be a discount, unless it is a deposit.
-        unknown = terms.of_role(AmountRole.UNKNOWN)
-        keys += [_amount_key(AmountRole.DISCOUNT, amount) for amount in unknown]
-    if terms.kind is OfferKind.PERK:  # "Free Delivery and Returns" shows both.
-        for part in ("perks", "amenities"):
-            matches = named_matches(terms.language, part, lower_unaccented(text))
-            keys += [_hash_key(terms.kind, name) for name, _words in matches if name != "other"]
+        hashes += _hash_benefits_beside_amounts(text, terms)
+
+    # An amount of unknown role may be a discount, unless `detail` says that it is a deposit, say.
+    if not terms.detail:
+        for amount in terms.of_role(AmountRole.UNKNOWN):
+            hashes.append(_hash_amount(AmountRole.DISCOUNT, amount))
+
+    # "Free Delivery and Returns" shows two perks.
+    if terms.kind is OfferKind.PERK:
+        for list_name in ("perks", "amenities"):
+            for perk, _words in named_matches(terms.language, list_name, lower_unaccented(text)):
+                if perk != "other":
+                    hashes.append(_hash_key(terms.kind, perk))
+
+    # A "30-Day Free Trial" is also a plain "Free Trial", and any discount is also a plain "Sale".
     if terms.kind is OfferKind.TRIAL:
-        keys += _keys_of_terms(text, Terms(OfferKind.TRIAL))
+        hashes += _hash_terms(text, Terms(OfferKind.TRIAL))
     if terms.kind is OfferKind.SALE or terms.of_role(AmountRole.DISCOUNT):
-        keys.append(ANY_SALE)
-    return frozenset(keys)
+        hashes.append(ANY_SALE)
+    return frozenset(hashes)
 
 
-def _keys_of_terms(text: str, terms: Terms) -> list[int]:
+def _hash_benefits_beside_amounts(text: str, terms: Terms) -> list[int]:
+    """Parse a phrase again without its amounts, which take precedence over a sale or a perk."""
+    remaining_text = without_amounts(text, terms)
+    remaining_terms = read_terms(remaining_text)
+    if not remaining_terms:
+        return []
+    if remaining_terms.amounts:
+        return _hash_terms(remaining_text, remaining_terms)  # Do not parse a third time.
+    return list(mentioned_hashes(remaining_text, remaining_terms))
+
+
+def _hash_terms(text: str, terms: Terms) -> list[int]:
     if terms.kind is OfferKind.SALE:
         return [_hash_key(terms.kind, sale_name(text, terms.language))]
     if terms.detail == "half":
-        return [_amount_key(AmountRole.DISCOUNT, amount) for amount in find_amounts("50%")]
-    amounts = [_amount_key(term.role, term.amount) for term in terms.amounts]
-    return amounts or [_hash_key(terms.kind, terms.detail)]
+        # "Half Price" is the same benefit as "50% Off".
+        return [_hash_amount(AmountRole.DISCOUNT, amount) for amount in find_amounts("50%")]
+    if terms.amounts:
+        return [_hash_amount(term.role, term.amount) for term in terms.amounts]
+    # `detail` is the name of a perk, the days of a trial, or the numbers of a bundle.
+    return [_hash_key(terms.kind, terms.detail)]
 
 
-def _amount_key(role: AmountRole, amount: Amount) -> int:
+def _hash_amount(role: AmountRole, amount: Amount) -> int:
     """Hash an amount without its currency, and an unknown role as a price.
 
     Another wording of the same price may omit the currency, or not show that it is a price.
     """
-    role = AmountRole.PRICE if role is AmountRole.UNKNOWN else role
+    if role is AmountRole.UNKNOWN:
+        role = AmountRole.PRICE
     return _hash_key(role, amount.value.normalize(), amount.unit == PERCENT)
 
 
@@ -99,4 +130,4 @@ def _hash_key(*parts: object) -> int:
 
 
 ANY_SALE = _hash_key(OfferKind.SALE, "")
-"""The key of a sale without a name, which every sale and every discount mentions."""
+"""The hash of a sale without a name, which every sale and every discount mentions."""

@@ -34,9 +34,10 @@ class OutdatedEvent(NamedTuple):
         # The $80 ads may have paused before $60 began, and resumed since. A confirmed cut or rise
         # implies such a pause.
         had_paused = stored.follows_pause or stored.kind in CONFIRMED_KINDS.values()
-        old_text = history.phrases[change.old_phrase_id].text if change.old_phrase_id else None
-        if had_paused and old_text is not None and old_text == self.old_text:
-            change = replace(change, follows_pause=True)
+        if change.old_phrase_id:
+            old_text = history.phrases[change.old_phrase_id].text
+            if had_paused and old_text == self.old_text:
+                change = replace(change, follows_pause=True)
         return replace(change, is_inferred=stored.is_inferred)
 
 
@@ -92,7 +93,8 @@ def _ad_texts(history: PhraseHistory, event: CopyEvent) -> Iterator[_AdText]:
     yield _AdText(event.advertiser_id, event.creative_ids[0], quoted.text)
     # Equivalent phrases share a topic, as "Tents $60" and "Boots $60" do. But a price cut is about
     # one product, so its key (`variant_hash`) includes the words as well.
-    is_amount_change = event.change.old_topic and event.change.wording
-    key = variant_hash(quoted) if is_amount_change else event.change.topic
+    key = event.change.topic
+    if event.change.replaces_offer:
+        key = variant_hash(quoted)
     for version, phrase in history.sightings[key]:
         yield _AdText(version.advertiser_id, version.creative_id, phrase.text)

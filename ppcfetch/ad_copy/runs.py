@@ -33,8 +33,12 @@ def join_runs(ads: Iterable[OfferRun]) -> list[OfferRun]:
     """Merge an offer's periods in single ads into runs, the earliest first."""
     runs: list[OfferRun] = []
     for ad in sorted(ads):
-        gap = (ad.first_day - runs[-1].last_day).days - 1 if runs else 0
-        pause = max(ad.longest_pause, gap if gap < ACTIVE_PERIOD.days else 0)
+        pause = ad.longest_pause
+        if runs:
+            # The days since the previous run count as a pause too, unless they are 30 or more.
+            gap = (ad.first_day - runs[-1].last_day).days - 1
+            if gap < ACTIVE_PERIOD.days:
+                pause = max(pause, gap)
         if not runs or ad.first_day > runs[-1].ends_on:
             runs.append(OfferRun(ad.first_day, ad.last_day, pause))
         elif ad.last_day > runs[-1].last_day:

@@ -5,7 +5,7 @@ numbers are corrected on the way. `Phrasebook` then matches the pieces to known 
 """
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import StrEnum
 from functools import cache
@@ -18,13 +18,21 @@ _COUNTDOWN_PATTERN = re.compile(r"\{=?(?:GLOBAL_)?COUNTDOWN\([^{}]{0,80}\}?", re
 """Matches the tag that Google replaces with the time remaining."""
 _PLACEHOLDER_PATTERN = re.compile(r"\{[^:{}]{3,30}:([^{}]*)\}?")
 """Matches a tag such as "{KeyWord:Tents}", and captures its default text."""
-# Matches "…" and its OCR variants, such as ".." and ",.", but not the placeholder "[…]".
 _ELLIPSIS_PATTERN = re.compile(r"(?<!\[)(?:…|[.,]?\.[.,]?\.+|,\.,?(?= |$))")
-_SEPARATOR_PATTERN = re.compile(r" [-–—] | ?[|\uff5c] ?| [-–—](?=…)")
-# OCR loses a space beside a dash, and reads a bar as a letter. In "-l5%", the dash is a minus.
-_OCR_SEPARATOR_PATTERN = re.compile(
-    rf"{_SEPARATOR_PATTERN.pattern}| l |(?<=\S)[-–] (?![a-z&])| [-–](?=\D)(?![lIS][\dO]+ ?%)"
+"""Matches "…" and its OCR variants, such as ".." and ",.", but not the placeholder "[…]"."""
+_SEPARATOR_PATTERN = re.compile(
+    r" [-–—] "  # "Tents - Oakly"
+    r"| ?[|\uff5c] ?"  # "Tents | Oakly", also with a full-width bar
+    r"| [-–—](?=…)"  # "Tents -…"
 )
+"""Matches the separator between the parts of a headline or a title."""
+_OCR_SEPARATOR_PATTERN = re.compile(
+    rf"{_SEPARATOR_PATTERN.pattern}"
+    r"| l "  # "Tents l Oakly"
+    r"|(?<=\S)[-–] (?![a-z&])"  # "Tents- Oakly", but not "Pre- and Post-Sale"
+    r"| [-–](?=\D)(?![lIS][\dO]+ ?%)"  # "Tents -Oakly", but not the minus in "-15%" or "-l5%"
+)
+"""Also matches a bar that OCR has read as a letter, and a dash that has lost a space."""
 _OCR_NUMBER_PATTERN = re.compile(
     r"(?<=[$£€])[\dOlIS.,]*\d[\dOlIS]*\b"  # $8O
     r"|\b(?:[lI]?\d[\dOlIS.,]*|[lIS][\dO]+)(?= ?(?:[%€]|kr\b))"  # l5%, 8O kr
@@ -36,8 +44,9 @@ _OCR_NUMBER_PATTERN = re.compile(
 )
 """Matches a number in which OCR may have read digits as letters, as in "$8O" or "l5%"."""
 _WAS_NOW_PATTERN = re.compile(
-    r"\b((was|now) (?:only |just )?[$£€][\d.,]{0,12}\d)(?:[.!]| [-–|]) "
-    r"(?=(?!\2)(?:was|now) (?:only |just )?[$£€])",
+    r"\b((was|now) (?:only |just )?[$£€][\d.,]{0,12}\d)"  # "Was $80", captured
+    r"(?:[.!]| [-–|]) "  # The separator
+    r"(?=(?!\2)(?:was|now) (?:only |just )?[$£€])",  # Followed by the other word: "Now $"
     re.IGNORECASE,
 )
 """Matches the separator in "Was $80 | Now $60", whose two parts are one offer."""
@@ -67,19 +76,22 @@ class Piece:
 def split_ad(
     headline: str | None, description: str | None, titles: Sequence[str], *, is_exact: bool
 ) -> list[Piece]:
-    """Return the phrases of an ad in their order."""
-    parts = (
-        (Place.HEADLINE, [headline], _SEPARATOR_PATTERN if is_exact else _OCR_SEPARATOR_PATTERN),
-        (Place.DESCRIPTION, [description], _sentence_end()),
-        (Place.TITLE, titles, _SEPARATOR_PATTERN),
-    )
-    context = ". ".join(filter(None, (headline, description, *titles)))
-    return [
-        Piece(phrase if is_exact else _fix_ocr_errors(phrase), place, is_exact, context)
-        for place, texts, separator in parts
-        for text in texts
-        for phrase in _split(text or "", separator)
+    """Return the phrases of an ad in their order. `is_exact` is False for text from OCR."""
+    headline_separator = _SEPARATOR_PATTERN if is_exact else _OCR_SEPARATOR_PATTERN
+    fields = [
+        (Place.HEADLINE, headline, headline_separator),
+        (Place.DESCRIPTION, description, _sentence_end()),
     ]
+    fields += [(Place.TITLE, title, _SEPARATOR_PATTERN) for title in titles]
+    whole_text = ". ".join(text for text in (headline, description, *titles) if text)
+
+    pieces = []
+    for place, text, separator in fields:
+        phrases = _split(text or "", separator)
+        if not is_exact:
+            phrases = [_fix_ocr_errors(phrase) for phrase in phrases]
+        pieces += [Piece(phrase, place, is_exact, whole_text) for phrase in phrases]
+    return pieces
 
 
 def ends_in_ellipsis(text: str) -> bool:
@@ -89,29 +101,43 @@ def ends_in_ellipsis(text: str) -> bool:
 
 @cache
 def _sentence_end() -> re.Pattern[str]:
-    """Compile a regex for the gap between sentences. Abbreviations and initials end none."""
-    abbreviations = (
-        entry
-        for parts in vocabularies().values()
-        for entry in split_entries(parts.get("abbreviations", ""))
-    )
+    """Compile a regex for the gap between two sentences of a description.
+
+    The full stop of an abbreviation or an initial, as in "J. Smith", does not end a sentence.
+    """
+    word_start = r"(?<![^\W\d])"  # No letter comes before.
+    not_after_abbreviation = ""
+    for vocabulary in vocabularies().values():
+        for abbreviation in split_entries(vocabulary.get("abbreviations", "")):
+            not_after_abbreviation += f"(?<!{word_start}{abbreviation})"
     return re.compile(
         "(?<=[.!?])"
-        + "".join(rf"(?<!(?<![^\W\d]){entry})" for entry in abbreviations)
+        + not_after_abbreviation
         + r"(?<!\b[A-Za-z]\.)"  # Not after an initial.
         + r"(?: |(?=[A-Z][a-z ]))"  # A space, or the next sentence if the space was lost.
         + r"|(?<=[。\uff01\uff1f])| · | \| "  # Chinese or Japanese punctuation, or a separator.
     )
 
 
-def _split(text: str, separator: re.Pattern[str]) -> Iterator[str]:
-    text = _WAS_NOW_PATTERN.sub(r"\1, ", _COUNTDOWN_PATTERN.sub("[…]", text))
-    cleaned = _ELLIPSIS_PATTERN.sub("…\n", " ".join(_PLACEHOLDER_PATTERN.sub(r"\1", text).split()))
-    for line in cleaned.split("\n"):
+def _split(text: str, separator: re.Pattern[str]) -> list[str]:
+    """Return the phrases in one field of an ad, without Google's tags and final full stops."""
+    text = _COUNTDOWN_PATTERN.sub("[…]", text)
+    text = _WAS_NOW_PATTERN.sub(r"\1, ", text)  # Keep "Was $80, Now $60" in one phrase.
+    text = _PLACEHOLDER_PATTERN.sub(r"\1", text)
+    text = " ".join(text.split())
+    # An ellipsis ends a phrase too, but remains part of it.
+    lines = _ELLIPSIS_PATTERN.sub("…\n", text).split("\n")
+
+    phrases = []
+    for line in lines:
         for part in separator.split(line):
             phrase = part.strip(" |").removesuffix(".").removesuffix(",")
-            if any(map(str.isalnum, phrase)):
-                yield phrase if len(phrase) <= _MAX_CHARS else f"{phrase[:_MAX_CHARS]}…"
+            if not any(map(str.isalnum, phrase)):
+                continue
+            if len(phrase) > _MAX_CHARS:
+                phrase = f"{phrase[:_MAX_CHARS]}…"
+            phrases.append(phrase)
+    return phrases
 
 
 def _fix_ocr_errors(text: str) -> str:
