@@ -146,6 +146,15 @@ def by_wording(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
     return list(groups.values())
 
 
+def most_frequent_wordings(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
+    """Group outlines as `by_wording` does, the group with the most ads first."""
+
+    def count_ads(group: OutlineGroup) -> int:
+        return sum(len(outline.ids) for outline in group)
+
+    return sorted(by_wording(ads), key=count_ads, reverse=True)
+
+
 def headline_key(headline: str | None) -> tuple[str | None, tuple[str, ...]]:
     """Return the key by which headlines are grouped: (normalised words, numbers)."""
     return wording_key(headline, None), _numbers_in(headline)

@@ -16,8 +16,10 @@ import structlog
 MAX_VALUE_LENGTH = 2_000
 WARNING = logging.WARNING
 _URL_CREDENTIALS_PATTERN = re.compile(r"(?<=://)[^/\s@]*:[^/\s@]*(?=@)")
-_REPORT_TOKEN_PATTERN = re.compile(r"(?<=/reports/)[0-9a-f]{16,}")
-"""Matches the secret in a report's URL. Gunicorn logs the path of a request that it rejects."""
+_SECRET_IN_PATH_PATTERN = re.compile(r"(?<=/reports/)[0-9a-f]{16,}|(?<=/mcp/)ppcfetch_[\w-]+")
+"""Matches the secret in a report's URL, or the API key in an assistant's.
+
+Gunicorn logs the path of a request that it rejects."""
 
 _ENCODER = json.JSONEncoder(ensure_ascii=True, default=repr)
 """The encoder is shared: every job logs two lines, and creating it costs more than using it."""
@@ -135,7 +137,7 @@ def without_passwords(text: str) -> str:
 
 def _redact_and_truncate(value: str) -> str:
     """Redact secrets, and drop the middle of a long value: a traceback ends with its reason."""
-    redacted = _REPORT_TOKEN_PATTERN.sub("***", without_passwords(value))
+    redacted = _SECRET_IN_PATH_PATTERN.sub("***", without_passwords(value))
     if len(redacted) <= MAX_VALUE_LENGTH:
         return redacted
     half = MAX_VALUE_LENGTH // 2

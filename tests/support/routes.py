@@ -9,6 +9,7 @@ from hashlib import sha256
 
 from ppcfetch.accounts.tokens import token_hash
 from ppcfetch.domains.domain_name import DomainName
+from tests.support.assistant import ACCEPT, tool_call
 from tests.support.site import (
     ADA,
     ADDRESS,
@@ -61,6 +62,11 @@ class Route:
     writing_method: str = "POST"
 
     @property
+    def is_for_programs(self) -> bool:
+        """Whether only an API key opens it."""
+        return self.address.startswith(("/api/v1/", "/mcp"))
+
+    @property
     def method(self) -> str:
         """The method of its requests."""
         return "GET" if self.changes is None else self.writing_method
@@ -105,6 +111,13 @@ ROUTES: Mapping[str, Route] = {
     "address.show_confirmation": Route(f"/account/address/{LINK}", is_private=True),
     "address.confirm": private(
         f"/account/address/{LINK}", "account_mail", "address_changes", "audit", "users"
+    ),
+    "assistants.serve": Route(
+        "/mcp",
+        KEY_USED,
+        is_private=True,
+        question=tool_call("get_domain", domain=DOMAIN.name),
+        headers=ACCEPT,
     ),
     "api.get_ad": Route(f"/api/v1{AD}"),
     "api.get_advertiser": Route(f"/api/v1/advertisers/{ADVERTISER}"),

@@ -125,13 +125,7 @@ class WatchedNews(Answer):
 
 def get_news(params: Since) -> WatchedNews:
     """Return what is new on the domains that you follow, the most important first."""
-    user_id = require_user().id
-    catalogue = services().catalogue
-    if params.list:
-        services().lists.get(params.list, user_id)  # Raises if the user may not see the list.
-    since = catalogue.read(read_news_start, params.since)
-    selection = NewsSelection(_event_span(params, since), params.list, params.page)
-    news_page = catalogue.read(read_news_page, user_id, selection, since, also_since=params.since)
+    news_page = read_news(params)
     return WatchedNews(
         since=news_page.since,
         watched=news_page.watched,
@@ -145,6 +139,17 @@ def get_news(params: Since) -> WatchedNews:
         event_count=news_page.count,
         next=_next_page_url(params, news_page),
     )
+
+
+def read_news(params: Since) -> NewsPage:
+    """Read the current user's news. Raises: NotFound for a list that the user may not see."""
+    user_id = require_user().id
+    catalogue = services().catalogue
+    if params.list:
+        services().lists.get(params.list, user_id)
+    since = catalogue.read(read_news_start, params.since)
+    selection = NewsSelection(_event_span(params, since), params.list, params.page)
+    return catalogue.read(read_news_page, user_id, selection, since, also_since=params.since)
 
 
 def _event_span(params: Since, since: datetime) -> EventFilter:

@@ -13,6 +13,7 @@ GUIDE_SUMMARIES = {
     "reports": _("Prepare a report, and send it as a PDF or a secret link."),
     "brands": _("Find out who else uses your brand in ads."),
     "notifications": _("Get the news by e-mail, in a chat or in a feed reader."),
+    "assistants": _("Let an AI assistant answer questions about your clients’ rivals."),
     "news": _("Read the chart, and learn what counts as a launch or a price cut."),
     "costs": _("Understand your allowance, and when the site asks you to agree."),
     "downloads": _("Save the data as files, and look up what each column means."),

@@ -128,22 +128,33 @@ def _is_broken_link(status: int) -> bool:
     return is_bad_url and request.method in SAFE_METHODS
 
 
+def describe_for_assistant(error: Exception) -> str:
+    """Log the error of an assistant's tool, and return the message that the API would give."""
+    status = _status_of(error)
+    _log(status, error)
+    return _with_request_id(status, _api_message(status, error))
+
+
 def _api_error(status: int, error: Exception) -> BaseResponse:
     """Log the error and return it as RFC 9457 problem details."""
     _log(status, error)
-    detail: str | None
-    if isinstance(error, Unauthorized | Forbidden):
-        detail = error.description
-    elif isinstance(error, NotFound | InvalidApiRequest):
-        detail = str(error)
-    else:
-        detail = _specific_message(error)
     errors = error.errors if isinstance(error, InvalidApiRequest) else None
     reference = request_id() if status >= HTTPStatus.INTERNAL_SERVER_ERROR else None
-    _title, default_text = _default_explanation(status)
-    response = problem_response(status, detail or default_text, errors, reference)
+    response = problem_response(status, _api_message(status, error), errors, reference)
     response.headers.extend(_headers_of(error))
     return response
+
+
+def _api_message(status: int, error: Exception) -> str:
+    message: str | None
+    if isinstance(error, Unauthorized | Forbidden):
+        message = error.description
+    elif isinstance(error, NotFound | InvalidApiRequest):
+        message = str(error)
+    else:
+        message = _specific_message(error)
+    _title, default_text = _default_explanation(status)
+    return message or default_text
 
 
 def _status_of(error: Exception) -> int:

@@ -141,6 +141,7 @@ SIGNED_IN = frozenset(
         "api.request_advertiser_check",
         "api.request_check",
         "api.request_suggestions",
+        "assistants.serve",
         "brands.delete",
         "brands.edit",
         "brands.index",
@@ -271,8 +272,7 @@ def _authorise_request() -> Response | None:
     if endpoint is None or allows_anonymous(endpoint):
         return None
     keep_private()
-    if _is_browsing(endpoint) and is_guest():
-        raise RefusedToGuest
+    refuse_if_hidden_from_guest(endpoint)
     if _allows_current_user(endpoint):
         return None
     if sends_key():  # A program would follow a redirect, and take the sign-in page for its file.
@@ -282,6 +282,12 @@ def _authorise_request() -> Response | None:
     if could_signing_in_help and next_url and not is_long_form():
         return _redirect_window(url_for("accounts.show_sign_in", next=next_url))
     raise Forbidden("sign in first")
+
+
+def refuse_if_hidden_from_guest(endpoint: str) -> None:
+    """Raise RefusedToGuest if an endpoint would show a guest what other people have looked up."""
+    if _is_browsing(endpoint) and is_guest():
+        raise RefusedToGuest
 
 
 def _check_api_key(endpoint: str | None) -> None:

@@ -15,7 +15,7 @@ from math import ceil
 from typing import Any
 
 import structlog
-from flask import Flask, request
+from flask import Flask, current_app, request
 from flask_limiter import Limiter, RateLimitExceeded
 from werkzeug.exceptions import TooManyRequests
 
@@ -31,6 +31,10 @@ IPV6_PREFIX_LENGTH = 64
 """An IPv6 visitor usually controls a whole /64 network, so its addresses share one counter."""
 LIMITER_KEY_PREFIX = "{ppcfetch}:limit"
 """The key prefix of the counters. Our Redis users cannot access keys outside `{ppcfetch}:`."""
+MAX_BILLED_ASSISTANT_CHECKS = 5
+"""A user's AI assistants may request this many checks a day, if a provider bills them."""
+BILLED_ASSISTANT_CHECKS = "assistants.billed_checks"
+"""The name under which `count_request` counts those checks."""
 
 
 def visitor_network() -> str:
@@ -106,6 +110,7 @@ ENDPOINT_LIMITS = (
     ("api.read_all_of_advertiser", "60 per minute;600 per hour", user_or_network),
     ("api.request_advertiser_check", "60 per minute;600 per hour", user_or_network),
     ("api.request_check", "60 per minute;600 per hour", user_or_network),
+    ("assistants.serve", "600 per minute", key_or_network),
     # Signing in and managing an account.
     ("accounts.send_sign_in", "20 per minute;100 per hour", visitor_network),
     ("accounts.send_sign_in", "5 per minute;20 per hour", network_and_account),
@@ -230,6 +235,36 @@ def install(app: Flask, storage: str) -> None:
         view: View = app.view_functions[endpoint]
         limited_view: View = limiter.limit(limit, key_func=key_func)(view)
         app.view_functions[endpoint] = _with_retry_message(limited_view, limiter)
+
+    billed_checks = (
+        BILLED_ASSISTANT_CHECKS,
+        f"{MAX_BILLED_ASSISTANT_CHECKS} per day",
+        user_or_network,
+    )
+    api_limits = [row for row in ENDPOINT_LIMITS if row[0].startswith("api.")]
+    app.extensions["ppcfetch.counters"] = {
+        name: _build_counter(limiter, name, limit, key_func)
+        for name, limit, key_func in (*api_limits, billed_checks)
+    }
+
+
+def count_request(name: str) -> None:
+    """Count an assistant's call as a request to an API endpoint, or as one of its billed checks.
+
+    Raises: TooManyRequests.
+    """
+    current_app.extensions["ppcfetch.counters"][name]()
+
+
+def _build_counter(limiter: Limiter, name: str, limit: str, key_func: Callable[[], str]) -> View:
+    """Return a function that only counts its calls, in the counter of the endpoint `name`."""
+
+    def counter() -> None:
+        pass
+
+    counter.__qualname__ = name  # Flask-Limiter finds a function's limits by its name.
+    limited: View = limiter.shared_limit(limit, scope=name, key_func=key_func)(counter)
+    return _with_retry_message(limited, limiter)
 
 
 def _build_limiter(app: Flask, storage: str) -> Limiter:

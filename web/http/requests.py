@@ -14,7 +14,7 @@ from ppcfetch.checks.lifecycle.request import CheckRequest, ReadAll, Trigger, re
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.watches.requests import UserActions
-from web.http.visitor import services, site
+from web.http.visitor import is_api, services, site
 
 
 def request_look_up(
@@ -61,17 +61,13 @@ def user_actions() -> UserActions:
         publisher=site_services.publisher,
         limits=site().check_limits,
         accepts=_accepted_searches(),
-        is_unattended=_is_api_request(),
+        is_unattended=is_api(),
     )
-
-
-def _is_api_request() -> bool:
-    return request.blueprint == "api"
 
 
 def _accepted_searches() -> int | None:
     """Return the maximum number of paid searches that the form showed; None in the API."""
-    return None if _is_api_request() else request.form.get("max_searches", type=int)
+    return None if is_api() else request.form.get("max_searches", type=int)
 
 
 def require_feature(feature: Feature) -> None:

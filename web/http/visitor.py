@@ -28,6 +28,8 @@ from web.config import SiteConfig
 SESSION_COOKIE = "session"
 API_PREFIX = "/api/v1/"
 """Under this path, only API keys authenticate, and errors are returned as JSON."""
+MCP_PATH = "/mcp"
+"""The address for AI assistants. It is a part of the API, and may be followed by a key."""
 FILES_FOR_KEYS = frozenset(
     {
         "domains.download",
@@ -105,8 +107,8 @@ def session_token() -> str:
 
 
 def is_api() -> bool:
-    """Return whether the request is for the API."""
-    return request.path.startswith(API_PREFIX)
+    """Return whether the request is for the JSON API or the server for assistants."""
+    return request.path == MCP_PATH or request.path.startswith((API_PREFIX, f"{MCP_PATH}/"))
 
 
 def sends_key() -> bool:
@@ -132,16 +134,33 @@ def is_identified_by_key() -> bool:
 def key_owner() -> KeyOwner | None:
     """Return the API key's owner, or None if no key was sent. Raises: Unauthorized if invalid."""
     if "key_owner" not in g:
-        credentials = request.authorization
-        if "Authorization" not in request.headers:
-            g.key_owner = None
-        elif credentials is None or credentials.type != "bearer" or not credentials.token:
-            raise unauthorized("Send the key as “Authorization: Bearer KEY”.")
-        else:
-            g.key_owner = services().keys.owner(credentials.token)
-            if g.key_owner is None:
-                raise unauthorized("This API key is not valid. It may have been deleted.")
+        g.key_owner = _authenticate_key()
     owner: KeyOwner | None = g.key_owner
+    return owner
+
+
+def _authenticate_key() -> KeyOwner | None:
+    if request.path.startswith(f"{MCP_PATH}/"):
+        owner = _require_valid_key(request.path.removeprefix(f"{MCP_PATH}/"))
+        # An address ends up in settings and logs that we do not control, so it must spend nothing.
+        if owner.may_request:
+            raise Forbidden(
+                "Only a key that may only read can be part of an address. Send this key as"
+                " “Authorization: Bearer KEY”, or create one that may only read."
+            )
+        return owner
+    if "Authorization" not in request.headers:
+        return None
+    credentials = request.authorization
+    if credentials is None or credentials.type != "bearer" or not credentials.token:
+        raise unauthorized("Send the key as “Authorization: Bearer KEY”.")
+    return _require_valid_key(credentials.token)
+
+
+def _require_valid_key(key: str) -> KeyOwner:
+    owner = services().keys.owner(key)
+    if owner is None:
+        raise unauthorized("This API key is not valid. It may have been deleted.")
     return owner
 
 

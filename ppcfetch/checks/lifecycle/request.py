@@ -53,7 +53,9 @@ class Trigger(Enum):
     PROGRAM = auto()
     """An API client, a command or ppcfetch itself. Nobody is there to be shown a price."""
     CLICK = auto()
-    """A user pressed a button on the site, which shows the price of an expensive check."""
+    """A user pressed a button on the site, which shows the price of an expensive check.
+
+    An AI assistant's request counts as a click that has accepted no price."""
     VISIT = auto()
     """A user opened the page of an outdated domain, whose form then submitted itself."""
 

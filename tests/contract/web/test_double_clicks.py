@@ -29,7 +29,7 @@ pytestmark = pytest.mark.proof
 FORMS = {
     name: route
     for name, route in ROUTES.items()
-    if route.method == "POST" and not name.startswith("api.") and route.status is None
+    if route.method == "POST" and not route.is_for_programs and route.status is None
 }
 KEY = b"the key of a form"
 

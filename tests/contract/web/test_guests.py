@@ -100,7 +100,7 @@ def reset_rate_limits(site):
 
 def open_as_ada(site, address, **request):
     reset_rate_limits(site)
-    if address.startswith("/api/v1/"):
+    if address.startswith(("/api/v1/", "/mcp")):
         request.setdefault("headers", KEY_HEADER)
     response = site.signed_in().open(address, follow_redirects=True, **request)
     assert response.status_code < 500, address
@@ -125,7 +125,7 @@ def send_every_form(site):
     responses = {}
     for name in names:
         route = ROUTES[name]
-        if name.startswith("api."):
+        if route.is_for_programs:
             response = open_as_ada(site, route.address, method=route.method, json=route.question)
         else:
             reset_rate_limits(site)

@@ -7,7 +7,6 @@ from structlog.testing import capture_logs
 
 from tests.support.routes import AD, KEY, ROUTES, store_examples
 from tests.support.site import ADA, ADDRESS, OPERATOR, PASSWORD, token_in
-from web.http.visitor import API_PREFIX
 
 OWN_ADDRESS = re.compile(r"""(?:="|http://localhost|Disallow: |"url": ?")(/[^"<\s]*)""")
 
@@ -26,7 +25,7 @@ def test_every_route_keeps_to_the_path(under_path):
     answers = [operator.get(f"/ads/ops{page}") for page in ("", "/jobs", "/people", "/workers")]
     # The API's request that deletes the example list comes last.
     for route in sorted(ROUTES.values(), key=lambda route: route.method == "DELETE"):
-        key = {"Authorization": f"Bearer {KEY}"} if route.address.startswith(API_PREFIX) else {}
+        key = {"Authorization": f"Bearer {KEY}"} if route.is_for_programs else {}
         if route.changes is None or key:
             options = {"method": route.method, "json": route.question}
             answers.append(ada.open(f"/ads{route.address}", headers=key | route.headers, **options))

@@ -15,7 +15,6 @@ from tests.support.routes import ADDRESSES, KEY, PAGES, ROUTES, Route, store_exa
 from tests.support.site import ADDRESS, ADVERTISER, Site, token_in
 from tests.support.tiers import first_only, sample
 from web.http.permissions import PUBLIC, SIGNED_IN
-from web.http.visitor import API_PREFIX
 
 HOSTILE = (
     "_external=1&_scheme=javascript&_anchor=x&_method=POST&_host=evil.example&endpoint=x",
@@ -45,10 +44,10 @@ def everything(site: Site) -> Mapping[str, str | None]:
 def use(browser: FlaskClient, route: Route) -> TestResponse:
     """Open the page, or send the form with the browser's token. Programs send a key."""
     is_signed_in = browser.get_cookie("session") is not None
-    if route.address.startswith(API_PREFIX) and (route.is_private or route.changes):
+    if route.is_for_programs and (route.is_private or route.changes):
         headers = {"Authorization": f"Bearer {KEY}"} if is_signed_in else {}
         return browser.open(
-            route.address, method=route.method, json=route.question, headers=headers
+            route.address, method=route.method, json=route.question, headers=headers | route.headers
         )
     if route.changes is None:
         return browser.get(route.address, headers=route.headers)
@@ -75,7 +74,7 @@ def assert_kept_private(route: Route, answer: TestResponse, *, is_signed_in: boo
         or "Set-Cookie" in answer.headers
     )
     # A program may keep what it has read with its key; nobody between may.
-    kept_by = "private" if route.address.startswith(API_PREFIX) else "no-store"
+    kept_by = "private" if route.is_for_programs else "no-store"
     is_safe = re.search(f"no-store|{kept_by}", answer.headers["Cache-Control"])
     assert is_safe or not is_private, (route, answer.headers)
 

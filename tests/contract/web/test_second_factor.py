@@ -129,7 +129,7 @@ def test_a_password_alone_opens_nothing(site):
     form = {"csrf_token": token_in(browser.get("/login/code").text), "current": PASSWORD}
 
     for route in ROUTES.values():
-        if route.is_private and not route.address.startswith("/api"):
+        if route.is_private and not route.is_for_programs:
             answer = browser.open(route.address, method=route.method, data=form)
             assert answer.status_code == 403 or answer.location.startswith("/login?"), route
     assert browser.get("/ops").location == "/login?next=/ops"

@@ -1,0 +1,65 @@
+"""What an assistant's tool costs beyond the API calls that would answer the same question.
+
+Both are timed in turn in one process, for a domain of 300 ads and for one of two million. The
+figures are medians of 20 requests. `request_check` is timed for a domain that is up to date.
+"""
+
+from statistics import median
+from time import perf_counter
+
+import pytest
+
+from ppcfetch.domains.domain_name import DomainName
+from tests.bench.huge import HUGE, SMALL
+from tests.bench.test_pages import site  # noqa: F401 - a fixture
+from tests.support.assistant import Assistant
+from tests.support.site import ADA
+
+ROUNDS, WARM_UP = 20, 3
+MAX_EXTRA_MS = 30
+
+
+def questions(domain, list_id):
+    """Return each tool's arguments, and the API calls that give the same facts."""
+    about, week = f"GET /domains/{domain}", f"GET /lists/{list_id}?period=last-week"
+    return {
+        "get_domain": ({"domain": domain}, [about, week]),
+        "list_ads": ({"domain": domain, "shown": "active"}, [about]),
+        "search": (
+            {"query": f"jackets domain:{domain}"},
+            [f"GET /search?q=jackets+domain:{domain}&limit=100"],
+        ),
+        "list_lists": ({}, ["GET /lists"]),
+        "get_list": ({"list_id": list_id}, [week]),
+        "get_news": ({"list_id": list_id}, [f"GET /news?list={list_id}"]),
+        "request_check": ({"domain": domain}, [f"POST /domains/{domain}/checks"]),
+    }
+
+
+@pytest.mark.parametrize("domain", [SMALL, HUGE])
+def test_each_tool_against_the_api_calls_behind_it(site, domain):  # noqa: F811 - the fixture
+    for limiter in site.app.extensions["limiter"]:
+        limiter.reset()
+    assistant = Assistant.of(site, ADA, may_request=True)
+    list_id = site.services.lists.create(ADA.id, domain, [DomainName(domain)])
+
+    extra = {}
+    for tool, (arguments, calls) in questions(domain, list_id).items():
+        tool_times, api_times = [], []
+        for _round in range(WARM_UP + ROUNDS):
+            started = perf_counter()
+            assistant.ask(tool, **arguments)
+            answered = perf_counter()
+            for method, path in map(str.split, calls):
+                response = assistant.browser.open(
+                    f"/api/v1{path}", method=method, headers=assistant.headers
+                )
+                assert response.status_code == 200, path
+            tool_times.append(1000 * (answered - started))
+            api_times.append(1000 * (perf_counter() - answered))
+            for limiter in site.app.extensions["limiter"]:
+                limiter.reset()
+        tool_ms, api_ms = median(tool_times[WARM_UP:]), median(api_times[WARM_UP:])
+        extra[tool] = tool_ms - api_ms
+        print(f"\nassistants, {tool} for {domain}: {tool_ms:.1f} against {api_ms:.1f} ms")
+    assert {tool: ms for tool, ms in extra.items() if ms > MAX_EXTRA_MS} == {}

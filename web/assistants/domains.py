@@ -1,0 +1,127 @@
+"""The tool `get_domain`, which retells the top of a domain's page."""
+
+from dataclasses import replace
+
+from pydantic import Field
+
+from ppcfetch.catalogue.figures import Shown
+from ppcfetch.catalogue.payers import PayingAdvertiser
+from ppcfetch.catalogue.views import DomainPage, DomainQuery
+from ppcfetch.days import archive_day
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.formatting import day, number, plural
+from ppcfetch.lists.roles import Roles
+from ppcfetch.news.queries.history import describe_wording_limit
+from ppcfetch.reports.facts import read_chart_events
+from ppcfetch.reports.period import ReportPeriod
+from ppcfetch.reports.period_texts import read_main_offer_texts
+from ppcfetch.verdicts.words import VERDICT_LABELS
+from ppcfetch.watches.known_days import read_known_days
+from web.api.questions import Question
+from web.assistants.answers import Answer, quote
+from web.assistants.sentences import (
+    MAX_NAME_LENGTH,
+    describe_checks,
+    describe_known_until,
+    describe_offers,
+    domain_url,
+    never_checked,
+    warnings_by_domain,
+)
+from web.domain_page.latest import latest_news_cards
+from web.domain_page.reading import read_domain
+from web.domain_page.shares import shares_of
+from web.domain_page.summary import summarize
+from web.http.visitor import require_user, services, site
+
+
+class OneDomain(Question):
+    """The arguments of a tool that needs only a domain."""
+
+    domain: str = Field(description="such as shop.example, or any URL on it")
+
+
+def get_domain(arguments: OneDomain) -> Answer:
+    """Who pays for Google ads to a domain, how many ads run, its main offers and its latest news.
+
+    This reads what is stored, and starts no check.
+    """
+    domain = DomainName.parse(arguments.domain)
+    page = read_domain(DomainQuery(domain, Shown.RUNNING))
+    if page.latest is None and not page.ads:
+        return Answer(lines=[never_checked(domain)], url=domain_url(domain))
+
+    # Without advertisers, the summary names none. Their names follow as quotations.
+    summary = summarize(
+        replace(page, payers=()), past_day=None, stale_window=site().stale_window, only_country=None
+    )
+    lines = [summary, describe_checks(page), page.extent.note]
+    if page.ads:
+        last_30_days = ReportPeriod.until(archive_day(page.now))
+        lines += _describe_payers(page)
+        lines.append(describe_offers(_read_main_offers(domain, last_30_days)))
+        lines += _describe_news(page, last_30_days)
+    return Answer(lines=lines, url=domain_url(domain))
+
+
+def _describe_payers(page: DomainPage) -> list[str]:
+    """Return the page's box "Who pays"."""
+    shares = shares_of(page, is_signed_in=True)
+    lines = ["Who pays:"]
+    if page.extent.is_lower_bound:
+        lines = ["Who pays, from the ads found so far:"]
+
+    for payer, ad_count in shares.rows:
+        ads = page.extent.at_least(plural(ad_count, "{} running ad", "{} running ads"))
+        lines.append(f"- {_name_payer(payer)}: {ads}.")
+    if shares.other_payers > 0:
+        others = plural(shares.other_payers, "{} more advertiser", "{} more advertisers")
+        lines.append(f"- Left out: {others} with {number(shares.other_ads)} ads. See the site.")
+
+    for payer in shares.idle:
+        lines.append(f"- {_name_payer(payer)}: no running ads found.")
+    if shares.more_idle:
+        others = plural(shares.more_idle, "{} more advertiser", "{} more advertisers")
+        lines.append(f"- Left out: {others} with ads in the last 30 days. See the site.")
+    return lines
+
+
+def _name_payer(payer: PayingAdvertiser) -> str:
+    name = quote(payer.label, MAX_NAME_LENGTH)
+    return f"{name} (ID {payer.advertiser_id}; whose account: {VERDICT_LABELS[payer.verdict]})"
+
+
+def _read_main_offers(domain: DomainName, period: ReportPeriod) -> str | None:
+    """Return the main offers that the domain would have as a row of a list."""
+    roles = Roles(clients=(), rivals=[domain])
+    texts = services().catalogue.read(read_main_offer_texts, roles, period, require_user().id)
+    return texts.get(domain.name)
+
+
+def _describe_news(page: DomainPage, period: ReportPeriod) -> list[str]:
+    """Return the page's section "Latest", and how far it can be trusted."""
+    read, user_id = services().catalogue.read, require_user().id
+    chart_events = []
+    if page.activity and page.as_of:
+        chart_events = list(read(read_chart_events, [page.domain], page.as_of.day, user_id))
+    cards, omitted_count = latest_news_cards(page, None, user_id, chart_events)
+
+    lines = []
+    if cards:
+        lines.append("Latest news:")
+    elif page.extent.known_until:
+        lines.append("Latest news: no entries for the 30 days before its last check.")
+    for card in cards:
+        days = day(card.last_day)
+        if card.first_day != card.last_day:
+            days = f"{day(card.first_day)} to {days}"
+        lines.append(f"- {days}: {quote(str(card.line))}")
+    if omitted_count:
+        lines.append(f"- Left out: {number(omitted_count)} more. See its History on the site.")
+
+    known_days = read(read_known_days, [page.domain.name], period.first, period.last)
+    active_ads = sum(figures.active for figures in page.figures.values())
+    lines.append(describe_known_until(page.extent.known_until))
+    lines += warnings_by_domain(known_days).values()
+    lines.append(describe_wording_limit(site().previews, active_ads))
+    return lines
