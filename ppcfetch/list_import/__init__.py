@@ -6,6 +6,7 @@ Links wrapped by a mail filter or ad server are unwrapped. Cells, headers, headi
 can give a domain a role: client (whom the user works for) or rival.
 """
 
-from ppcfetch.list_import.reader import DomainColumn, DomainList, ListEntry, Stored, UnknownColumn
+from ppcfetch.list_import.columns import DomainColumn, UnknownColumn
+from ppcfetch.list_import.reader import DomainList, ListEntry, Stored
 
 __all__ = ["DomainColumn", "DomainList", "ListEntry", "Stored", "UnknownColumn"]

@@ -20,7 +20,15 @@ from ppcfetch.list_import.rows import Line, Row
 MAX_KEYS = 50
 """How many JSON keys get their own column; all other keys share a final column."""
 
-_HEADER_BLOCK_PATTERN = re.compile(rb"(?:[!-9;-~]+:.*\n(?:[ \t].*\n)*)+")
+_HEADER_BLOCK_PATTERN = re.compile(
+    rb"""
+    (?:
+        [!-9;-~]+ : .*\n    # "Name: value". A name is printable ASCII without a colon.
+        (?:[ \t].*\n)*      # Indented lines continue the value.
+    )+
+    """,
+    re.VERBOSE,
+)
 _MAIL_HEADER_PATTERN = re.compile(
     rb"^(?:mime-version|content-type|return-path): ", re.IGNORECASE | re.MULTILINE
 )
@@ -42,10 +50,9 @@ _JSON_STRING_PATTERN = re.compile(r'"(?:[^"\\]|\\.)*+"?')
 def is_mail(beginning: bytes) -> bool:
     """Return whether a file is an e-mail as mail programs save it."""
     headers = _HEADER_BLOCK_PATTERN.match(beginning)
-    return bool(
-        headers
-        and (_MAIL_HEADER_PATTERN.search(headers[0]) or beginning.startswith(b"Received: from"))
-    )
+    if headers is None:
+        return False
+    return bool(_MAIL_HEADER_PATTERN.search(headers[0])) or beginning.startswith(b"Received: from")
 
 
 def is_html(beginning: bytes) -> bool:
@@ -60,13 +67,11 @@ def read_mail(content: bytes) -> tuple[str, Sequence[str]]:
         body = message.get_body(("plain", "html"))
         text: str = "" if body is None else body.get_content()
         encoded = text.encode()
-        attached = [
-            part.get_filename() or part.get_content_type()
-            for part in message.walk()
-            if part is not body
-            and (part.is_attachment() or part.get_filename())
-            and part.get_content_maintype() != "image"
-        ]
+        attached = []
+        for part in message.walk():
+            is_file = part is not body and (part.is_attachment() or part.get_filename())
+            if is_file and part.get_content_maintype() != "image":
+                attached.append(part.get_filename() or part.get_content_type())
     except MessageError, LookupError, ValueError, AttributeError, RecursionError:
         raise NotText(_("This e-mail cannot be read. Copy its text and paste it.")) from None
     if body and body.get_content_subtype() == "html":
@@ -80,6 +85,7 @@ def html_text(content: bytes) -> str:
 
     is_utf8 = "\ufffd" not in content.decode(errors="replace")
     parser = etree.HTMLParser(encoding="utf-8" if is_utf8 else None)
+    # The extra paragraph gives the parser an element even if the page has none.
     page = etree.fromstring(_END_TAG_PATTERN.sub(b" ", content) + b"<p>", parser)
     if parser.error_log.filter_from_fatals():
         raise NotText(_("This page cannot be read to its end. Copy its text and paste it."))
@@ -88,16 +94,23 @@ def html_text(content: bytes) -> str:
     etree.strip_elements(page, "head", "script", "style", etree.Comment, with_tail=False)
     # Surround each element's text with the whitespace that its tag implies, and append its link.
     for node in page.iter(etree.Element):
+        before, after = _whitespace_around(node.tag)
         link = node.get("href", "")
-        start = end = "" if node.tag in _INLINE_TAGS else " "
-        if node.tag in _BLOCK_TAGS:
-            start = end = "\n"
-        elif node.tag in {"td", "th"}:
-            end = "\t"
-        link_text = f" {_one_line(link)} " if link.startswith("http") else ""
-        node.text = start + _one_line(node.text)
-        node.tail = link_text + end + _one_line(node.tail)
+        if link.startswith("http"):
+            after = f" {_one_line(link)} {after}"
+        node.text = before + _one_line(node.text)
+        node.tail = after + _one_line(node.tail)
     return "".join(page.itertext())
+
+
+def _whitespace_around(tag: object) -> tuple[str, str]:
+    if tag in _INLINE_TAGS:
+        return "", ""
+    if tag in _BLOCK_TAGS:
+        return "\n", "\n"
+    if tag in {"td", "th"}:
+        return " ", "\t"
+    return " ", " "
 
 
 def _one_line(text: str | None) -> str:
@@ -116,33 +129,52 @@ def json_records(text: str) -> Sequence[Line]:
     Lists may be nested in an object, as in our API's responses. A key such as "competitors" in
     `{"competitors": [{...}]}` is added to each of its records as "role".
     """
-    value = _parse_json(text)
-    records, other_items = [], []
-    # An object with a "domain" is itself a record, so do not look for lists inside it.
-    members = value if isinstance(value, dict) and "domain" not in value else {"": value}
-    for key, items in members.items():
-        if items and isinstance(items, list) and all(isinstance(item, dict) for item in items):
-            role = {} if role_of_label(key) is None else {"role": key}
-            records += [role | item for item in items]
-        elif isinstance(items, list):
-            other_items += items
-    return list(enumerate(map(json.dumps, records + other_items), 1)) if records else []
+    document = _parse_json(text)
+    lists: dict[str, list[Any]] = {}
+    if isinstance(document, list):
+        lists["(top level)"] = document
+    elif isinstance(document, dict) and "domain" not in document:
+        # An object with a "domain" is itself a record, so we do not look for lists inside it.
+        lists = {key: value for key, value in document.items() if isinstance(value, list)}
+
+    records: list[object] = []
+    loose_items: list[object] = []  # Items of other lists, which may be plain domains.
+    for key, items in lists.items():
+        if not all(isinstance(item, dict) for item in items):
+            loose_items += items
+        elif role_of_label(key):
+            records += [{"role": key} | item for item in items]
+        else:
+            records += items
+    if not records:
+        return []
+    return [(line, json.dumps(item)) for line, item in enumerate(records + loose_items, 1)]
 
 
-def json_rows(lines: Iterable[Line], sample: Sequence[Line]) -> Iterator[Row]:
-    """Yield the keys of the sample as a header, then the values of each line."""
-    sample_keys = (key for _line, text in sample for key in json_object(text) or ())
-    keys = list(dict.fromkeys(sample_keys))[:MAX_KEYS]
-    columns = set(keys)
+def json_keys(sample: Sequence[Line]) -> list[str]:
+    """Return the first `MAX_KEYS` different keys of some JSON Lines."""
+    keys: list[str] = []
+    for _line, text in sample:
+        keys += json_object(text) or ()
+    return list(dict.fromkeys(keys))[:MAX_KEYS]
+
+
+def json_rows(lines: Iterable[Line], keys: Sequence[str]) -> Iterator[Row]:
+    """Yield JSON Lines as a table, with `keys` as its header.
+
+    An extra last column has the values of other keys, or the whole line if that is no record.
+    """
     yield 0, keys or [""]
+    known_keys = set(keys)
     for line, text in lines:
         record = json_object(text)
         if record and keys:
             cells = [_json_cell(record.get(key)) for key in keys]
-            other_values = (str(value) for key, value in record.items() if key not in columns)
+            other_values = [str(value) for key, value in record.items() if key not in known_keys]
             yield line, [*cells, " ".join(other_values)]
         elif text.strip():
-            yield line, [""] * len(keys) + [text]
+            empty_cells = [""] * len(keys)
+            yield line, [*empty_cells, text]
 
 
 def json_strings(lines: Iterable[Line]) -> Iterator[str]:
@@ -154,7 +186,9 @@ def json_strings(lines: Iterable[Line]) -> Iterator[str]:
 
 
 def _json_cell(value: object) -> str:
-    return "false" if value is False else str(value or "")
+    if value is False:
+        return "false"  # In `"is_client": false` it is an answer, and no empty cell.
+    return str(value or "")
 
 
 def _parse_json(text: str) -> object:

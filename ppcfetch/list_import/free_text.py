@@ -1,7 +1,8 @@
 """Find the domains in one line or table cell of a list that a user imports.
 
-The text is split into words. Each word that resembles a domain or link becomes a `DomainCandidate`,
-with either the parsed domain or a message for the user. `reader` is the main caller.
+In "Oak (https://www.oak.example/shop), see also report.pdf", two words resemble a domain or a link.
+Each becomes a `DomainCandidate`: the first with its parsed domain, and the second with a message
+that tells the user why it is no domain. The other words are ignored.
 """
 
 import re
@@ -18,6 +19,9 @@ COMMENT = "#"
 MAX_NAME_LENGTH = 40
 """The maximum length of user input quoted in a message."""
 MAX_LINK_LENGTH = 8192
+_MIN_SENTENCE_WORDS = 3
+_UNDECODABLE = "\ufffd"
+"""Replaces a byte that could not be decoded. It stays in a word, which is then rejected."""
 _PROFILE_SITE_PATTERN = re.compile(
     r"""
     (?:linkedin|facebook|instagram|x|twitter|xing|youtube|tiktok|snapchat|reddit|vimeo)\.com
@@ -32,22 +36,40 @@ _PROFILE_SITE_PATTERN = re.compile(
 # The full stop, and its ideographic, full-width and half-width forms.
 _DOTS = ".\u3002\uff0e\uff61"
 _DOT_PATTERN = re.compile(f"[{_DOTS}]")
-_DOMAIN_HINT = re.compile(rf"[{_DOTS}](?:[^\W\d_]|\ufffd)[^\s{_DOTS}]|://")
+_DOMAIN_HINT = re.compile(
+    rf"""
+    [{_DOTS}] (?:[^\W\d_]|{_UNDECODABLE}) [^\s{_DOTS}]  # a dot, a letter and one more character
+    | ://
+    """,
+    re.VERBOSE,
+)
 """Matches a plausible top-level domain or "://", but neither "1.2M" nor "e.g."."""
+
+# Splitting a text into words.
 _CJK_PUNCTUATION = r"\u3001\u300c-\u3011\uff01\uff08\uff09\uff0c\uff1a\uff1b\uff1f"
 _WORD_PATTERN = re.compile(rf'[^\s,;|<>"()\[\]{{}}“”„«»—•→{_CJK_PUNCTUATION}]+')
-_BEFORE_SCHEME = r"[^/?]*?(?=https?://)"  # "see" in seehttps://a.example
-_FIELD_NAME = r"[^./@]*[:=](?!/)"  # "Shop:" in Shop:a.example
-_LABEL_PATTERN = re.compile(rf"\A(?:{_BEFORE_SCHEME}|{_FIELD_NAME})", re.IGNORECASE)
+"""A word ends at a space, a separator, a quote, a bracket or a bullet."""
 _UNSPACED = "\u0e00-\u0e7f\u3040-\u30ff\u3400-\u9fff\uac00-\ud7af"
-"""Scripts that need no space between a word and a domain."""
+"""Thai, Japanese, Chinese and Korean, which need no space between a word and a domain."""
 _UNSPACED_SENTENCE = re.compile(rf"\.[a-zA-Z]{{2,63}}[\u3001\u3002\uff0c{_UNSPACED}]")
 """A top-level domain followed directly by such a script or its punctuation."""
 _UNSPACED_EDGE = re.compile(
-    rf"(?<=[{_UNSPACED}])(?=[a-zA-Z0-9])|(?<=[a-zA-Z0-9/])(?=[{_UNSPACED}])|\u3002"
+    rf"""
+    (?<=[{_UNSPACED}]) (?=[a-zA-Z0-9])      # where a domain begins after such a script
+    | (?<=[a-zA-Z0-9/]) (?=[{_UNSPACED}])   # where a domain or link ends before it
+    | \u3002                                # the ideographic full stop
+    """,
+    re.VERBOSE,
 )
 _JOINED_DOMAINS_PATTERN = re.compile(r"(\.[a-z]{2,63})(?:[&+…]|\.{3})(?=[\w-]{1,63}\.[a-z]{2})")
 """Two domains without a space between them, as in "a.example&b.example"."""
+
+# Labels that stick to the start of a domain.
+_BEFORE_SCHEME = r"[^/?]*?(?=https?://)"  # "see" in seehttps://a.example
+_FIELD_NAME = r"[^./@]*[:=](?!/)"  # "Shop:" in Shop:a.example
+_LABEL_PATTERN = re.compile(rf"\A(?:{_BEFORE_SCHEME}|{_FIELD_NAME})", re.IGNORECASE)
+
+# Words that may be misread.
 _SPLIT_NAME_PATTERN = re.compile(r"(?:https?://)?(?:www\.)?[a-z][a-z0-9-]* (?!www\.)[a-z0-9.-]+")
 """A domain that may contain an accidental space, as in "oak shop.example"."""
 _PROSE_PATTERN = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
@@ -55,6 +77,8 @@ _PROSE_PATTERN = re.compile(r"[^\W\d_]+\.[A-Z][a-z]+|[\w-]+\.(?:zip|mov)")
 _RANDOM_CODE = r"(?=\w*?[a-z0-9][A-Z])(?=\w*[a-z])\w{4,14}"  # mixed case, as in x7Kq2
 _SHORT_LINK_PATTERN = re.compile(rf"(?:https?://)?[\w.-]+/{_RANDOM_CODE}")
 """A link whose path is a random code, which suggests an unknown URL shortener."""
+
+# Comments.
 _RANK = r"\d+[.:)]?(?:\s|\Z)"  # as in #1
 _SPREADSHEET_ERROR = r"N/A|DIV/0!|[A-Z]+[!?]"  # as in #N/A or #REF!
 _COMMENT_PATTERN = re.compile(rf"(?:\A|(?<=\s))#(?!{_RANK}|{_SPREADSHEET_ERROR})")
@@ -79,7 +103,7 @@ def scan_domains(text: str) -> Iterator[DomainCandidate]:
     if not may_have_domain(text):
         return
     tokens = words(text)
-    is_sentence = len(tokens) > 2 and not all(map(_DOT_PATTERN.search, tokens))  # noqa: PLR2004
+    is_sentence = len(tokens) >= _MIN_SENTENCE_WORDS and not all(map(_DOT_PATTERN.search, tokens))
     for token in tokens:
         if not _DOMAIN_HINT.search(token):
             continue
@@ -87,12 +111,7 @@ def scan_domains(text: str) -> Iterator[DomainCandidate]:
         if not _DOMAIN_HINT.search(word):
             continue
         candidate = _parse_word(word)
-        if (
-            candidate.domain
-            and is_sentence
-            and word[0].islower()
-            and _PROSE_PATTERN.fullmatch(word)
-        ):
+        if candidate.domain and is_sentence and _may_be_prose(word):
             message = _("“{}” looks like part of a sentence. If it is a domain, write https://{}.")
             reason = message.format(short_excerpt(word), candidate.domain)
             candidate = DomainCandidate(word, reason=reason)
@@ -126,8 +145,11 @@ def other_site_in(candidate: DomainCandidate) -> DomainName | None:
     """Return another domain embedded in a link, which may be an unknown redirect's destination."""
     if candidate.domain is None:
         return None
-    domains = (_parse_word(url).domain for url in embedded_urls(candidate.word))
-    return next((domain for domain in domains if domain and domain != candidate.domain), None)
+    for url in embedded_urls(candidate.word):
+        domain = _parse_word(url).domain
+        if domain and domain != candidate.domain:
+            return domain
+    return None
 
 
 def may_have_domain(text: str) -> bool:
@@ -169,14 +191,25 @@ def split_comment(text: str) -> tuple[str, str]:
     if is_comment(text):
         return "", text
     domain = _DOMAIN_HINT.search(text)
-    match = _COMMENT_PATTERN.search(text, domain.end()) if domain else None
-    return (text[: match.start()], text[match.start() :]) if match else (text, "")
+    if domain is None:
+        return text, ""
+    comment = _COMMENT_PATTERN.search(text, domain.end())
+    if comment is None:
+        return text, ""
+    return text[: comment.start()], text[comment.start() :]
 
 
 def short_excerpt(text: str) -> str:
     """Truncate a text and blank its unprintable characters, for quoting in a message."""
     plain = "".join(char if char.isprintable() else " " for char in text[: MAX_NAME_LENGTH + 1])
-    return plain if len(plain) <= MAX_NAME_LENGTH else plain[: MAX_NAME_LENGTH - 1] + "…"
+    if len(plain) <= MAX_NAME_LENGTH:
+        return plain
+    return plain[: MAX_NAME_LENGTH - 1] + "…"
+
+
+def _may_be_prose(word: str) -> bool:
+    """Return whether a word is like "sale.Shop". With a capital, as in "Oak.Shop", it is a name."""
+    return word[0].islower() and bool(_PROSE_PATTERN.fullmatch(word))
 
 
 def _trim(word: str) -> str:
@@ -185,21 +218,30 @@ def _trim(word: str) -> str:
     if ":" in word or "=" in word:
         word = _LABEL_PATTERN.sub("", word)
     start, end = 0, len(word)
-    while start < end and not (word[start].isalnum() or word[start] in "@\ufffd"):
+    while start < end and not _can_begin_domain(word[start]):
         start += 1
     while end > start and not _can_end_domain(word[end - 1]):
         end -= 1
     return word[start:end].removesuffix("'s").removesuffix("’s")
 
 
+def _can_begin_domain(char: str) -> bool:
+    return char.isalnum() or char in {"@", _UNDECODABLE}
+
+
 def _can_end_domain(char: str) -> bool:
-    return char.isalnum() or char in "…\ufffd" or unicodedata.category(char) in {"Mc", "Mn"}
+    if char.isalnum() or char in {"…", _UNDECODABLE}:
+        return True
+    return unicodedata.category(char) in {"Mc", "Mn"}  # combining marks, such as Hindi's vowels
 
 
 def _parse_word(word: str) -> DomainCandidate:
+    link = word
     try:
-        is_long_link = len(word) > MAX_LENGTH and "://" in word
-        link = unwrapped(word[:MAX_LINK_LENGTH])[:MAX_LENGTH] if is_long_link else word
+        if len(word) > MAX_LENGTH and "://" in word:
+            # The link is too long to parse, but only its start matters. Unwrap it before cutting
+            # it, because a mail filter may have put the real link near the end of its own.
+            link = unwrapped(word[:MAX_LINK_LENGTH])[:MAX_LENGTH]
         domain = DomainName.parse(link)
     except InvalidDomain as invalid:
         return DomainCandidate(word, reason=str(invalid))

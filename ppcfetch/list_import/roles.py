@@ -1,31 +1,70 @@
-"""Recognise words for "client" and "rival" in an imported list of domains, in many languages.
+"""Recognise the words for "client" and "rival" in an imported list of domains, in many languages.
 
-A client is a company that the user works for, and a rival competes with it. `table` and
-`role_reader` apply these functions to headers, headings and cells. A role is returned as True for a
-rival, False for a client, and None if unclear.
+An agency's spreadsheet may put its client under "Our website" and others under "Wettbewerber".
+Three functions read such a role from a text. They differ in how many other words they tolerate:
+
+| Text | `role_in_text` | `role_of_cell` | `role_of_label` |
+| --- | --- | --- | --- |
+| Our competitors | rival | rival | rival |
+| Big competitor | rival | rival | None |
+| Rival Sports | rival | None | None |
+
+The functions named `mentions_…` and `may_…` look for weaker hints. They assign no role; a hint
+makes the reader more cautious, and usually leads to a warning.
 """
 
 import re
 from collections.abc import Sequence
+from enum import StrEnum
 from unicodedata import normalize
 
+
+class Role(StrEnum):
+    """Whether the user works for a domain's company or competes with it."""
+
+    CLIENT = "client"
+    RIVAL = "rival"
+
+
 _MAX_LENGTH = 200
+"""How many characters of a text are inspected."""
 _RIVAL_WORD = re.compile(
-    r"\brival(?:s|e[sn]?|is?)?\b|compet[ia]t[oe]r|competition|competid|competencia|konkurr?en[tzcs]"
-    r"|wettbewerb|mitbewerb|conc[uo]rr[eê]n|kilpailij|rakip|конкурент|競合|竞争|競爭|竞品|경쟁"
+    r"""
+    \brival(?:s|e[sn]?|is?)?\b
+    | compet[ia]t[oe]r | competition    # English, with common misspellings
+    | competid | competencia            # Spanish
+    | konkurr?en[tzcs]                  # German, Scandinavian, Polish
+    | wettbewerb | mitbewerb            # German
+    | conc[uo]rr[eê]n                   # French, Dutch, Italian, Portuguese
+    | kilpailij | rakip | конкурент     # Finnish, Turkish, Russian
+    | 競合 | 竞争 | 競爭 | 竞品 | 경쟁  # Japanese, Chinese, Korean
+    """,
+    re.VERBOSE,
 )
 _CLIENT_WORD = re.compile(
-    r"\b(?:client(?:e?[sn]?|i)|customers?|klant(?:en)?|klient\w*|mandant\w*|клиент\w*|kund(?:er)?"
-    r"|own|eigene?|asiakas|müşteri)\b|kunden?\b|顧客|自社|客户|客戶|クライアント|고객"
-    r"|\b(?:my|our|meine?|unsere?|mon|notre|mi|nuestr[oa]|mijn|onze)"
-    r" (?:(?:web ?)?sites?|web|webseite|sitio|domains?|url|shop|store|company|brand)$"
+    r"""
+    \b(?:
+        client(?:e?[sn]?|i) | customers? | klant(?:en)? | klient\w* | mandant\w* | клиент\w*
+        | kund(?:er)? | own | eigene? | asiakas | müşteri
+    )\b
+    | kunden?\b                         # also at the end of a compound, as in "Neukunde"
+    | 顧客 | 自社 | 客户 | 客戶 | クライアント | 고객
+    # "our website" or "meine Domain", at the end of the text
+    | \b(?:my|our|meine?|unsere?|mon|notre|mi|nuestr[oa]|mijn|onze)
+        [ ](?:(?:web[ ]?)?sites?|web|webseite|sitio|domains?|url|shop|store|company|brand)$
+    """,
+    re.VERBOSE,
 )
 _SELF_WORD = re.compile(
     r"\b(?:[Uu]s|(?i:we|our|ours|my|mine|me|you|yours?|self|wir|unsere?|nous))\b"
 )
 """Words with which writers may mean themselves. "US" is a country."""
 _RIVAL_HINT = re.compile(
-    r"\b(?:Them|THEM|(?i:theirs|comp\.? ?\d|comps))(?![\w.-])|(?:^|\.\w+ )them$"
+    r"""
+    \b(?: Them | THEM | (?i: theirs | comp\.?[ ]?\d | comps ) )(?![\w.-])
+    | (?:^|\.\w+[ ])them$               # in lower case, only alone or after a domain
+    """,
+    re.VERBOSE,
 )
 """Words that may mean rivals. They can cause a warning, but never assign the role."""
 _ROLE_HINT_PATTERN = re.compile(
@@ -33,13 +72,18 @@ _ROLE_HINT_PATTERN = re.compile(
     r"|indire[ck]t\w{0,2}|peers?|benchmark)(?: (?:brand|company|domain|(?:web)?site|shop))?"
 )
 """A whole cell or header that hints at a role, such as "Us", "Indirect" or "is ours"."""
-_PLURAL = re.compile(r"(?:competitor|rival|concurrent|competidore)s\b|(?:konk|conc)urrenten")
+_PLURAL_RIVALS = re.compile(r"(?:competitor|rival|concurrent|competidore)s\b|(?:konk|conc)urrenten")
 _URL_PATTERN = re.compile(r"\S+\.[^\W\d]\S*")
 _QUALIFIER_PATTERN = re.compile(r"\s(?:of|to|for|von|de)\s|[(,:]|\s[-–]\s")
 """The start of a qualifier after a role, as in "Competitor of Oak" or "Competitor (UK)"."""
 _NEGATION = re.compile(
-    r"\b(?:no|not|non|kein\w?|nicht|pas|geen|niet|não|nie|не|ex|former|ehemalig\w*)\b(?! \d)"
-    r"|非|不是|\b(?:of|for|von|de)$"
+    r"""
+    \b(?:no|not|non|kein\w?|nicht|pas|geen|niet|não|nie|не|ex|former|ehemalig\w*)\b
+        (?![ ]\d)                       # "No 1" is a rank
+    | 非 | 不是
+    | \b(?:of|for|von|de)$
+    """,
+    re.VERBOSE,
 )
 """A denial, or a role that belongs to somebody else, as in the header "Competitor of"."""
 _FILLER_WORD = re.compile(
@@ -49,6 +93,8 @@ _FILLER_WORD = re.compile(
     r"|web|shop|store|company|brand|meine?|mon|notre|mi|nuestr[oa]|sitio|mijn"
 )
 """Words that can accompany a role without changing it, as in "Our top 5 competitors"."""
+_MARKET_WORDS = frozenset({"has", "with", "high", "medium", "low"})
+"""With these words a cell describes a company's market, as in "High competition"."""
 _YES_NO_PATTERN = re.compile(r"\b(?:yes|ja|oui|s[ií]|true) ?/ ?\w+", re.IGNORECASE)
 """The answer options in a header such as "Competitor (yes/no)"."""
 _ANSWERS = {
@@ -59,23 +105,54 @@ _ANSWERS = {
 }
 
 
-def role_in_text(text: str) -> bool | None:
-    """Return True if the text says rival, False if client; None if neither, both or negated."""
+def role_in_text(text: str) -> Role | None:
+    """Return the role that a text names anywhere; None if it names both roles, or denies one."""
     if not text:
         return None
     words = _normalise(text)
-    is_rival, is_client = bool(_RIVAL_WORD.search(words)), bool(_CLIENT_WORD.search(words))
-    return None if is_rival == is_client or _NEGATION.search(words) else is_rival
+    names_rival = bool(_RIVAL_WORD.search(words))
+    names_client = bool(_CLIENT_WORD.search(words))
+    if names_rival == names_client or _NEGATION.search(words):
+        return None
+    if names_rival:
+        return Role.RIVAL
+    return Role.CLIENT
 
 
-def role_of_label(text: str) -> bool | None:
+def role_of_label(text: str) -> Role | None:
     """Return the role if the text is only a label: "Our competitors", but not "Rival Sports"."""
     role = role_in_text(text)
     if role is None:
         return None
-    matchers = (_RIVAL_WORD.search, _CLIENT_WORD.search, _FILLER_WORD.fullmatch)
-    is_label = all(any(match(word) for match in matchers) for word in _normalise(text).split())
-    return role if is_label else None
+    for word in _normalise(text).split():
+        is_role_word = _RIVAL_WORD.search(word) or _CLIENT_WORD.search(word)
+        if not is_role_word and not _FILLER_WORD.fullmatch(word):
+            return None
+    return role
+
+
+def role_of_cell(text: str) -> Role | None:
+    """Return the role stated by a cell of a table's role column.
+
+    "Big competitor" is a rival; "Competitor analysis" and "Lost to a competitor" have no role.
+    """
+    role = role_in_text(text)
+    # Only rivals are tested further, because a client mistaken for a rival loses its warnings.
+    if role is not Role.RIVAL:
+        return role
+    if role_of_label(text) is Role.RIVAL:
+        return Role.RIVAL
+
+    without_qualifier = _QUALIFIER_PATTERN.split(text[:_MAX_LENGTH])[0]
+    if role_of_label(without_qualifier) is Role.RIVAL:
+        return Role.RIVAL
+
+    # Allow one adjective before a singular role word.
+    adjective, _space, noun = _normalise(without_qualifier).partition(" ")
+    describes_market = adjective in _MARKET_WORDS or is_plural_label(noun)
+    if not describes_market and role_of_label(noun) is Role.RIVAL:
+        return Role.RIVAL
+    return None
 
 
 def mentions_rival(text: str) -> bool:
@@ -96,8 +173,10 @@ def may_state_roles(header: str, cells: Sequence[str]) -> bool:
     """
     if any(parse_yes_no(cell) is not None for cell in cells) and _hints_at_role(header):
         return True
-    has_country_codes = len({cell for cell in cells if re.fullmatch("[a-z]{2}", cell)}) > 1
-    return not has_country_codes and any(map(_hints_at_role, cells))
+    two_letter_cells = {cell for cell in cells if re.fullmatch("[a-z]{2}", cell)}
+    if len(two_letter_cells) > 1:
+        return False  # These are country codes, such as "us" and "de".
+    return any(_hints_at_role(cell) for cell in cells)
 
 
 def may_mark_client(header: str, cells: Sequence[str]) -> bool:
@@ -106,42 +185,29 @@ def may_mark_client(header: str, cells: Sequence[str]) -> bool:
     A single yes does so under any header, such as `isSubject`. So does a cell like "Own" or "Us".
     """
     answers = [parse_yes_no(cell) for cell in cells]
-    if None not in answers:
-        return answers.count(True) == 1 or (True in answers and _hints_at_role(header))
-    if any(role_of_label(cell) is False for cell in cells):
+    is_yes_no_column = None not in answers
+    if is_yes_no_column:
+        yes_count = answers.count(True)
+        return yes_count == 1 or (yes_count > 1 and _hints_at_role(header))
+    if any(role_of_label(cell) is Role.CLIENT for cell in cells):
         return True
     return may_state_roles(header, cells) and any(map(mentions_client, cells))
 
 
 def _hints_at_role(text: str) -> bool:
-    return text.strip() != "US" and bool(_ROLE_HINT_PATTERN.fullmatch(_normalise(text)))
-
-
-def role_of_cell(text: str) -> bool | None:
-    """Return the role stated by a cell of a table's role column.
-
-    "Big competitor" is a rival; "Competitor analysis" and "Lost to a competitor" have no role.
-    """
-    role = role_in_text(text)
-    if not role or role_of_label(text):
-        return role
-    # Drop a qualifier such as "of Oak", then allow one adjective before a singular role word. "Has
-    # competitors" and "High competition" describe a company's market, not its role.
-    head = _QUALIFIER_PATTERN.split(text[:_MAX_LENGTH])[0]
-    adjective, _space, noun = _normalise(head).partition(" ")
-    is_about_market = adjective in {"has", "with", "high", "medium", "low"} or is_plural_label(noun)
-    is_rival = role_of_label(head) or (not is_about_market and role_of_label(noun))
-    return True if is_rival else None
+    is_country = text.strip() == "US"
+    return not is_country and bool(_ROLE_HINT_PATTERN.fullmatch(_normalise(text)))
 
 
 def is_unqualified(label: str) -> bool:
     """Return whether a label is a role alone: "Is client", and not "New client"."""
-    return len({*_normalise(label).split()} - {"is", "a", "this", "our", "ist"}) == 1
+    meaningful_words = set(_normalise(label).split()) - {"is", "a", "this", "our", "ist"}
+    return len(meaningful_words) == 1
 
 
 def is_plural_label(label: str) -> bool:
     """Return whether a label is plural: beside one domain, "rivals" means that it has rivals."""
-    return bool(_PLURAL.search(_normalise(label)))
+    return bool(_PLURAL_RIVALS.search(_normalise(label)))
 
 
 def is_filler(text: str) -> bool:

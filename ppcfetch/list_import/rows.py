@@ -3,6 +3,7 @@
 import csv
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice
 
 from ppcfetch.formatting import _
 
@@ -44,7 +45,9 @@ class _CsvLines:
         return self
 
     def __next__(self) -> Line:
-        return self._pushed_back.popleft() if self._pushed_back else next(self._source)
+        if self._pushed_back:
+            return self._pushed_back.popleft()
+        return next(self._source)
 
     def cells(self, text: str, separator: str) -> Sequence[str]:
         """Split a line into cells, consuming further lines if a quoted cell continues.
@@ -57,10 +60,11 @@ class _CsvLines:
 
         def continued_lines() -> Iterator[str]:
             yield text + "\n"
-            limit = MAX_CELL_LINES if self._backtracked < MAX_BACKTRACKED_LINES else 0
-            while len(lookahead) < limit and (line := next(self, None)):
-                lookahead.append(line)
-                yield line[1] + "\n"
+            if self._backtracked >= MAX_BACKTRACKED_LINES:
+                return
+            for line, next_text in islice(self, MAX_CELL_LINES):
+                lookahead.append((line, next_text))
+                yield next_text + "\n"
 
         try:
             lines = continued_lines()

@@ -9,7 +9,7 @@ import re
 from dataclasses import dataclass
 
 from ppcfetch.list_import.free_text import may_have_domain, words
-from ppcfetch.list_import.roles import is_filler, mentions_client
+from ppcfetch.list_import.roles import Role, is_filler, mentions_client
 
 _BULLET = re.compile(r"\s{2}|\t|\s?(?:[-–—*•·▪◦+]|\(?\d{1,3}[.)]\s|[a-z][.)]\s)")
 _SIGN_OFF = re.compile(
@@ -25,7 +25,7 @@ _CONTINUED = re.compile(r"(?:[,;&]|\b(?:and|und|et))\s*$")
 class RoleSection:
     """The lines under a heading or label that names a role."""
 
-    is_rival: bool
+    role: Role
     heading: str
     first_line: int
     last_line: int
@@ -38,7 +38,7 @@ class RoleSection:
 
     def includes(self, line: int, text: str) -> bool:
         """Return whether a line with domains, and without a role of its own, belongs here."""
-        if not self.is_rival:
+        if self.role is Role.CLIENT:
             return True
         name = _words_before_domain(text)
         # "Our site: a.example", "Website: a.example" or an e-mail's signature ends the rivals.
@@ -59,7 +59,9 @@ class RoleSection:
 
     def add(self, line: int, text: str) -> None:
         """Extend the section to include this line."""
-        self.spacing, self.last_line, self.last_text = line - self.last_line, line, text
+        self.spacing = line - self.last_line
+        self.last_line = line
+        self.last_text = text
 
 
 def _indent(text: str) -> int:

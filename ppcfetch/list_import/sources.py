@@ -1,13 +1,18 @@
 """Detect the format of an imported list of domains, and present it as tables or as free text.
 
-The file may be a workbook, a saved e-mail, HTML, JSON, CSV or plain text. `reader` calls
-`open_source`, and then extracts the domains. `requested` holds the user's column names, if any.
+Users upload whatever they have: a workbook, a saved e-mail, a web page, JSON, CSV or plain text.
+The format is recognised from the content. E-mails and web pages are reduced to their text first, so
+a table in a web page is then read like a CSV file.
+
+Throughout, `requested` holds the names of the columns that the user asked for, if any, and `line`
+is a line's number.
 """
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import chain
+from typing import NamedTuple
 
 from ppcfetch.formatting import _
 from ppcfetch.list_import import documents
@@ -28,8 +33,15 @@ SHOWN_LINES = 3
 
 _EXCEL_SEP_PATTERN = re.compile(r'"?sep=([^"\w ]|\t)"?[,;]*', re.IGNORECASE)
 """A first line such as `sep=;`, with which Excel declares the separator."""
-# Matches `[`, `{` or `[{`, followed by a quote or by the end of the line.
-_JSON_START_PATTERN = re.compile(r'\s*(?:\[\s*)?(?:\{\s*)?(?<=[\[{\s])(?:"|\Z)')
+_JSON_START_PATTERN = re.compile(
+    r"""
+    \s* (?:\[\s*)? (?:\{\s*)?   # [ or { or [{
+    (?<=[\[{\s])                # not none of them, since CSV can begin with a quote too
+    (?:"|\Z)                    # a quote, or the end of the line
+    """,
+    re.VERBOSE,
+)
+_JSON_START_CHARS = 100
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,9 +51,9 @@ class InputTable:
     rows: Iterable[Row]
     layout: Layout
     sheet: str = ""
-    """The sheet's name, only if the workbook has several sheets."""
+    """The prefix of its columns' labels: the sheet's name if the workbook has several sheets."""
     title: str = ""
-    """The sheet's name, even if it is the only sheet."""
+    """The sheet's name, even if it is the only sheet. It may give the domains a role."""
     hidden_lines: Collection[int] = ()
     """The numbers of a sheet's rows that a filter or the user has hidden."""
     hidden_columns: Collection[int] = ()
@@ -56,9 +68,12 @@ class FileContents:
     kind: str | None = None
     """The format's name for users, such as "a workbook"; None for plain text or CSV."""
     beginning: Sequence[str] = ()
+    """The first few lines or rows that are not empty."""
     tables: Sequence[InputTable] = ()
     separator: str | None = None
+    """Set only if the table was split from lines of text, as in CSV."""
     lines: Iterable[Line] = ()
+    """The free text, if there are no tables."""
     heading: Row | None = None
     """The header line of a single-column list, such as "Website"."""
     attachments: Sequence[str] = ()
@@ -69,6 +84,16 @@ class FileContents:
     """The decoded file; empty for a workbook, an e-mail or a web page."""
 
 
+class _SeparatorFit(NamedTuple):
+    """How well a separator makes lines into a table. Fits are compared field by field."""
+
+    has_requested_column: bool
+    has_header_of_several_columns: bool
+    is_regular: bool
+    has_domain_header: bool
+    width: int
+
+
 def open_source(content: bytes, requested: Collection[str]) -> FileContents:
     """Detect a file's format, and return its tables or lines. Raises: NotText."""
     beginning = content[:_SIGNATURE_BYTES]
@@ -76,13 +101,13 @@ def open_source(content: bytes, requested: Collection[str]) -> FileContents:
         return _open_workbook(content, requested)
     if documents.is_mail(beginning):
         body, attached = documents.read_mail(content)
-        source = _open_text(enumerate(body.splitlines(), 1), requested, _("the text of an e-mail"))
-        return replace(source, attachments=[*map(short_excerpt, attached)])
+        source = _open_text(body.splitlines(), requested, _("the text of an e-mail"))
+        return replace(source, attachments=[short_excerpt(name) for name in attached])
     if documents.is_html(beginning):
         lines = documents.html_text(content).splitlines()
-        return _open_text(enumerate(lines, 1), requested, _("a web page"))
+        return _open_text(lines, requested, _("a web page"))
     text = decode_list(content)
-    return replace(_open_text(enumerate(text.lines(), 1), requested), text=text)
+    return replace(_open_text(text.lines(), requested), text=text)
 
 
 def _open_workbook(content: bytes, requested: Collection[str]) -> FileContents:
@@ -92,20 +117,22 @@ def _open_workbook(content: bytes, requested: Collection[str]) -> FileContents:
         sample = _sample_rows(sheet.rows, SAMPLE_CHARS // len(sheets))
         layout = find_layout(sample, requested, sheet.hidden_columns)
         title = short_excerpt(sheet.name)
-        label = title if len(sheets) > 1 else ""
         table = InputTable(
             sheet.rows,
             layout,
-            label,
-            title,
-            sheet.hidden_lines,
-            sheet.hidden_columns,
-            sheet.is_hiding_known,
+            sheet=title if len(sheets) > 1 else "",
+            title=title,
+            hidden_lines=sheet.hidden_lines,
+            hidden_columns=sheet.hidden_columns,
+            is_hiding_known=sheet.is_hiding_known,
         )
         ranked.append((_sheet_rank(sheet, layout), table))
-    tables = [table for _rank, table in sorted(ranked, key=lambda pair: pair[0])]
-    first_rows = sheets[0].rows[:SHOWN_LINES] if sheets else ()
-    return FileContents(_("a workbook"), [" ".join(cells) for _line, cells in first_rows], tables)
+    ranked.sort(key=lambda pair: pair[0])
+
+    beginning = []
+    if sheets:
+        beginning = [" ".join(cells) for _line, cells in sheets[0].rows[:SHOWN_LINES]]
+    return FileContents(_("a workbook"), beginning, tables=[table for _rank, table in ranked])
 
 
 def _sample_rows(rows: Sequence[Row], chars_left: int) -> list[Row]:
@@ -127,39 +154,54 @@ def _sheet_rank(sheet: Sheet, layout: Layout) -> tuple[int, ...]:
 
 
 def _open_text(
-    stream: Iterator[Line], requested: Collection[str], kind: str | None = None
+    texts: Iterable[str], requested: Collection[str], kind: str | None = None
 ) -> FileContents:
     """Interpret lines as JSON, else as CSV if they form several columns, else as free text."""
-    head = _sample_lines(stream)
+    # A file can be large, so only its head is read here. `rest` continues after the head.
+    rest = enumerate(texts, 1)
+    head = _sample_lines(rest)
     if not head:
         return FileContents(kind)
     beginning = [text for _line, text in head if text.strip()][:SHOWN_LINES]
+    contents = FileContents(kind, beginning)
+
     _line, first_text = head[0]
-    if _JSON_START_PATTERN.match(first_text.strip()[:100]):
-        is_jsonl = documents.json_object(first_text) is not None
-        document = [*head, *stream]
-        records = documents.json_records("\n".join(text for _line, text in document))
-        if not records and not is_jsonl:
-            return FileContents(kind, beginning, lines=document, json_lines=document)
-        table = _json_table(records or document, requested)
-        return FileContents("JSON", beginning, [table], json_lines=document)
+    if _JSON_START_PATTERN.match(first_text.strip()[:_JSON_START_CHARS]):
+        return _with_json(contents, [*head, *rest], requested)
+
+    separators = list(SEPARATORS)
     if declaration := _EXCEL_SEP_PATTERN.fullmatch(first_text):
+        separators = [declaration[1]]
         head = head[1:]
-    separators = [declaration[1]] if declaration else SEPARATORS
     separator, layout = _detect_separator(head, separators, requested)
-    lines = chain(head, stream)
+    lines = chain(head, rest)
     if layout.width > 1 and (layout.has_domain_header or layout.is_regular or requested):
         table = InputTable(csv_rows(lines, separator), layout)
-        return FileContents(kind, beginning, [table], separator)
-    is_header = layout.has_domain_header or _has_column(layout, requested)
-    heading = layout.header if is_header and len(layout.names) == 1 else None
-    return FileContents(kind, beginning, lines=lines, heading=heading)
+        return replace(contents, tables=[table], separator=separator)
+
+    has_header = layout.has_domain_header or _has_column(layout, requested)
+    if has_header and len(layout.names) == 1:
+        return replace(contents, lines=lines, heading=layout.header)
+    return replace(contents, lines=lines)
 
 
-def _json_table(records: Sequence[Line], requested: Collection[str]) -> InputTable:
+def _with_json(
+    contents: FileContents, lines: Sequence[Line], requested: Collection[str]
+) -> FileContents:
+    """Add a JSON file to `contents`: as a table if it has records, or else as free text."""
+    records = documents.json_records("\n".join(text for _line, text in lines))
+    if not records:
+        _line, first_text = lines[0]
+        is_one_record_per_line = documents.json_object(first_text) is not None
+        if not is_one_record_per_line:
+            return replace(contents, lines=lines, json_lines=lines)
+        records = lines
+
     sample = _sample_lines(iter(records))
-    layout = find_layout(list(documents.json_rows(sample, sample)), requested)
-    return InputTable(documents.json_rows(records, sample), layout)
+    keys = documents.json_keys(sample)
+    layout = find_layout(list(documents.json_rows(sample, keys)), requested)
+    table = InputTable(documents.json_rows(records, keys), layout)
+    return replace(contents, kind="JSON", tables=[table], json_lines=lines)
 
 
 def _sample_lines(lines: Iterator[Line]) -> list[Line]:
@@ -180,22 +222,25 @@ def _detect_separator(
 ) -> tuple[str, Layout]:
     """Return the separator that makes the lines look most like a table, and that layout."""
     sample = [(line, text[:MAX_HEADER_LENGTH]) for line, text in head]
-    present = [sep for sep in separators if any(sep in text for _line, text in sample)] or [","]
-    layouts = {sep: find_layout([*csv_rows(sample, sep)], requested) for sep in present}
+    layouts = {}
+    for separator in separators:
+        if any(separator in text for _line, text in sample):
+            layouts[separator] = find_layout(list(csv_rows(sample, separator)), requested)
+    if not layouts:
+        return ",", find_layout(list(csv_rows(sample, ",")), requested)
 
-    def fit(sep: str) -> tuple[int, ...]:
-        layout = layouts[sep]
-        has_header = layout.has_domain_header and layout.width > 1
-        return (
-            _has_column(layout, requested),
-            has_header,
-            layout.is_regular,
-            layout.has_domain_header,
-            layout.width,
-        )
-
-    best = max(layouts, key=fit)
+    best = max(layouts, key=lambda separator: _separator_fit(layouts[separator], requested))
     return best, layouts[best]
+
+
+def _separator_fit(layout: Layout, requested: Collection[str]) -> _SeparatorFit:
+    return _SeparatorFit(
+        has_requested_column=_has_column(layout, requested),
+        has_header_of_several_columns=layout.has_domain_header and layout.width > 1,
+        is_regular=layout.is_regular,
+        has_domain_header=layout.has_domain_header,
+        width=layout.width,
+    )
 
 
 def _has_column(layout: Layout, requested: Collection[str]) -> bool:

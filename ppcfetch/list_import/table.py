@@ -1,8 +1,14 @@
 """Infer the layout of an imported table: its header row, domain columns and role columns.
 
-Users upload arbitrary spreadsheets of domains, so `find_layout` guesses from the header names and a
-sample of rows, which `sources` supplies. A role says whether a domain is the user's client or a
-rival. Columns are identified by their zero-based index.
+Users upload whatever spreadsheet they have, such as this one:
+
+    Accounts, spring 2026
+    Company   Website       LinkedIn                   Type
+    Oak       oak.example   linkedin.com/company/oak   Client
+    Elm       elm.example   linkedin.com/company/elm   Competitor
+
+From the first rows, `find_layout` concludes that the second row is the header, that the domains to
+import are under "Website", and that "Type" gives each domain's role. Columns count from 0.
 """
 
 import re
@@ -10,6 +16,7 @@ from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache, cached_property
+from typing import NamedTuple
 
 from ppcfetch.list_import.free_text import (
     is_comment,
@@ -18,10 +25,11 @@ from ppcfetch.list_import.free_text import (
     short_excerpt,
     words,
 )
+from ppcfetch.list_import.role_columns import find_role_column, find_yes_no_columns
 from ppcfetch.list_import.roles import (
+    Role,
     may_mark_client,
     may_state_roles,
-    parse_yes_no,
     role_in_text,
     role_of_label,
 )
@@ -35,6 +43,7 @@ DOMAIN_HEADERS = (
 )
 """Header names that indicate a column of domains, the best first."""
 MAX_TITLE_ROWS = 50
+"""The header is sought among this many rows."""
 MAX_HEADER_WORDS = 4
 MAX_CELL_CHARS = 500
 """How many characters of a cell are inspected."""
@@ -50,13 +59,9 @@ _PERSON_HEADERS = frozenset({"owner", "contact", "kontakt", "manager", "user", "
 """Such columns hold names like k.bauer, and some surnames are also top-level domains."""
 _AD_EXPORT_HEADERS = frozenset({"domain", "advertiser id", "ad id"})
 """The headers of ppcfetch's own ad exports, in which only `domain` is read, even if empty."""
-_ROLE_HEADERS = frozenset({"role", "rolle", "rôle", "rol", "ruolo", "rola", "роль", "relationship"})
-_CATEGORY_HEADERS = frozenset(
-    {"type", "typ", "tipo", "kind", "category", "kategorie", "group", "status"}
-)
-"""Such a column can serve as the role column if any of its cells names a role."""
 _GREETING_PATTERN = re.compile(r"(?:hi|hello|hey|dear|hallo|thanks)\b", re.IGNORECASE)
 _PATH_PATTERN = re.compile(r"\w/[^/]")
+_CAMEL_CASE_GAP = re.compile("(?<=[a-z])(?=[A-Z])")
 
 
 @dataclass(frozen=True)
@@ -76,8 +81,8 @@ class Layout:
     """How many rows have a domain in a cell of its own."""
     role_column: int | None = None
     """The column whose cells say client or rival."""
-    yes_no_columns: Mapping[int, bool] = field(default_factory=dict, hash=False)
-    """For each yes/no column such as "Competitor?": whether yes means a rival."""
+    yes_no_columns: Mapping[int, Role] = field(default_factory=dict, hash=False)
+    """For each yes/no column such as "Competitor?": the role that a yes means."""
     columns_with_domains: Collection[int] = ()
     """All columns that contain domains, even those that are not read."""
     unclear_role_columns: Collection[int] = ()
@@ -96,7 +101,9 @@ class Layout:
         name = cell_at(names, column)
         is_unique = [header_key(other) for other in names].count(header_key(name)) == 1
         has_letters = any(char.isalpha() for char in name)
-        return name if is_unique and has_letters else str(column + 1)
+        if is_unique and has_letters:
+            return name
+        return str(column + 1)
 
     @property
     def states_roles_per_row(self) -> bool:
@@ -105,18 +112,28 @@ class Layout:
 
     def role_in(self, cells: Sequence[str]) -> str:
         """Return a row's cell in the column of roles, or an empty string."""
-        return "" if self.role_column is None else cell_at(cells, self.role_column).strip()
+        if self.role_column is None:
+            return ""
+        return cell_at(cells, self.role_column).strip()
 
     @cached_property
-    def header_roles(self) -> Mapping[int, bool]:
-        """The role in each header that has one: True for "Competitor URL", False for "Client"."""
-        roles = enumerate(map(role_in_text, self.names))
-        return {index: role for index, role in roles if role is not None}
+    def header_roles(self) -> Mapping[int, Role]:
+        """The role of each column whose header names one, such as "Competitor URL"."""
+        roles = {}
+        for column, name in enumerate(self.names):
+            if role := role_in_text(name):
+                roles[column] = role
+        return roles
+
+    def has_header_for(self, role: Role) -> bool:
+        """Return whether the header of any column names a role."""
+        return role in self.header_roles.values()
 
     @property
     def first_column_is_rivals(self) -> bool:
         """Whether the first column has the names of rivals, as in "Competitor, Website"."""
-        return self.header_roles == {0: True} and bool(role_of_label(self.names[0]))
+        only_first_has_role = list(self.header_roles) == [0]
+        return only_first_has_role and role_of_label(self.names[0]) is Role.RIVAL
 
     def column_index(self, name: str) -> int | None:
         """Return a column's index, given its header or 1-based number; None if not found."""
@@ -140,8 +157,23 @@ class _DomainCell:
 
 type _DomainCells = Mapping[int, _DomainCell]
 """The cells of one row that have a domain, by column."""
-type _Body = Sequence[tuple[Sequence[str], _DomainCells]]
-"""The rows below the header that have a domain, each as (all cells, cells with a domain)."""
+
+
+class _DataRow(NamedTuple):
+    """A row below the header that has a domain."""
+
+    cells: Sequence[str]
+    domain_cells: _DomainCells
+
+
+class _HeaderScore(NamedTuple):
+    """How much a row looks like the header. Scores are compared field by field."""
+
+    has_requested_name: bool
+    heads_table: bool
+    """Whether it has several cells, one of them a name like "Website" with domains below it."""
+    filled_count: int
+    has_exact_name: bool
 
 
 def header_key(name: str) -> str:
@@ -153,94 +185,62 @@ def find_layout(
     rows: Sequence[Row], requested: Collection[str] = (), hidden_columns: Collection[int] = ()
 ) -> Layout:
     """Infer a layout from the first rows. A row with a `requested` column name is the header."""
-    parse_cell = cache(_parse_cell)
-    domain_cells = [
-        {col: cell for col, text in enumerate(cells) if (cell := parse_cell(text))}
-        for _line, cells in rows
-    ]
-    header_index = _find_header(rows, domain_cells, set(map(header_key, requested)) - {""})
-    header = None if header_index is None else rows[header_index]
-    body = [
-        (cells, domains)
-        for (line, cells), domains in zip(rows, domain_cells, strict=True)
-        if domains and (header is None or line > header[0]) and not is_comment(cells[0])
-    ]
-    # The table's width is the commonest among rows that have a domain in a cell of its own.
-    widths = Counter(
-        len(cells) for cells, domains in body if any(cell.is_alone for cell in domains.values())
-    )
-    width, row_count = widths.most_common(1)[0] if widths else (0, 0)
+    domain_cells = _find_domain_cells(rows)
+    requested_keys = {header_key(name) for name in requested} - {""}
+    header = _find_header(rows, domain_cells, requested_keys)
     names = header[1] if header else ()
+    body = []
+    for (line, cells), domains in zip(rows, domain_cells, strict=True):
+        is_below_header = header is None or line > header[0]
+        if domains and is_below_header and not is_comment(cells[0]):
+            body.append(_DataRow(cells, domains))
     domain_columns, has_domain_header = _choose_domain_columns(names, body, hidden_columns)
-    has_several_rows = row_count > 1 or (row_count == 1 and header is not None)
+
+    # The table's width is the commonest among rows that have a domain in a cell of its own.
+    widths = Counter(len(row.cells) for row in body if _has_lone_domain(row.domain_cells))
+    width, regular_count = 0, 0
+    if widths:
+        width, regular_count = widths.most_common(1)[0]
+    has_several_rows = regular_count > 1 or (regular_count == 1 and header is not None)
+    is_mostly_regular = regular_count >= MIN_REGULAR_FRACTION * len(body)
+    is_regular = width > 1 and has_several_rows and is_mostly_regular
+    if header and (has_domain_header or not width):
+        width = len(names)
+
     other_texts = _texts_without_domains(body)
+    unclear_role_columns, client_hint_columns = [], []
+    for column, texts in other_texts.items():
+        if may_state_roles(cell_at(names, column), texts):
+            unclear_role_columns.append(column)
+        if len(body) > 1 and may_mark_client(cell_at(names, column), texts):
+            client_hint_columns.append(column)
+
     return Layout(
         header=header,
         domain_columns=domain_columns,
         has_domain_header=has_domain_header,
-        is_regular=width > 1 and has_several_rows and row_count >= MIN_REGULAR_FRACTION * len(body),
-        width=len(names) if header and (has_domain_header or not width) else width,
+        is_regular=is_regular,
+        width=width,
         has_domains=bool(body),
         domain_row_count=widths.total(),
-        role_column=_find_role_column(names, other_texts),
-        yes_no_columns=_find_yes_no_columns(names, other_texts),
-        columns_with_domains=frozenset(col for _cells, domains in body for col in domains),
-        unclear_role_columns=[
-            col for col, texts in other_texts.items() if may_state_roles(cell_at(names, col), texts)
-        ],
-        client_hint_columns=[
-            col
-            for col, texts in other_texts.items()
-            if len(body) > 1 and may_mark_client(cell_at(names, col), texts)
-        ],
+        role_column=find_role_column([header_key(name) for name in names], other_texts),
+        yes_no_columns=find_yes_no_columns(names, other_texts),
+        columns_with_domains=frozenset(_domains_by_column(body)),
+        unclear_role_columns=unclear_role_columns,
+        client_hint_columns=client_hint_columns,
     )
 
 
-def _texts_without_domains(body: _Body) -> Mapping[int, Sequence[str]]:
-    """Return the filled cells that have no domain, by column. These may state roles."""
-    texts: dict[int, list[str]] = {}
-    for cells, domains in body:
-        for col, text in enumerate(cells):
-            if text.strip() and col not in domains:
-                texts.setdefault(col, []).append(text)
-    return texts
-
-
-def _find_role_column(names: Sequence[str], columns: Mapping[int, Sequence[str]]) -> int | None:
-    """Return the index of the column that says client or rival, if any. The first rule wins."""
-    keys = [header_key(name) for name in names]
-    counts = {col: sum(role_in_text(text) is not None for text in columns[col]) for col in columns}
-    role_cols = [col for col, key in enumerate(keys) if key in _ROLE_HEADERS]
-    # 1. A "Role" column with any role words.
-    for col in role_cols:
-        if counts.get(col):
-            return col
-    # 2. A column with role words in at least half of its filled cells. One cell must be only a
-    #    label, because a company may be called Rival Sports.
-    for col in sorted(counts, key=lambda col: counts[col], reverse=True):
-        is_mostly_roles = counts[col] >= len(columns[col]) / 2
-        if is_mostly_roles and any(role_of_label(text) is not None for text in columns[col]):
-            return col
-    # 3. A "Type" or "Category" column with any role words.
-    for col, key in enumerate(keys):
-        if counts.get(col) and _CATEGORY_HEADERS.intersection(key.split()):
-            return col
-    # 4. A "Role" column without role words.
-    return role_cols[0] if role_cols else None
-
-
-def _find_yes_no_columns(
-    names: Sequence[str], columns: Mapping[int, Sequence[str]]
-) -> Mapping[int, bool]:
-    """Return the columns that answer a header such as "Competitor?" with yes or no."""
-    roles = {}
-    for col, name in enumerate(names):
-        role = role_of_label(name)
-        if role is not None and col in columns:
-            answer_count = sum(parse_yes_no(text) is not None for text in columns[col])
-            if answer_count >= len(columns[col]) / 2:
-                roles[col] = role
-    return roles
+def _find_domain_cells(rows: Sequence[Row]) -> list[_DomainCells]:
+    parse_cell = cache(_parse_cell)  # Tables repeat many of their cells.
+    all_rows: list[_DomainCells] = []
+    for _line, cells in rows:
+        domain_cells = {}
+        for column, text in enumerate(cells):
+            if cell := parse_cell(text):
+                domain_cells[column] = cell
+        all_rows.append(domain_cells)
+    return all_rows
 
 
 def _parse_cell(text: str) -> _DomainCell | None:
@@ -248,60 +248,104 @@ def _parse_cell(text: str) -> _DomainCell | None:
     matches = [match for match in scan_domains(text) if match.domain]
     if not matches:
         return None
-    page = matches[0].word if _PATH_PATTERN.search(matches[0].word) else None
-    return _DomainCell(str(matches[0].domain), page, is_alone=len(matches) == len(words(text)))
+    first = matches[0]
+    page = first.word if _PATH_PATTERN.search(first.word) else None
+    return _DomainCell(str(first.domain), page, is_alone=len(matches) == len(words(text)))
 
 
-def _header_rank(name: str) -> float | None:
-    """Rank a header as the name of a domain column: 0 is best, and None means no match."""
-    if header_key(name) in DOMAIN_HEADERS:
-        return DOMAIN_HEADERS.index(header_key(name))
-    parts = header_key(re.sub("(?<=[a-z])(?=[A-Z])", " ", name)).split()
-    ranks = [DOMAIN_HEADERS.index(part) for part in parts if part in DOMAIN_HEADERS]
-    if not ranks or len(parts) > MAX_HEADER_WORDS or _NOT_IN_HEADER.intersection(parts):
-        return None
-    if any(scan_domains(name[:MAX_CELL_CHARS])):
-        return None
-    # The name only contains a known word. If that word is better than "URL", as in "Company
-    # Website", a fraction puts it just ahead of "URL". Otherwise it follows all exact names.
-    url_rank = DOMAIN_HEADERS.index("url")
-    if min(ranks) < url_rank:
-        return url_rank - 1 / (min(ranks) + 2)
-    return len(DOMAIN_HEADERS) + min(ranks)
+def _has_lone_domain(domain_cells: _DomainCells) -> bool:
+    return any(cell.is_alone for cell in domain_cells.values())
+
+
+def _domains_by_column(body: Sequence[_DataRow]) -> dict[int, list[_DomainCell]]:
+    columns: dict[int, list[_DomainCell]] = {}
+    for row in body:
+        for column, cell in row.domain_cells.items():
+            columns.setdefault(column, []).append(cell)
+    return columns
 
 
 def _find_header(
-    rows: Sequence[Row], domain_cells: Sequence[_DomainCells], requested: Collection[str]
-) -> int | None:
-    """Return the index of the header row, or None if there is no header.
+    rows: Sequence[Row], domain_cells: Sequence[_DomainCells], requested_keys: Collection[str]
+) -> Row | None:
+    """Return the row with the best `_HeaderScore`, the earliest if several are equal."""
+    last_domain_row = {}
+    for index, domains in enumerate(domain_cells):
+        for column in domains:
+            last_domain_row[column] = index
 
-    Prefer a row with a requested name, then a multi-cell row with a name like "Website" above
-    domains, then the row with the most filled cells, then an exact name, then the earliest row.
-    """
-    last_domain_row = {col: row for row, domains in enumerate(domain_cells) for col in domains}
-    scores: dict[int, tuple[int, ...]] = {}
+    scores: dict[int, _HeaderScore] = {}
     is_below_data = False
-    for row, (_line, cells) in enumerate(rows[:MAX_TITLE_ROWS]):
-        if any(cell.is_alone for cell in domain_cells[row].values()):
-            is_below_data = is_below_data or not is_comment(cells[0])
+    for index, (_line, cells) in enumerate(rows[:MAX_TITLE_ROWS]):
+        if _has_lone_domain(domain_cells[index]):
+            if not is_comment(cells[0]):
+                is_below_data = True
             continue
         if _GREETING_PATTERN.match(cells[0]):
             continue
-        url_cols = [col for col, cell in enumerate(cells) if _header_rank(cell) is not None]
+
+        named_columns = list(_rank_headers(cells))
+        exact_columns = [column for column in named_columns if _is_exact_name(cells[column])]
         if is_below_data:  # Here "Web Works" is probably a client, so require an exact name.
-            url_cols = [col for col in url_cols if header_key(cells[col]) in DOMAIN_HEADERS]
-        heads_domains = any(last_domain_row.get(col, -1) > row for col in url_cols)
-        is_requested = any(header_key(cell) in requested and not cell.isdecimal() for cell in cells)
+            named_columns = exact_columns
+        heads_domains = any(last_domain_row.get(column, -1) > index for column in named_columns)
+        has_requested_name = any(
+            header_key(cell) in requested_keys and not cell.isdecimal() for cell in cells
+        )
         filled_count = sum(bool(cell.strip()) for cell in cells)
-        precedes_domains = not is_below_data and not domain_cells[row]
-        if is_requested or heads_domains or (precedes_domains and (url_cols or filled_count > 1)):
-            is_exact = any(header_key(cells[col]) in DOMAIN_HEADERS for col in url_cols)
-            scores[row] = (is_requested, heads_domains and filled_count > 1, filled_count, is_exact)
-    return max(scores, key=lambda row: scores[row], default=None)
+        precedes_domains = not is_below_data and not domain_cells[index]
+        resembles_header = bool(named_columns) or filled_count > 1
+        if has_requested_name or heads_domains or (precedes_domains and resembles_header):
+            scores[index] = _HeaderScore(
+                has_requested_name,
+                heads_table=heads_domains and filled_count > 1,
+                filled_count=filled_count,
+                has_exact_name=bool(exact_columns),
+            )
+
+    if not scores:
+        return None
+    return rows[max(scores, key=lambda index: scores[index])]
+
+
+def _is_exact_name(name: str) -> bool:
+    return header_key(name) in DOMAIN_HEADERS
+
+
+def _rank_headers(names: Sequence[str]) -> dict[int, tuple[int, int]]:
+    """Return a sort key for each column whose name suggests domains. The lowest is the best.
+
+    The order is "Website", "Company Website", "URL", "Link", "Company URL", for example.
+    """
+    # A key is a tier, and the position of the name or its best word in `DOMAIN_HEADERS`.
+    good_name, has_good_word, other_name, has_other_word = range(4)
+    good_count = DOMAIN_HEADERS.index("url")  # The names before "URL" are the good ones.
+    ranks = {}
+    for column, name in enumerate(names):
+        if _is_exact_name(name):
+            position = DOMAIN_HEADERS.index(header_key(name))
+            tier = good_name if position < good_count else other_name
+            ranks[column] = (tier, position)
+        elif positions := _known_word_positions(name):
+            position = min(positions)
+            tier = has_good_word if position < good_count else has_other_word
+            ranks[column] = (tier, position)
+    return ranks
+
+
+def _known_word_positions(name: str) -> list[int]:
+    """Return where a header's words are in `DOMAIN_HEADERS`; nothing if it is no likely header."""
+    parts = header_key(_CAMEL_CASE_GAP.sub(" ", name)).split()
+    positions = [DOMAIN_HEADERS.index(part) for part in parts if part in DOMAIN_HEADERS]
+    if not positions or len(parts) > MAX_HEADER_WORDS or _NOT_IN_HEADER.intersection(parts):
+        return []
+    if any(scan_domains(name[:MAX_CELL_CHARS])):
+        return []
+    return positions
 
 
 def _choose_domain_columns(
-    names: Sequence[str], body: _Body, hidden: Collection[int]
+    names: Sequence[str], body: Sequence[_DataRow], hidden: Collection[int]
 ) -> tuple[Collection[int], bool]:
     """Return the indexes of the domain columns, and whether a header identified them.
 
@@ -311,39 +355,55 @@ def _choose_domain_columns(
     keys = [header_key(name) for name in names]
     if _AD_EXPORT_HEADERS.issubset(keys):
         return {keys.index("domain")}, True
-    columns: dict[int, list[_DomainCell]] = {}
-    filled_count: Counter[int] = Counter()
-    for cells, domains in body:
-        filled_count.update(col for col, text in enumerate(cells) if text.strip())
-        for col, cell in domains.items():
-            columns.setdefault(col, []).append(cell)
+
+    domains = _domains_by_column(body)
     # Ignore columns of links to LinkedIn and the like, unless there are no others.
-    site_cols = {col for col, cells in columns.items() if not _are_profiles(cells)} or set(columns)
-    ranks = {
-        col: rank for col, name in enumerate(names) if (rank := _header_rank(name)) is not None
+    candidates = {column for column, cells in domains.items() if not _are_profiles(cells)}
+    if not candidates:
+        candidates = set(domains)
+    filled = _count_filled_cells(body)
+    mostly_domains = {column for column in candidates if len(domains[column]) > filled[column] / 2}
+    mostly_sites = {
+        column for column in mostly_domains if not _header_has_word(keys, column, _PERSON_HEADERS)
     }
-    mostly_domains = {col for col in site_cols if len(columns[col]) > filled_count[col] / 2}
-    person_cols = {col for col, key in enumerate(keys) if _PERSON_HEADERS.intersection(key.split())}
+
     # A hidden "Old site" must not beat the visible "Client" and "Competitor 1" by its header.
-    hidden_count = max((len(columns[col]) for col in site_cols.intersection(hidden)), default=0)
-    for col in mostly_domains.difference(hidden, person_cols):
-        is_of_other_urls = _OTHER_URL_WORDS.intersection(cell_at(keys, col).split())
-        alone_count = sum(cell.is_alone for cell in columns[col])
-        if not is_of_other_urls and alone_count and alone_count >= hidden_count / 2:
-            site_cols = site_cols.difference(hidden)
-    if named_cols := site_cols & ranks.keys():
+    hidden_count = max((len(domains[column]) for column in candidates & set(hidden)), default=0)
+    for column in mostly_sites.difference(hidden):
+        lone_count = sum(cell.is_alone for cell in domains[column])
+        has_enough = lone_count > 0 and lone_count >= hidden_count / 2
+        if has_enough and not _header_has_word(keys, column, _OTHER_URL_WORDS):
+            candidates.difference_update(hidden)
+            break
+
+    ranks = _rank_headers(names)
+    if named_columns := candidates & ranks.keys():
         # A good header loses if its column has under half as many domains as another candidate.
-        top_count = max(len(columns[col]) for col in named_cols)
-        is_sparse = {col: len(columns[col]) < top_count / 2 for col in named_cols}
-        best = min(named_cols, key=lambda col: (is_sparse[col], col in hidden, ranks[col], col))
+        top_count = max(len(domains[column]) for column in named_columns)
+        well_filled = [column for column in named_columns if len(domains[column]) >= top_count / 2]
+        best = min(well_filled, key=lambda column: (column in hidden, ranks[column], column))
         return {best}, True
+
     # No column with domains has a fitting header. An empty "Website" column still beats domains
     # that are scattered through remarks.
-    exact_cols = [col for col in ranks if keys[col] in DOMAIN_HEADERS]
-    if exact_cols and not mostly_domains:
-        return {min(exact_cols, key=ranks.__getitem__)}, True
-    candidates = (mostly_domains - person_cols) or mostly_domains or site_cols
-    return candidates.difference(hidden) or candidates, False
+    exact_columns = [column for column in ranks if keys[column] in DOMAIN_HEADERS]
+    if exact_columns and not mostly_domains:
+        return {min(exact_columns, key=lambda column: ranks[column])}, True
+
+    guessed = mostly_sites or mostly_domains or candidates
+    visible = guessed.difference(hidden)
+    return visible or guessed, False
+
+
+def _count_filled_cells(body: Sequence[_DataRow]) -> Counter[int]:
+    counts: Counter[int] = Counter()
+    for row in body:
+        counts.update(column for column, text in enumerate(row.cells) if text.strip())
+    return counts
+
+
+def _header_has_word(keys: Sequence[str], column: int, wanted: frozenset[str]) -> bool:
+    return not wanted.isdisjoint(cell_at(keys, column).split())
 
 
 def _are_profiles(cells: Sequence[_DomainCell]) -> bool:
@@ -354,3 +414,13 @@ def _are_profiles(cells: Sequence[_DomainCell]) -> bool:
     # Links to different pages of a single site suggest a directory that we do not know.
     pages = {cell.page for cell in cells}
     return len({cell.domain for cell in cells}) == 1 and None not in pages and len(pages) > 1
+
+
+def _texts_without_domains(body: Sequence[_DataRow]) -> Mapping[int, Sequence[str]]:
+    """Return the filled cells that have no domain, by column. These may state roles."""
+    texts: dict[int, list[str]] = {}
+    for row in body:
+        for column, text in enumerate(row.cells):
+            if text.strip() and column not in row.domain_cells:
+                texts.setdefault(column, []).append(text)
+    return texts

@@ -1,9 +1,13 @@
 """A subprocess that converts a workbook on standard input to JSON, one line per sheet.
 
-`workbook` runs it for uploaded lists of domains. It is a separate process because the parser,
-calamine, allocates a sheet's whole rectangle and aborts if it cannot: two cells in opposite corners
-are enough. It imports nothing from ppcfetch, so that it starts quickly. Hyperlinks, hidden cells
-and single-file XML workbooks are parsed here, because calamine does not support them.
+When a user uploads clients.xlsx, `workbook` runs this program to get its cells. It is a separate
+process because the parser, calamine, allocates a sheet's whole rectangle and aborts if it cannot:
+two cells in opposite corners are enough. It imports nothing from ppcfetch, so that it starts
+quickly.
+
+calamine supports neither hyperlinks, hidden cells nor single-file XML workbooks, so those are
+parsed here. An *area* is a range of cells that is linked, merged or hidden. A *line* is the number
+of a row, counted from 1 as the user sees it; columns count from 0.
 
 Not supported: `HYPERLINK` formulas in xls, and links and hidden cells in xlsb.
 """
@@ -17,6 +21,7 @@ import zlib
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
+from dataclasses import dataclass, field
 from enum import Enum, auto
 from io import BytesIO, StringIO
 from typing import Any, NamedTuple
@@ -34,8 +39,11 @@ _WEB_URL_PATTERN = re.compile(r"https?://|www\.", re.IGNORECASE)
 """Matches web links, as opposed to links to a sheet, a file or an e-mail address."""
 _DOMAIN_HINT_PATTERN = re.compile(r"\.[^\W\d]")
 
-type _Rows = Iterable[tuple[int, list[str]]]
-"""Each row's number and cell texts. Rows ("lines") count from 1, and columns from 0."""
+_ZIP_SIGNATURE = b"PK"  # xlsx, xlsb and ods
+_XLS_SIGNATURE = b"\xd0\xcf"
+
+type _Rows = dict[int, list[str]]
+"""The cell texts of each row that is not empty, by line."""
 
 
 class _Kind(Enum):
@@ -56,48 +64,68 @@ class _Area(NamedTuple):
     url: str = ""
 
 
-def main(rows_left: int, text_left: int, memory: int) -> int:
-    """Print a JSON object for each sheet, and return the exit code.
+class _Sheet(NamedTuple):
+    name: str
+    is_hidden: bool
+    rows: Iterable[tuple[int, list[str]]]
+    """Lines with their cells. They are produced lazily, so that a limit can stop them."""
+    areas: list[_Area]
 
-    The arguments limit the total rows, the total characters, and the memory in bytes.
-    """
+
+class _OverLimit(Exception):
+    def __init__(self, exit_code: int) -> None:
+        self.exit_code = exit_code
+
+
+@dataclass(slots=True)
+class _Budget:
+    """How many more rows and characters the workbook may have."""
+
+    rows: int
+    characters: int
+
+    def spend(self, *, rows: int = 0, characters: int) -> None:
+        self.rows -= rows
+        self.characters -= characters
+        if self.rows < 0:
+            raise _OverLimit(TOO_MANY_ROWS)
+        if self.characters < 0:
+            raise _OverLimit(TOO_MUCH_TEXT)
+
+
+def main(max_rows: int, max_characters: int, max_memory_bytes: int) -> int:
+    """Print a JSON object for each sheet, and return the exit code. The limits cover all sheets."""
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     with suppress(ValueError, OSError):  # not every system allows it
-        resource.setrlimit(resource.RLIMIT_AS, (memory, memory))
+        resource.setrlimit(resource.RLIMIT_AS, (max_memory_bytes, max_memory_bytes))
+    budget = _Budget(max_rows, max_characters)
     try:
-        for name, is_hidden, filled_rows, areas in _read_sheets(sys.stdin.buffer.read()):
-            rows: dict[int, list[str]] = {}
-            for line, cells in filled_rows:
-                rows[line] = cells
-                rows_left -= 1
-                text_left -= sum(map(len, cells)) + _CELL_OVERHEAD * len(cells)
-                if min(rows_left, text_left) < 0:
-                    return TOO_MANY_ROWS if rows_left < 0 else TOO_MUCH_TEXT
-            # Merged cells and links can multiply a text, so they count towards the limit too.
-            for line, column, text in _fill_down(rows, areas):
-                rows[line][column : column + 1] = [text]
-                text_left -= len(text)
-            if text_left < 0:
-                return TOO_MUCH_TEXT
-            url_by_cell = {}
-            for line, column, url in _cell_links(rows, areas):
-                url_by_cell[line, column] = url
-                text_left -= len(url) + _CELL_OVERHEAD * column
-                if text_left < 0:
-                    return TOO_MUCH_TEXT
-            sheet = {
-                "name": name,
-                "is_hidden": is_hidden,
-                "rows": sorted(rows.items()),
-                "links": [(*cell, url) for cell, url in url_by_cell.items()],
-                "hidden_lines": _hidden_lines(rows, areas),
-                "hidden_columns": _hidden_column_indexes(rows, areas),
-                "is_hiding_known": all(area.kind is not _Kind.UNKNOWN for area in areas),
-            }
-            sys.stdout.write(json.dumps(sheet) + "\n")
+        for sheet in _read_sheets(sys.stdin.buffer.read()):
+            sys.stdout.write(json.dumps(_convert_sheet(sheet, budget)) + "\n")
+    except _OverLimit as error:
+        return error.exit_code
     except BaseException as error:  # noqa: BLE001 - a panic of calamine is no Exception
         return _exit_code(error)
     return 0
+
+
+def _convert_sheet(sheet: _Sheet, budget: _Budget) -> dict[str, object]:
+    rows: _Rows = {}
+    for line, cells in sheet.rows:
+        rows[line] = cells
+        budget.spend(rows=1, characters=sum(map(len, cells)) + _CELL_OVERHEAD * len(cells))
+    # Merged cells and links can multiply a text, so they count towards the limit too.
+    _fill_merged_cells(rows, sheet.areas, budget)
+    url_by_cell = _collect_links(rows, sheet.areas, budget)
+    return {
+        "name": sheet.name,
+        "is_hidden": sheet.is_hidden,
+        "rows": sorted(rows.items()),
+        "links": [(line, column, url) for (line, column), url in url_by_cell.items()],
+        "hidden_lines": _hidden_lines(rows, sheet.areas),
+        "hidden_columns": _hidden_column_indexes(rows, sheet.areas),
+        "is_hiding_known": all(area.kind is not _Kind.UNKNOWN for area in sheet.areas),
+    }
 
 
 def _exit_code(error: BaseException) -> int:
@@ -116,68 +144,84 @@ def _exit_code(error: BaseException) -> int:
     return DAMAGED
 
 
-def _read_sheets(content: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Area]]]:
+def _read_sheets(content: bytes) -> Iterator[_Sheet]:
     import python_calamine as calamine  # noqa: PLC0415 - as above
 
-    # "PK" begins a zip file (xlsx, ods), and D0 CF an old xls file. Anything else is plain XML.
-    if not content.startswith((b"PK", b"\xd0\xcf")):
+    if not content.startswith((_ZIP_SIGNATURE, _XLS_SIGNATURE)):
         yield from _xml_sheets(content)
         return
     book = calamine.CalamineWorkbook.from_filelike(BytesIO(content))
-    areas = _zipped_areas(content) if content.startswith(b"PK") else _xls_areas(content)
+    if content.startswith(_ZIP_SIGNATURE):
+        areas_by_sheet = _zipped_areas(content)
+        is_ods = "content.xml" in ZipFile(BytesIO(content)).namelist()
+    else:
+        areas_by_sheet = _xls_areas(content)
+        is_ods = False
     # Since 0.12, calamine loads merged cells only on request, and rejects the request for ods.
-    has_ranges = not _is_ods(content)
-    # An ods file that needed no second parse has no areas. In other formats, they are unknown.
-    missing_areas = [] if _is_ods(content) else [_Area(_Kind.UNKNOWN, range(0))]
     options: dict[str, Any] = {}
     if hasattr(calamine, "MergedCellsNotLoaded"):
-        options["load_merged_cells"] = has_ranges
-    for sheet in book.sheets_metadata:
-        if sheet.typ == calamine.SheetTypeEnum.WorkSheet:
-            cells = book.get_sheet_by_name(sheet.name, **options)
-            ranges = cells.merged_cell_ranges if has_ranges else None
-            grid = cells.to_python(skip_empty_area=False)
-            # calamine's ranges are inclusive and count rows from 0; ours count rows from 1.
-            merged = [
-                _Area(_Kind.MERGED, range(top + 1, bottom + 2), range(left, left + 1))
-                for (top, left), (bottom, _right) in ranges or ()
-            ]
-            rows = ((line, [*map(str, row)]) for line, row in enumerate(grid, 1) if any(row))
-            is_hidden = sheet.visible != calamine.SheetVisibleEnum.Visible
-            yield sheet.name, is_hidden, rows, areas.get(sheet.name, missing_areas) + merged
+        options["load_merged_cells"] = not is_ods
+
+    for metadata in book.sheets_metadata:
+        if metadata.typ != calamine.SheetTypeEnum.WorkSheet:
+            continue
+        sheet = book.get_sheet_by_name(metadata.name, **options)
+        if is_ods:
+            # An ods file that needed no second parse has no areas.
+            areas = areas_by_sheet.get(metadata.name, [])
+        else:
+            areas = areas_by_sheet.get(metadata.name, [_Area(_Kind.UNKNOWN, range(0))]).copy()
+            for (top, left), (bottom, _right) in sheet.merged_cell_ranges or ():
+                areas.append(_Area(_Kind.MERGED, _to_lines(top, bottom), range(left, left + 1)))
+        grid = sheet.to_python(skip_empty_area=False)
+        rows = ((line, list(map(str, row))) for line, row in enumerate(grid, 1) if any(row))
+        is_hidden = metadata.visible != calamine.SheetVisibleEnum.Visible
+        yield _Sheet(metadata.name, is_hidden, rows, areas)
 
 
-def _is_ods(content: bytes) -> bool:
-    return content.startswith(b"PK") and "content.xml" in ZipFile(BytesIO(content)).namelist()
+def _to_lines(first_index: int, last_index: int) -> range:
+    """Convert a range of calamine or xlrd, which is inclusive and counts rows from 0."""
+    return range(first_index + 1, last_index + 2)
 
 
-def _fill_down(rows: dict[int, list[str]], areas: list[_Area]) -> Iterator[tuple[int, int, str]]:
-    """Yield (row, column, text) to repeat a merged cell downwards, unless it may be a domain."""
+def _fill_merged_cells(rows: _Rows, areas: list[_Area], budget: _Budget) -> None:
+    """Repeat the text of each merged cell in the rows below it, unless it may be a domain."""
     lines = list(rows)
     for area in areas:
         if area.kind is not _Kind.MERGED:
             continue
         column = area.columns.start
-        text = "".join(rows.get(area.lines.start, [])[column : column + 1])
-        if text and not _DOMAIN_HINT_PATTERN.search(text):
-            for line in _lines_within(lines, range(area.lines.start + 1, area.lines.stop)):
-                yield line, column, text
+        text = "".join(rows.get(area.lines.start, [])[column : column + 1])  # "" if there is none
+        if not text or _DOMAIN_HINT_PATTERN.search(text):
+            continue
+        for line in _lines_within(lines, range(area.lines.start + 1, area.lines.stop)):
+            rows[line][column : column + 1] = [text]  # This appends if the row is too short.
+            budget.spend(characters=len(text))
 
 
-def _cell_links(rows: dict[int, list[str]], areas: list[_Area]) -> Iterator[tuple[int, int, str]]:
-    """Yield (row, column, URL) for each web link, ignoring links left on cleared cells."""
+def _collect_links(rows: _Rows, areas: list[_Area], budget: _Budget) -> dict[tuple[int, int], str]:
+    """Return the web links by (line, column), and add empty cells for formulas without a result."""
+    url_by_cell = {}
+
+    def add_link(line: int, column: int, url: str) -> None:
+        url_by_cell[line, column] = url
+        # A link far to the right may need a row of empty cells before it.
+        budget.spend(characters=len(url) + _CELL_OVERHEAD * column)
+
     lines = list(rows)
     for area in areas:
         if area.kind is _Kind.FORMULA_LINK:
             cells = rows.setdefault(area.lines[0], [])
             cells += [""] * (area.columns.stop - len(cells))
-            yield area.lines[0], area.columns[0], area.url
+            add_link(area.lines[0], area.columns[0], area.url)
         elif _WEB_URL_PATTERN.match(area.url):
             for line in _lines_within(lines, area.lines):
                 cells = rows[line]
-                for column in area.columns[: len(cells)]:
+                for column in area.columns[: len(cells)]:  # A link may span a whole row.
+                    # Ignore links that were left on cleared cells.
                     if column < len(cells) and cells[column]:
-                        yield line, column, area.url
+                        add_link(line, column, area.url)
+    return url_by_cell
 
 
 def _hidden_rows(first: int, count: int = 1) -> _Area:
@@ -188,14 +232,14 @@ def _hidden_columns(columns: range) -> _Area:
     return _Area(_Kind.HIDDEN_COLUMNS, range(0), columns)
 
 
-def _hidden_column_indexes(rows: dict[int, list[str]], areas: list[_Area]) -> list[int]:
+def _hidden_column_indexes(rows: _Rows, areas: list[_Area]) -> list[int]:
     """Return the indexes of the hidden columns, up to the width of the widest row."""
     width = max(map(len, rows.values()), default=0)
     hidden = [area.columns for area in areas if area.kind is _Kind.HIDDEN_COLUMNS]
     return [column for column in range(width) if any(column in span for span in hidden)]
 
 
-def _hidden_lines(rows: dict[int, list[str]], areas: list[_Area]) -> list[int]:
+def _hidden_lines(rows: _Rows, areas: list[_Area]) -> list[int]:
     """Return the numbers of the rows that are hidden and not empty."""
     lines = sorted(rows)
     hidden = (area for area in areas if area.kind is _Kind.HIDDEN_ROWS)
@@ -215,7 +259,7 @@ def _zipped_areas(content: bytes) -> dict[str, list[_Area]]:
             # Parse an ods file again only for links, vertically merged cells or hidden cells.
             xml = zip_file.read("content.xml")
             if re.search(rb'<text:a |HYPERLINK|rows-spanned="(?!1")|:visibility=', xml):
-                areas_by_sheet = {name: areas for name, _, _, areas in _xml_sheets(xml)}
+                areas_by_sheet = {sheet.name: sheet.areas for sheet in _xml_sheets(xml)}
             return areas_by_sheet
         parts = _relationships(zip_file, "xl/workbook.xml")
         for sheet in _elements(zip_file.read("xl/workbook.xml"), "sheet"):
@@ -229,7 +273,8 @@ def _xlsx_areas(zip_file: ZipFile, part: str) -> Iterator[_Area]:
     xml = zip_file.read(part)
     if not re.search(rb"""hyperlink|HYPERLINK|hidden=["'][1t]""", xml):
         return
-    urls_by_id, line = _relationships(zip_file, part), 0
+    urls_by_id = _relationships(zip_file, part)
+    line = 0
     for element in _elements(xml, "col", "row", "hyperlink"):
         is_hidden = _attribute(element, "hidden") in {"1", "true"}
         if _tag_name(element) == "col":
@@ -271,7 +316,10 @@ def _parse_range(cells: str) -> tuple[range, range] | None:
 
 def _column_number(letters: str) -> int:
     """Convert column letters, which are a number in base 26: A is 1, and AA is 27."""
-    return sum((ord(char) - ord("A") + 1) * 26**i for i, char in enumerate(reversed(letters)))
+    number = 0
+    for letter in letters:
+        number = number * 26 + ord(letter) - ord("A") + 1
+    return number
 
 
 def _xls_areas(content: bytes) -> dict[str, list[_Area]]:
@@ -288,7 +336,7 @@ def _xls_areas(content: bytes) -> dict[str, list[_Area]]:
 def _xls_sheet_areas(sheet: Any) -> Iterator[_Area]:
     for link in sheet.hyperlink_list:
         if link.type == "url":
-            lines = range(link.frowx + 1, link.lrowx + 2)
+            lines = _to_lines(link.frowx, link.lrowx)
             yield _Area(_Kind.LINK, lines, range(link.fcolx, link.lcolx + 1), link.url_or_path)
     for index, row in sheet.rowinfo_map.items():
         if row.hidden:
@@ -298,40 +346,82 @@ def _xls_sheet_areas(sheet: Any) -> Iterator[_Area]:
             yield _hidden_columns(range(index, index + 1))
 
 
-def _xml_sheets(xml: bytes) -> Iterator[tuple[str, bool, _Rows, list[_Area]]]:
+def _xml_sheets(xml: bytes) -> Iterator[_Sheet]:
     """Yield the sheets of OpenDocument XML or Excel 2003 XML, which have a similar structure."""
-    # Lower-case names are OpenDocument's, and capitalised names Excel's. Elements arrive as they
-    # end, so a sheet's element comes after all its rows.
-    hidden_styles, line, column = set(), 1, 0
-    rows: list[tuple[range, list[str]]] = []
-    areas: list[_Area] = []
-    names = ("style", "table-column", "table-row", "table", "Column", "Row", "Worksheet")
-    for element in _elements(xml, *names):
-        if _tag_name(element) == "style":
-            if any(_attribute(part, "display") == "false" for part in element):
-                hidden_styles.add(_attribute(element, "name"))
-        elif _tag_name(element) in {"table-column", "Column"}:
-            first = _int_attribute(element, "Index", column + 1) - 1
-            count = _int_attribute(element, "number-columns-repeated", 1)
-            column = first + count + _int_attribute(element, "Span", 0)
-            if _is_hidden_in_xml(element):
-                areas.append(_hidden_columns(range(first, column)))
-        elif _tag_name(element) in {"table-row", "Row"}:
-            line = _int_attribute(element, "Index", line)
-            lines = range(line, line + _int_attribute(element, "number-rows-repeated", 1))
-            if cells := _xml_cells(element, lines, areas):
-                rows.append((lines, cells))
-            if _is_hidden_in_xml(element):
-                areas.append(_hidden_rows(line, len(lines)))
-            line = lines.stop
-        else:
-            is_hidden = _attribute(element, "style-name") in hidden_styles
-            is_hidden |= "Hidden" in element.findtext(".//{*}Visible", "")
-            name = _attribute(element, "name") or _attribute(element, "Name")
-            width = max((len(cells) for _, cells in rows), default=0)
-            padded = ((n, row + [""] * (width - len(row))) for span, row in rows for n in span)
-            yield name, is_hidden, padded, areas
-            rows, areas, line, column = [], [], 1, 0
+    hidden_styles = set()
+    sheet = _XmlSheet()
+    # Elements arrive as they end, so a sheet's element comes after all its rows.
+    tags = ("style", "table-column", "table-row", "table", "Column", "Row", "Worksheet")
+    for element in _elements(xml, *tags):
+        match _tag_name(element):
+            case "style":
+                if any(_attribute(part, "display") == "false" for part in element):
+                    hidden_styles.add(_attribute(element, "name"))
+            case "table-column" | "Column":
+                sheet.add_column(element)
+            case "table-row" | "Row":
+                sheet.add_row(element)
+            case "table" | "Worksheet":
+                name = _attribute(element, "name") or _attribute(element, "Name")
+                has_hidden_style = _attribute(element, "style-name") in hidden_styles
+                is_hidden = has_hidden_style or "Hidden" in element.findtext(".//{*}Visible", "")
+                yield _Sheet(name, is_hidden, sheet.padded_rows(), sheet.areas)
+                sheet = _XmlSheet()
+
+
+@dataclass(slots=True)
+class _XmlSheet:
+    """Collects one sheet of an XML workbook. Each file has only one dialect's attributes.
+
+    OpenDocument's names are in lower case; it shortens a run of equal rows or cells with
+    `number-…-repeated`. Excel's names are capitalised; it skips ahead with an `Index`, from 1.
+    """
+
+    areas: list[_Area] = field(default_factory=list)
+    runs: list[tuple[range, list[str]]] = field(default_factory=list)
+    """The lines and cells of each run of equal rows."""
+    next_line: int = 1
+    next_column: int = 0
+
+    def add_column(self, element: ET.Element) -> None:
+        first, count = _column_run(element, self.next_column)
+        self.next_column = first + count + _int_attribute(element, "Span", 0)
+        if _is_hidden_in_xml(element):
+            self.areas.append(_hidden_columns(range(first, self.next_column)))
+
+    def add_row(self, row: ET.Element) -> None:
+        first_line = _int_attribute(row, "Index", self.next_line)
+        lines = range(first_line, first_line + _int_attribute(row, "number-rows-repeated", 1))
+        self.next_line = lines.stop
+
+        cells: list[str] = []
+        next_column = 0
+        for cell in row:
+            first, count = _column_run(cell, next_column)
+            columns = range(min(first, MAX_COLUMNS - 1), min(first + count, MAX_COLUMNS))
+            paragraphs = [part for part in cell if _tag_name(part) in {"p", "Data"}]
+            if text := "\n".join("".join(part.itertext()) for part in paragraphs):
+                cells += [""] * (columns.start - len(cells))
+                cells += [text] * len(columns)
+            self.areas += _xml_cell_areas(cell, paragraphs, lines, columns)
+            next_column = first + count + _int_attribute(cell, "MergeAcross", 0)
+
+        if cells:
+            self.runs.append((lines, cells))
+        if _is_hidden_in_xml(row):
+            self.areas.append(_hidden_rows(first_line, len(lines)))
+
+    def padded_rows(self) -> Iterator[tuple[int, list[str]]]:
+        width = max((len(cells) for _lines, cells in self.runs), default=0)
+        for lines, cells in self.runs:
+            for line in lines:
+                yield line, cells + [""] * (width - len(cells))
+
+
+def _column_run(element: ET.Element, next_column: int) -> tuple[int, int]:
+    """Return the first column of a cell or column element, and how many columns it stands for."""
+    first = _int_attribute(element, "Index", next_column + 1) - 1
+    return first, _int_attribute(element, "number-columns-repeated", 1)
 
 
 def _is_hidden_in_xml(row_or_column: ET.Element) -> bool:
@@ -339,34 +429,28 @@ def _is_hidden_in_xml(row_or_column: ET.Element) -> bool:
     return is_filtered or _attribute(row_or_column, "Hidden") == "1"
 
 
-def _xml_cells(row: ET.Element, lines: range, areas: list[_Area]) -> list[str]:
-    """Return a row's cell texts without trailing blanks, and append its areas to `areas`."""
-    cells: list[str] = []
-    column = 0
-    for cell in row:
-        column = _int_attribute(cell, "Index", column + 1) - 1
-        count = _int_attribute(cell, "number-columns-repeated", 1)
-        columns = range(min(column, MAX_COLUMNS - 1), min(column + count, MAX_COLUMNS))
-        parts = [part for part in cell if _tag_name(part) in {"p", "Data"}]
-        if text := "\n".join("".join(part.itertext()) for part in parts):
-            cells += [""] * (columns.start - len(cells)) + [text] * len(columns)
-        hrefs = (_attribute(link, "href") for part in parts for link in part.iterfind(".//{*}a"))
-        if url := _attribute(cell, "HRef") or next(hrefs, ""):
-            areas.append(_Area(_Kind.LINK, lines, columns, url))
-        elif url := _formula_url(_attribute(cell, "formula") or _attribute(cell, "Formula")):
-            areas.append(_Area(_Kind.FORMULA_LINK, lines, columns, url))
-        below = _int_attribute(cell, "MergeDown", 0)
-        height = _int_attribute(cell, "number-rows-spanned", below + 1)
-        if height > 1:
-            areas.append(_Area(_Kind.MERGED, range(lines[0], lines[0] + height), columns))
-        column += count + _int_attribute(cell, "MergeAcross", 0)
-    return cells
+def _xml_cell_areas(
+    cell: ET.Element, paragraphs: list[ET.Element], lines: range, columns: range
+) -> Iterator[_Area]:
+    anchors = (anchor for part in paragraphs for anchor in part.iterfind(".//{*}a"))
+    anchor_urls = (_attribute(anchor, "href") for anchor in anchors)
+    if url := _attribute(cell, "HRef") or next(anchor_urls, ""):
+        yield _Area(_Kind.LINK, lines, columns, url)
+    elif url := _formula_url(_attribute(cell, "formula") or _attribute(cell, "Formula")):
+        yield _Area(_Kind.FORMULA_LINK, lines, columns, url)
+
+    rows_below = _int_attribute(cell, "MergeDown", 0)
+    height = _int_attribute(cell, "number-rows-spanned", rows_below + 1)
+    if height > 1:
+        yield _Area(_Kind.MERGED, range(lines[0], lines[0] + height), columns)
 
 
 def _formula_url(formula: str | None) -> str:
     """Return the literal web URL in a `HYPERLINK` formula, or an empty string."""
     match = _HYPERLINK_PATTERN.search(formula or "")
-    return match[1] if match and _WEB_URL_PATTERN.match(match[1]) else ""
+    if match and _WEB_URL_PATTERN.match(match[1]):
+        return match[1]
+    return ""
 
 
 def _elements(xml: bytes, *names: str) -> Iterator[ET.Element]:
@@ -383,7 +467,10 @@ def _tag_name(element: ET.Element) -> str:
 
 def _attribute(element: ET.Element, name: str) -> str:
     """Return an attribute in whichever namespace: those differ between versions of a format."""
-    return next((value for key, value in element.items() if key.rpartition("}")[2] == name), "")
+    for key, value in element.items():
+        if key.rpartition("}")[2] == name:
+            return value
+    return ""
 
 
 def _int_attribute(element: ET.Element, name: str, default: int) -> int:

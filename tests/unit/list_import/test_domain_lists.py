@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 
 from ppcfetch.list_import import DomainList, UnknownColumn
 from ppcfetch.list_import.list_text import MAX_FILE_BYTES, NotText
-from ppcfetch.list_import.reader import TooManyCells
+from ppcfetch.list_import.text_scanner import TooManyCells
 
 
 def understood(content: bytes | str, column: str | None = None) -> list[str]:
