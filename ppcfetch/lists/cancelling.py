@@ -1,13 +1,20 @@
 """Cancel checks when a user stops a domain list's checks, or no longer follows a domain.
 
-A check can have several requesters, such as `lists:7` (the lists of user 7) and `schedule:7` (that
-user's automatic checks). It ends when no remaining requester can take it over. Stored ads stay.
+A user adds 500 domains to a list by mistake and removes them again. Their queued checks would cost
+money, so they should end, except for those that somebody else wants too. Stored ads stay.
 
-A user's schedule wants a domain while the user watches it. The user's lists also want it while it
-is in one of them. Checks are cancelled after the change that made them unwanted has committed.
+A check can have several *requesters*, such as `lists:7` (the lists of user 7) and `schedule:7`
+(that user's automatic checks). It ends when no remaining requester can take it over. A user's
+schedule wants a domain while the user watches it, and the user's lists also want it while it is in
+one of them. An *orphan* is a check of a domain that its user neither watches nor lists any more.
+
+- `cancel_list` stops a list's checks because the user asks for that.
+- `cancel_orphans` cleans up for one user, and `cancel_unwanted` for all users of some domains. Call
+  them after the change that made the checks unwanted has committed.
 """
 
 from collections.abc import Iterator, Sequence
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Engine, Row
@@ -68,10 +75,15 @@ def cancel_unwanted(engine: Engine, domains: Sequence[str]) -> None:
     active_checks = t"""
         SELECT id FROM fetches WHERE state = 'active' AND domain = ANY(CAST({domains} AS text[]))
     """
+    # A request that began before the change may still be queueing checks, which we would miss.
     wait_for_bulk_requests(engine)
     with translate_db_errors(), engine.begin() as connection:
-        checks = read_shared_checks(connection, run_sql(connection, active_checks).scalars().all())
-    accounts = {account_of(requester) for check in checks for requester in check.background}
+        check_ids = run_sql(connection, active_checks).scalars().all()
+        checks = read_shared_checks(connection, check_ids)
+    accounts = set()
+    for check in checks:
+        for requester in check.background:  # lists, schedules and commands, but not people
+            accounts.add(account_of(requester))
     for account in sorted(accounts - {COMMAND}):
         cancel_orphans(engine, int(account), domains)
 
@@ -109,44 +121,61 @@ def _read_user_checks(
     connection: Connection, user_id: int, requesters: Sequence[str], domains: Sequence[str] | None
 ) -> Sequence[int]:
     """Return the active checks that the user started, or that one of `requesters` has requested."""
-    # A job names one requester (in `promoted_from` if a visit promoted it), and the others in
-    # `wanted_by`.
-    query = t"""
+    user_checks = t"""
         SELECT id FROM fetches
         WHERE state = 'active'
             AND (CAST({domains} AS text[]) IS NULL OR domain = ANY(CAST({domains} AS text[])))
             AND (asked_by = {user_id} OR (
+                -- A job names one requester. That moves to `promoted_from` if a visitor raises the
+                -- job's priority by opening the domain's page.
                 SELECT coalesce(promoted_from, requester) = ANY(CAST({requesters} AS text[]))
+                    -- The others are in `wanted_by`. `?|` tests whether it has any of ours.
                     OR (task -> 'wanted_by') ?| CAST({requesters} AS text[])
-                FROM jobs WHERE jobs.id = fetches.job_id
+                FROM jobs
+                WHERE jobs.id = fetches.job_id
             ))
         ORDER BY id
     """
-    return run_sql(connection, query).scalars().all()
+    return run_sql(connection, user_checks).scalars().all()
 
 
 def _read_unwatched(
     connection: Connection, check_ids: Sequence[int], user_id: int, *, is_leaving: bool
 ) -> Sequence[Row[Any]]:
     """Return the checks whose domains the user no longer watches, and whether each `is_listed`."""
-    query = t"""
-        SELECT id, EXISTS (
-            SELECT FROM list_domains
-            JOIN lists ON lists.id = list_id JOIN users ON users.id = user_id
-            WHERE list_domains.domain = fetches.domain AND disabled_at IS NULL AND CASE
-                WHEN EXISTS (SELECT FROM users WHERE id = {user_id} AND disabled_at IS NULL)
-                    -- Of an account that is leaving, only the lists that others may inherit count.
-                    THEN user_id = {user_id} AND (for_team OR shared OR NOT {is_leaving})
-                -- Others may have inherited such a list from the account.
-                ELSE for_team OR shared END
-        ) AS is_listed
+    unwatched_checks = t"""
+        SELECT id, {_is_listed_sql(user_id, is_leaving=is_leaving)} AS is_listed
         FROM fetches
-        WHERE id = ANY(CAST({check_ids} AS bigint[])) AND NOT EXISTS (
-            SELECT FROM ({wanted_domains_sql(user_id)}) wanted
-            WHERE wanted.domain = fetches.domain AND NOT {is_leaving}
+        WHERE id = ANY(CAST({check_ids} AS bigint[]))
+            AND NOT EXISTS (
+                SELECT FROM ({wanted_domains_sql(user_id)}) watched
+                WHERE watched.domain = fetches.domain
+                    AND NOT {is_leaving}  -- The watches of a leaving account no longer count.
+            )
+    """
+    return run_sql(connection, unwatched_checks).all()
+
+
+def _is_listed_sql(user_id: int, *, is_leaving: bool) -> Template:
+    """Return SQL for whether a list still justifies the user's check of `fetches.domain`."""
+    is_user_enabled = t"EXISTS (SELECT FROM users WHERE id = {user_id} AND disabled_at IS NULL)"
+    is_inheritable = t"(lists.for_team OR lists.shared)"
+    return t"""
+        EXISTS (
+            SELECT FROM list_domains
+            JOIN lists ON lists.id = list_domains.list_id
+            JOIN users list_owner ON list_owner.id = lists.user_id
+            WHERE list_domains.domain = fetches.domain
+                AND list_owner.disabled_at IS NULL
+                AND CASE
+                    -- The user's own lists count, except those that are about to be deleted.
+                    WHEN {is_user_enabled}
+                    THEN lists.user_id = {user_id} AND ({is_inheritable} OR NOT {is_leaving})
+                    -- The account is disabled or gone, and others may have inherited its lists.
+                    ELSE {is_inheritable}
+                END
         )
     """
-    return run_sql(connection, query).all()
 
 
 def _batches(check_ids: Sequence[int]) -> Iterator[Sequence[int]]:

@@ -1,6 +1,8 @@
 """Filter and sort the table of a domain list in Python, for the list's page and its downloads.
 
-Each row is a domain. `lists.table` implements the same tabs and most of the sort orders in SQL.
+A user may pick the tab of domains with new ads, search for "oak" and sort by the date of the last
+ad; `RowChoice` holds that. `lists.table` implements the same tabs and most of the sort orders in
+SQL.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -52,12 +54,34 @@ class Sort(StrEnum):
 
 _VERDICT_ORDER = (Verdict.OTHER, None, Verdict.PARTNER, Verdict.OWN)
 """Advertisers that need attention sort first: somebody else's, then unreviewed ones (None)."""
+
+
+def _advertiser_key(row: ListedDomain) -> str | None:
+    if not row.largest_label:
+        return None
+    return row.largest_label.casefold()
+
+
+def _verdict_key(row: ListedDomain) -> int | None:
+    if not row.ads:
+        return None
+    return _VERDICT_ORDER.index(row.verdict)
+
+
+def _unreviewed_key(row: ListedDomain) -> tuple[int | None, ...] | None:
+    """Sort by the number of advertisers to review, then by new ads, then by active ads."""
+    if row.checked_at is None:
+        return None
+    return row.to_decide, row.new, row.active
+
+
+# A key is None if the row has nothing in that column.
 _SORT_KEYS: Mapping[Sort, Callable[[ListedDomain], Any]] = {
     Sort.DOMAIN: lambda row: row.domain.name,
-    Sort.PAYER: lambda row: (row.largest_label or "").casefold() or None,
-    Sort.VERDICT: lambda row: _VERDICT_ORDER.index(row.verdict) if row.ads else None,
+    Sort.PAYER: _advertiser_key,
+    Sort.VERDICT: _verdict_key,
     Sort.ACTIVE: lambda row: row.active,
-    Sort.UNREVIEWED: lambda row: row.checked_at and (row.to_decide, row.new, row.active),
+    Sort.UNREVIEWED: _unreviewed_key,
     Sort.RUNNING: lambda row: row.running_ads,
     Sort.NEW: lambda row: row.new,
     Sort.ADS: lambda row: row.ads,
@@ -67,10 +91,18 @@ _SORT_KEYS: Mapping[Sort, Callable[[ListedDomain], Any]] = {
 _DESCENDING_BY_DEFAULT = frozenset(
     {Sort.UNREVIEWED, Sort.NEW, Sort.RUNNING, Sort.ACTIVE, Sort.ADS, Sort.SINCE, Sort.LAST}
 )
+_STANDING_BY_TAB = {
+    Tab.ACTIVE: Standing.ACTIVE,
+    Tab.QUIET: Standing.QUIET,
+    Tab.NONE: Standing.NONE,
+    Tab.FAILED: Standing.FAILED,
+    Tab.UNREAD: Standing.UNREAD,
+}
+_COUNTRY_CODE_LENGTH = 2
 _COUNTRY_CODES = {
     word: code
     for code, name in LOCALE.territories.items()
-    if len(code) == len("GB") and code.isalpha()
+    if len(code) == _COUNTRY_CODE_LENGTH and code.isalpha()  # Regions have numbers as their codes.
     for word in (code.casefold(), name.casefold())
 }
 """Maps lower-case country codes and names to codes: "de" and "germany" to "DE"."""
@@ -92,7 +124,9 @@ class RowChoice:
     @property
     def is_descending(self) -> bool:
         """Whether the largest value comes first."""
-        return (self.sort in _DESCENDING_BY_DEFAULT) is not self.reverse
+        if self.reverse:
+            return self.sort not in _DESCENDING_BY_DEFAULT
+        return self.sort in _DESCENDING_BY_DEFAULT
 
 
 def filter_and_sort(
@@ -103,15 +137,16 @@ def filter_and_sort(
     if choice.text:
         matches = _filter_by_text(connection, matches, choice)
     key = _SORT_KEYS[choice.sort]
-    sorted_rows = sorted(
-        (row for row in matches if key(row) is not None), key=key, reverse=choice.is_descending
-    )
-    return [*sorted_rows, *(row for row in matches if key(row) is None)]
+    with_value = [row for row in matches if key(row) is not None]
+    without_value = [row for row in matches if key(row) is None]
+    return sorted(with_value, key=key, reverse=choice.is_descending) + without_value
 
 
 def is_in_tab(row: ListedDomain, tab: Tab) -> bool:
     """Return whether a tab shows a row."""
     match tab:
+        case Tab.ALL:
+            return True
         case Tab.OTHERS:
             return row.is_warning
         case Tab.UNREVIEWED:
@@ -120,21 +155,21 @@ def is_in_tab(row: ListedDomain, tab: Tab) -> bool:
             return bool(row.running_ads) and row.standing is not Standing.FAILED
         case Tab.NEW:
             return bool(row.new)
-    return tab is Tab.ALL or row.standing == tab.value
+        case _:
+            return row.standing is _STANDING_BY_TAB[tab]
 
 
 def _filter_by_text(
     connection: Connection, rows: Sequence[ListedDomain], choice: RowChoice
 ) -> list[ListedDomain]:
     """Return the rows that have the text in a name, or ads in the country that it names."""
-    query = choice.text.casefold()
-    country = _COUNTRY_CODES.get(query)
-    domains_in_country = (
-        domains_shown_in(connection, choice.list_id, country) if country else frozenset[str]()
-    )
+    search = choice.text.casefold()
+    domains_in_country: frozenset[str] = frozenset()
+    if country := _COUNTRY_CODES.get(search):
+        domains_in_country = domains_shown_in(connection, choice.list_id, country)
 
     def has_matching_name(row: ListedDomain) -> bool:
         names = (row.domain.unicode, row.advertiser, row.largest_label, *row.unreviewed_names)
-        return any(query in name.casefold() for name in names if name)
+        return any(search in name.casefold() for name in names if name)
 
     return [row for row in rows if row.domain.name in domains_in_country or has_matching_name(row)]

@@ -1,10 +1,12 @@
 """Create, read and change users' domain lists, for the site, the API and the command line.
 
-A list has one owner. If it is `shared`, every signed-in user can see it; if it is `for_team`,
-colleagues and operators can edit it. Each domain in it is a client (whom the user works for) or a
-rival. The domains of a watched list are checked for new ads regularly, and appear in the inbox.
-Its editors can choose the interval of those checks. A list that has an interval counts as watched
-by its editors, even without a row in `list_watches`, and unwatching it ends the interval.
+An agency may keep a list "Oak" with its client oak.example and the rivals elm.example and
+ash.example. A list has one owner. If it is `shared`, every signed-in user can see it. If it is
+`for_team`, colleagues and operators are its *editors* too, besides the owner.
+
+Each method of `Lists` that changes a list checks the user's right and makes the change in one
+transaction. Afterwards it cancels the checks that nobody needs any more. `watching` explains what
+it means to watch a list.
 """
 
 from collections.abc import Sequence
@@ -23,11 +25,13 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.database.user_limits import lock_user_limits
 from ppcfetch.lists.cancelling import cancel_list, cancel_unwanted
+from ppcfetch.lists.domain_settings import attach_alerts, detach_alerts, untick_in_reports
 from ppcfetch.lists.editing import log_edit, require_editor, require_owner, require_visible
 from ppcfetch.lists.losses import refusing_losses
 from ppcfetch.lists.rivalries import set_shows_mentions
 from ppcfetch.lists.roles import Role, set_watch_role
 from ppcfetch.lists.team import is_member, keeping_team_verdicts, revoke_team_access
+from ppcfetch.lists.watching import is_watched_sql, unwatch_list, watch_list
 
 MAX_DOMAINS = 10_000
 """A list can contain at most this many domains."""
@@ -203,11 +207,13 @@ class Lists:
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
                 _update_list(connection, list_id, user_id, before, changes=settings)
                 if settings.get("refresh_every", before.refresh_every) != before.refresh_every:
-                    _watch(connection, list_id, user_id)
+                    watch_list(connection, list_id, user_id)
                 if not shared:
                     _delete_non_editor_reports(connection, list_id)
-            # Those who can no longer see the list no longer watch it.
-            released = _read_domains(connection, list_id) if before.shared and not shared else ()
+            released: Sequence[str] = ()
+            if before.shared and not shared:
+                # Those who can no longer see the list no longer watch it.
+                released = _read_domains(connection, list_id)
         cancel_unwanted(self._writing, released)
 
     def edit(self, list_id: int, user_id: int, edit: ListEdit, *, accepts_losses: bool) -> None:
@@ -227,9 +233,9 @@ class Lists:
                 if edit.clients or edit.rivals:
                     _extend_list(connection, list_id, user_id, edit.clients, rivals=edit.rivals)
                 if edit.is_watched:
-                    _watch(connection, list_id, user_id)
+                    watch_list(connection, list_id, user_id)
                 elif edit.is_watched is not None:
-                    _unwatch(connection, list_id, user_id)
+                    unwatch_list(connection, list_id, user_id)
                     released += _read_domains(connection, list_id)
         cancel_unwanted(self._writing, released)
 
@@ -243,8 +249,9 @@ class Lists:
                 return
             if for_team and not may_open:
                 raise NotAllowedNow(_("Only colleagues and operators can open a list to the team."))
-            # `log_edit` logs only while `for_team` is set, so exactly one of these two calls logs.
-            log_edit(connection, list_id, user_id, "closed it to the team")
+            # `log_edit` logs only changes to team lists, so closing must be logged beforehand.
+            if not for_team:
+                log_edit(connection, list_id, user_id, "closed it to the team")
             with (
                 refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses),
                 keeping_team_verdicts(connection, list_id),
@@ -252,8 +259,10 @@ class Lists:
                 run_sql(connection, t"UPDATE lists SET for_team = {for_team} WHERE id = {list_id}")
                 if not for_team:
                     revoke_team_access(connection, list_id)
-            log_edit(connection, list_id, user_id, "opened it to the team")
-            released = () if for_team else _read_domains(connection, list_id)
+            if for_team:
+                log_edit(connection, list_id, user_id, "opened it to the team")
+                return
+            released = _read_domains(connection, list_id)
         cancel_unwanted(self._writing, released)
 
     def require_editor(self, list_id: int, user_id: int) -> None:
@@ -295,7 +304,7 @@ class Lists:
         domains: Sequence[DomainName],
         rivals: Sequence[DomainName] = (),
     ) -> int:
-        """Add domains and rivals to a list; return how many are new there.
+        """Add `domains` as clients and `rivals` as rivals; return how many are new in the list.
 
         Rows that the list already has keep their role: only `set_role` changes one.
         """
@@ -317,7 +326,7 @@ class Lists:
                     WHERE list_id = {list_id} AND is_rival AND domain = ANY(CAST({names} AS text[]))
                 """
                 new_clients = run_sql(connection, rivals).scalars().all()
-                _untick_in_reports(connection, list_id, new_clients)
+                untick_in_reports(connection, list_id, new_clients)
             update = t"""
                 UPDATE list_domains SET is_rival = {is_rival}
                 WHERE list_id = {list_id} AND domain = ANY(CAST({names} AS text[]))
@@ -337,7 +346,8 @@ class Lists:
         with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
             set_shows_mentions(connection, list_id, shows=shows)
-            log_edit(connection, list_id, user_id, f"turned mentions {'on' if shows else 'off'}")
+            state = "on" if shows else "off"
+            log_edit(connection, list_id, user_id, f"turned mentions {state}")
 
     def set_attached(
         self, list_id: int, user_id: int, domain: DomainName, *, is_attached: bool
@@ -347,11 +357,12 @@ class Lists:
         with translate_db_errors(), self._writing.begin() as connection:
             require_editor(connection, list_id, user_id)
             if is_attached:
-                changed = _attach_alerts(connection, list_id, user_id, names)
+                verb = "attached"
+                changed = attach_alerts(connection, list_id, user_id, names)
             else:
-                changed = _detach_alerts(connection, list_id, user_id, names)
+                verb = "detached"
+                changed = detach_alerts(connection, list_id, user_id, names)
             if changed:
-                verb = "attached" if is_attached else "detached"
                 log_edit(connection, list_id, user_id, f"{verb} the alert for {domain.name}")
 
     def remove(
@@ -379,7 +390,7 @@ class Lists:
         with translate_db_errors(), self._writing.begin() as connection:
             run_sql(connection, t"SELECT FROM lists WHERE id = {list_id} FOR UPDATE")
             with refusing_losses(connection, list_id, user_id, accepts_losses=accepts_losses):
-                _unwatch(connection, list_id, user_id)
+                unwatch_list(connection, list_id, user_id)
             released = _read_domains(connection, list_id)
         cancel_unwanted(self._writing, released)
 
@@ -420,7 +431,9 @@ def _too_many_domains() -> NotAllowedNow:
 def format_domains(domains: Sequence[DomainName]) -> str:
     """Name the first few domains, and count the others."""
     names = ", ".join(domain.name for domain in domains[:_MAX_NAMED])
-    return f"{names} and {len(domains) - _MAX_NAMED} more" if domains[_MAX_NAMED:] else names
+    if len(domains) > _MAX_NAMED:
+        return f"{names} and {len(domains) - _MAX_NAMED} more"
+    return names
 
 
 def _lists_sql(user_id: int) -> Template:
@@ -428,13 +441,8 @@ def _lists_sql(user_id: int) -> Template:
     return t"""
         SELECT lists.id, lists.name, lists.user_id, lists.shared, lists.refresh_every,
             lists.created_at, counted.domains, counted.running, counted.rivals, lists.for_team,
-            lists.id IN ({_editable_ids_sql(user_id)}) AS can_edit,
-            EXISTS (
-                SELECT FROM list_watches
-                WHERE list_id = lists.id AND user_id IN ({user_id}, {_watcher_sql(user_id)})
-            ) OR (
-                lists.refresh_every IS NOT NULL AND lists.id IN ({_editable_ids_sql(user_id)})
-            ) AS watched
+            lists.id IN (SELECT id FROM ({editable_lists_sql(user_id)}) editable_lists) AS can_edit,
+            {is_watched_sql(user_id)} AS watched
         FROM ({visible_lists_sql(user_id)}) lists
         CROSS JOIN LATERAL (
             SELECT count(*) AS domains, count(fetches.id) AS running,
@@ -443,21 +451,6 @@ def _lists_sql(user_id: int) -> Template:
             LEFT JOIN fetches ON fetches.domain = list_domains.domain AND fetches.state = 'active'
             WHERE list_id = lists.id
         ) counted
-    """
-
-
-def _editable_ids_sql(user_id: int) -> Template:
-    return t"SELECT id FROM ({editable_lists_sql(user_id)}) edited"
-
-
-def _watcher_sql(user_id: int) -> Template:
-    """Return SQL for the user ID under which a user's watch of a row of `lists` is stored.
-
-    A team shares one watch, stored under the list's owner.
-    """
-    return t"""
-        CASE WHEN lists.for_team AND lists.id IN ({_editable_ids_sql(user_id)})
-            THEN lists.user_id ELSE {user_id} END
     """
 
 
@@ -482,49 +475,9 @@ def _delete_non_editor_reports(connection: Connection, list_id: int) -> None:
     delete = t"""
         DELETE FROM reports
         WHERE list_id = {list_id}
-            AND list_id NOT IN (SELECT id FROM ({editable_lists_sql(t"reports.user_id")}) edited)
+            AND list_id NOT IN (SELECT id FROM ({editable_lists_sql(t"reports.user_id")}) editable)
     """
     run_sql(connection, delete)
-
-
-def _untick_in_reports(connection: Connection, list_id: int, domains: Sequence[str]) -> None:
-    """Untick domains under "Rivals to name" in everybody's report forms.
-
-    A domain that becomes a client must not stay in the reports to other clients, even if it was
-    removed and added again.
-    """
-    for table in (t"report_choices", t"report_rivals"):
-        untick = t"""
-            UPDATE {table} SET rivals = ARRAY(
-                SELECT unnest(rivals) EXCEPT SELECT unnest(CAST({domains} AS text[]))
-            )
-            WHERE list_id = {list_id} AND rivals && CAST({domains} AS text[])
-        """
-        run_sql(connection, untick)
-
-
-def _attach_alerts(connection: Connection, list_id: int, user_id: int, domains: list[str]) -> int:
-    """Attach a user's brand alerts for these domains to a list; return how many are new there."""
-    attach = t"""
-        INSERT INTO list_alerts (list_id, alert_id)
-        SELECT list_id, id FROM brand_alerts JOIN list_domains USING (domain)
-        WHERE list_id = {list_id} AND user_id = {user_id}
-            AND domain = ANY(CAST({domains} AS text[]))
-        ON CONFLICT DO NOTHING
-    """
-    return run_sql(connection, attach).rowcount
-
-
-def _detach_alerts(
-    connection: Connection, list_id: int, user_id: int | None, domains: list[str]
-) -> int:
-    """Detach a user's brand alerts for these domains, or with None everybody's; return how many."""
-    detach = t"""
-        DELETE FROM list_alerts USING brand_alerts
-        WHERE list_id = {list_id} AND id = alert_id AND domain = ANY(CAST({domains} AS text[]))
-            AND user_id = coalesce(CAST({user_id} AS bigint), user_id)
-    """
-    return run_sql(connection, detach).rowcount
 
 
 def _update_list(
@@ -560,40 +513,13 @@ def _update_list(
             log_edit(connection, list_id, user_id, f"set {key} to {value}")
 
 
-def _watch(connection: Connection, list_id: int, user_id: int) -> None:
-    insert = t"""
-        INSERT INTO list_watches (user_id, list_id)
-        SELECT {_watcher_sql(user_id)}, id FROM lists WHERE id = {list_id}
-        ON CONFLICT DO NOTHING
-    """
-    if run_sql(connection, insert).rowcount and is_member(connection, user_id):
-        log_edit(connection, list_id, user_id, "watched it")
-
-
-def _unwatch(connection: Connection, list_id: int, user_id: int) -> None:
-    """End a user's watch of a list and, if the user is an editor, the list's interval."""
-    delete = t"""
-        DELETE FROM list_watches
-        WHERE list_id = {list_id} AND user_id IN (
-            {user_id}, (SELECT {_watcher_sql(user_id)} FROM lists WHERE id = {list_id})
-        )
-    """
-    end_interval = t"""
-        UPDATE lists SET refresh_every = NULL, scheduled_at = now()
-        WHERE id = {list_id} AND refresh_every IS NOT NULL AND id IN ({_editable_ids_sql(user_id)})
-    """
-    changed_rows = run_sql(connection, delete).rowcount + run_sql(connection, end_interval).rowcount
-    if changed_rows and is_member(connection, user_id):
-        log_edit(connection, list_id, user_id, "stopped watching it")
-
-
 def _remove_domains(
     connection: Connection, list_id: int, user_id: int, domains: Sequence[DomainName]
 ) -> int:
     """Remove domains, and return how many were there. Call `cancel_unwanted` after the commit."""
     names = [domain.name for domain in domains]
-    _detach_alerts(connection, list_id, None, names)
-    _untick_in_reports(connection, list_id, names)
+    detach_alerts(connection, list_id, None, names)
+    untick_in_reports(connection, list_id, names)
     # Client reports go on hiding these domains: see `reports.hidden_domains`.
     record_removals = t"""
         INSERT INTO removed_list_domains (list_id, domain)
@@ -616,22 +542,22 @@ def _extend_list(
     connection: Connection,
     list_id: int,
     user_id: int,
-    domains: Sequence[DomainName],
+    clients: Sequence[DomainName],
     *,
     rivals: Sequence[DomainName],
 ) -> int:
-    all_domains = list(dict.fromkeys([*domains, *rivals]))
+    all_domains = list(dict.fromkeys([*clients, *rivals]))
     log_edit(connection, list_id, user_id, f"added {format_domains(all_domains)}")
-    return _add_domains(connection, list_id, domains, rivals)
+    return _add_domains(connection, list_id, clients, rivals)
 
 
 def _add_domains(
     connection: Connection,
     list_id: int,
-    domains: Sequence[DomainName],
+    clients: Sequence[DomainName],
     rivals: Sequence[DomainName],
 ) -> int:
-    names = [domain.name for domain in (*domains, *rivals)]
+    names = [domain.name for domain in (*clients, *rivals)]
     rival_names = [rival.name for rival in rivals]
     insert = t"""
         INSERT INTO list_domains (list_id, domain, is_rival)

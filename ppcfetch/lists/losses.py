@@ -1,14 +1,18 @@
 """Find out what a change to a list or an account would cost, before the change is committed.
 
-Removing a domain, closing a list or unwatching it can end report links that clients hold, drafts
-and a team's news. `refusing_losses` makes the change, compares what the list had before and after
-it, and rolls back if something is gone. No rule about what a change deletes is repeated here.
-`refusing_account_losses` does the same for a user who leaves the team or is deleted.
+A user deletes a list, unaware that a client holds a secret link to one of its reports. The site
+first refuses with "1 secret link to a report stops working for good.", and the user can confirm.
+
+`refusing_losses` reads the list's *dependents* (links, drafts, subscriptions and so on) before and
+after the change, and rolls it back if any are gone. Thus no rule about what a change deletes is
+repeated here. `refusing_account_losses` does the same for a user who leaves the team or is deleted.
 """
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from enum import StrEnum
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Row
@@ -25,8 +29,29 @@ from ppcfetch.verdicts.team import is_in_team
 # A cancelled check keeps its ads, but the next check has to start from the first page.
 _PAID_CHECKS_SQL = t"""
 SELECT fetches.id, domain, coalesce(payer, CAST(asked_by AS text)) AS payer
-FROM fetches JOIN jobs ON jobs.id = job_id WHERE fetches.state = 'active' AND searches > 1
+FROM fetches
+JOIN jobs ON jobs.id = job_id
+WHERE fetches.state = 'active' AND searches > 1
 """
+
+
+class _Kind(StrEnum):
+    """A kind of dependent. `_describe_losses` says what its loss means."""
+
+    LIST = "list"
+    LINK = "link"
+    RIVALS_IN_LINK = "rivals in link"
+    DRAFT = "draft"
+    CHOICES = "choices"
+    PRESET = "preset"
+    SAVED_AD = "saved ad"
+    SPREADSHEET = "spreadsheet"
+    SUBSCRIPTION = "subscription"
+    ANY_SUBSCRIPTION = "subscription of account"
+    ATTACHED_ALERT = "attached alert"
+    VERDICT = "verdict"
+    FOLLOWER = "follower"
+    CHECK = "check"
 
 
 @contextmanager
@@ -70,13 +95,17 @@ def describe_suspended(connection: Connection, user_id: int) -> list[str]:
     Call this before the account is disabled, which detaches its brand alerts.
     """
     query = t"""
-        SELECT (SELECT count(*) FROM reports WHERE user_id = {user_id}) AS links,
-            (SELECT count(*) FROM offer_links WHERE user_id = {user_id}) AS spreadsheets, (
+        SELECT
+            (SELECT count(*) FROM reports WHERE user_id = {user_id}) AS links,
+            (SELECT count(*) FROM offer_links WHERE user_id = {user_id}) AS spreadsheets,
+            (
                 SELECT count(*) FROM subscriptions
                 WHERE user_id = {user_id} AND channel = 'webhook' AND next_at IS NOT NULL
-            ) AS webhooks, (
+            ) AS webhooks,
+            (
                 SELECT count(DISTINCT alert_id) FROM list_alerts
-                JOIN brand_alerts ON brand_alerts.id = alert_id JOIN lists ON lists.id = list_id
+                JOIN brand_alerts ON brand_alerts.id = alert_id
+                JOIN lists ON lists.id = list_id
                 WHERE brand_alerts.user_id = {user_id} AND for_team
             ) AS alerts
     """
@@ -109,69 +138,98 @@ def require_no_paid_check(connection: Connection, user_id: int, domain: DomainNa
         WHERE domain = {domain.name} AND payer = CAST({user_id} AS text)
     """
     if run_sql(connection, paid_check).scalar():
-        raise UnacceptedLosses(_describe_losses(Counter(check=1)))
+        raise UnacceptedLosses(_describe_losses(Counter([_Kind.CHECK])))
 
 
 def _read_dependents(connection: Connection, list_id: int, user_id: int) -> set[Row[Any]]:
     """Return a row per thing that depends on the list. `key` tells the things of one kind apart."""
-    query = t"""
+    # Each branch has a kind, a key, and the user who must see the list for the thing to be of use.
+    dependents = t"""
         SELECT kind, key FROM (
-            SELECT 'link' AS kind, CAST(id AS text) AS key, user_id
+            SELECT {_Kind.LINK} AS kind, CAST(id AS text) AS key, user_id
             FROM reports WHERE list_id = {list_id}
             UNION ALL
-            -- A link that loses a rival gets another key. A legacy link without `rivals` names them
-            -- all.
-            SELECT 'rivals in link', concat(id, ':', (
-                SELECT count(*) FROM list_domains
-                WHERE list_id = {list_id} AND coalesce(domain = ANY(rivals), true)
-                    AND (added_at <= created_at) IS NOT false
-            )), user_id
-            FROM reports WHERE list_id = {list_id}
+            {_rivals_in_links_sql(list_id)}
             UNION ALL
-            SELECT 'draft', concat_ws(':', user_id, client, first_day, last_day), user_id
+            SELECT {_Kind.DRAFT}, concat_ws(':', user_id, client, first_day, last_day), user_id
             FROM report_drafts WHERE list_id = {list_id}
             UNION ALL
-            SELECT 'choices', concat(user_id, ':', client), user_id
+            SELECT {_Kind.CHOICES}, concat(user_id, ':', client), user_id
             FROM report_choices WHERE list_id = {list_id}
             UNION ALL
-            SELECT 'preset', domain, {user_id} FROM report_presets
-            WHERE list_id = {list_id} AND (name <> '' OR pins <> '{{}}')
+            SELECT {_Kind.PRESET}, domain, {user_id}
+            FROM report_presets WHERE list_id = {list_id} AND (name <> '' OR pins <> '{{}}')
             UNION ALL
-            SELECT 'saved ad', CAST(id AS text), {user_id} FROM saved_ads WHERE list_id = {list_id}
+            SELECT {_Kind.SAVED_AD}, CAST(id AS text), {user_id}
+            FROM saved_ads WHERE list_id = {list_id}
             UNION ALL
-            SELECT 'spreadsheet', CAST(user_id AS text), user_id
+            SELECT {_Kind.SPREADSHEET}, CAST(user_id AS text), user_id
             FROM offer_links WHERE list_id = {list_id}
             UNION ALL
-            SELECT 'subscription', CAST(id AS text), user_id
+            SELECT {_Kind.SUBSCRIPTION}, CAST(id AS text), user_id
             FROM subscriptions WHERE list_id = {list_id}
             UNION ALL
-            -- Other users who get the list's news: by their own watch, or because it is checked for
-            -- them.
-            SELECT 'follower', CAST(users.id AS text), users.id FROM users, lists
-            WHERE lists.id = {list_id} AND users.id <> {user_id} AND disabled_at IS NULL AND (
-                EXISTS (SELECT FROM list_watches WHERE list_id = {list_id} AND user_id = users.id)
-                OR for_team AND {is_in_team(t"users.id")} AND (refresh_every IS NOT NULL OR EXISTS (
-                    SELECT FROM list_watches WHERE list_id = {list_id} AND user_id = lists.user_id
-                ))
-            )
+            {_other_followers_sql(list_id, user_id)}
             UNION ALL
-            -- The team's verdicts that overrule a public one of the list's owner, who can keep no
-            -- copy.
-            SELECT 'verdict', concat(domain, ':', advertiser_id), {user_id}
-            FROM lists CROSS JOIN LATERAL ({overruled_verdicts_sql(t"lists.user_id")}) overruled
+            -- An owner normally keeps a copy of the team's verdicts (see `lists.team`), but not
+            -- where the team has overruled a public verdict that the owner gave as an operator.
+            SELECT {_Kind.VERDICT}, concat(domain, ':', advertiser_id), {user_id}
+            FROM lists
+            CROSS JOIN LATERAL ({overruled_verdicts_sql(t"lists.user_id")}) overruled
             WHERE lists.id = {list_id}
             UNION ALL
-            SELECT 'check', CAST(paid.id AS text), {user_id}
-            FROM lists JOIN list_domains ON list_id = lists.id
-            JOIN ({_PAID_CHECKS_SQL}) paid USING (domain)
+            SELECT {_Kind.CHECK}, CAST(paid_checks.id AS text), {user_id}
+            FROM lists
+            JOIN list_domains ON list_id = lists.id
+            JOIN ({_PAID_CHECKS_SQL}) paid_checks USING (domain)
             WHERE list_id = {list_id} AND payer = CAST(lists.user_id AS text)
         ) dependent
         -- What stays stored is lost all the same if its user can no longer see the list.
         WHERE EXISTS (
-            SELECT FROM ({visible_lists_sql(t"dependent.user_id")}) seen WHERE id = {list_id}
+            SELECT FROM ({visible_lists_sql(t"dependent.user_id")}) visible_lists
+            WHERE id = {list_id}
         )
     """
-    return set(run_sql(connection, query))
+    return set(run_sql(connection, dependents))
+
+
+def _rivals_in_links_sql(list_id: int) -> Template:
+    """Return a branch with a row for each report link, whose key ends in its number of rivals.
+
+    If report 12 loses one of three rivals, "12:3" becomes "12:2", and so counts as lost.
+    """
+    return t"""
+        SELECT {_Kind.RIVALS_IN_LINK}, concat(reports.id, ':', (
+            SELECT count(*) FROM list_domains
+            WHERE list_id = {list_id}
+                -- A legacy link without `rivals` names them all.
+                AND coalesce(domain = ANY(reports.rivals), true)
+                -- The domain was not added after the report was made. NULL means unknown.
+                AND (added_at <= created_at) IS NOT false
+        )), reports.user_id
+        FROM reports WHERE list_id = {list_id}
+    """
+
+
+def _other_followers_sql(list_id: int, user_id: int) -> Template:
+    """Return a branch with a row for each other user who gets the list's news."""
+    has_own_watch = t"""
+        EXISTS (SELECT FROM list_watches WHERE list_id = {list_id} AND user_id = users.id)
+    """
+    # The team's watch is stored under the list's owner. A check interval counts as a watch too.
+    is_watched_by_team = t"""
+        refresh_every IS NOT NULL
+        OR EXISTS (SELECT FROM list_watches WHERE list_id = {list_id} AND user_id = lists.user_id)
+    """
+    return t"""
+        SELECT {_Kind.FOLLOWER}, CAST(users.id AS text), users.id
+        FROM users, lists
+        WHERE lists.id = {list_id} AND users.id <> {user_id} AND users.disabled_at IS NULL
+            AND (
+                {has_own_watch}
+                OR (lists.for_team AND {is_in_team(t"users.id")} AND ({is_watched_by_team}))
+            )
+    """
 
 
 def _read_account_dependents(
@@ -180,22 +238,23 @@ def _read_account_dependents(
     """Return a row per thing that the user has set up, or that anybody has set up on the lists."""
     query = t"""
         SELECT kind, key FROM (
-            SELECT 'list' AS kind, CAST(id AS text) AS key, user_id, id AS list_id FROM lists
+            SELECT {_Kind.LIST} AS kind, CAST(id AS text) AS key, user_id, id AS list_id FROM lists
             UNION ALL
-            SELECT 'link', CAST(id AS text), user_id, list_id FROM reports
+            SELECT {_Kind.LINK}, CAST(id AS text), user_id, list_id FROM reports
             UNION ALL
-            SELECT 'draft', concat_ws(':', user_id, list_id, client, first_day, last_day),
+            SELECT {_Kind.DRAFT}, concat_ws(':', user_id, list_id, client, first_day, last_day),
                 user_id, list_id
             FROM report_drafts
             UNION ALL
-            SELECT 'choices', concat_ws(':', user_id, list_id, client), user_id, list_id
+            SELECT {_Kind.CHOICES}, concat_ws(':', user_id, list_id, client), user_id, list_id
             FROM report_choices
             UNION ALL
-            SELECT 'spreadsheet', concat(user_id, ':', list_id), user_id, list_id FROM offer_links
+            SELECT {_Kind.SPREADSHEET}, concat(user_id, ':', list_id), user_id, list_id
+            FROM offer_links
             UNION ALL
-            SELECT 'subscription of account', CAST(id AS text), user_id, list_id FROM subscriptions
+            SELECT {_Kind.ANY_SUBSCRIPTION}, CAST(id AS text), user_id, list_id FROM subscriptions
             UNION ALL
-            SELECT 'attached alert', CAST(id AS text), user_id, list_id
+            SELECT {_Kind.ATTACHED_ALERT}, CAST(id AS text), user_id, list_id
             FROM list_alerts JOIN brand_alerts ON id = alert_id
         ) dependent
         WHERE user_id = {user_id} OR list_id = ANY(CAST({list_ids} AS bigint[]))
@@ -205,70 +264,71 @@ def _read_account_dependents(
 
 def _describe_losses(lost: Counter[str]) -> list[str]:
     """Return a sentence for each kind of thing that is lost, given how many are."""
-    # A link that has ended is missing under both of its kinds.
-    counts = lost - Counter({"rivals in link": lost["link"]})
+    counts = lost.copy()
+    # A link that has ended is missing under both of its kinds, but is mentioned only once.
+    counts[_Kind.RIVALS_IN_LINK] = max(lost[_Kind.RIVALS_IN_LINK] - lost[_Kind.LINK], 0)
     sentences = {
-        "list": plural(
-            counts["list"],
+        _Kind.LIST: plural(
+            counts[_Kind.LIST],
             "{} list is deleted, with its saved ads.",
             "{} lists are deleted, with their saved ads.",
         ),
-        "link": plural(
-            counts["link"],
+        _Kind.LINK: plural(
+            counts[_Kind.LINK],
             "{} secret link to a report stops working for good.",
             "{} secret links to reports stop working for good.",
         ),
-        "rivals in link": plural(
-            counts["rivals in link"],
+        _Kind.RIVALS_IN_LINK: plural(
+            counts[_Kind.RIVALS_IN_LINK],
             "{} report with a secret link loses a rival for good.",
             "{} reports with a secret link lose a rival for good.",
         ),
-        "draft": plural(
-            counts["draft"], "{} draft of a report is lost.", "{} drafts of reports are lost."
+        _Kind.DRAFT: plural(
+            counts[_Kind.DRAFT], "{} draft of a report is lost.", "{} drafts of reports are lost."
         ),
-        "choices": plural(
-            counts["choices"],
+        _Kind.CHOICES: plural(
+            counts[_Kind.CHOICES],
             "{} report form loses its title, and which rivals and rows were unticked.",
             "{} report forms lose their titles, and which rivals and rows were unticked.",
         ),
-        "preset": plural(
-            counts["preset"],
+        _Kind.PRESET: plural(
+            counts[_Kind.PRESET],
             "{} domain loses the name or the pinned offers that it has in reports.",
             "{} domains lose the names or the pinned offers that they have in reports.",
         ),
-        "saved ad": plural(
-            counts["saved ad"],
+        _Kind.SAVED_AD: plural(
+            counts[_Kind.SAVED_AD],
             "{} saved ad is lost, with its note.",
             "{} saved ads are lost, with their notes.",
         ),
-        "spreadsheet": plural(
-            counts["spreadsheet"],
+        _Kind.SPREADSHEET: plural(
+            counts[_Kind.SPREADSHEET],
             "{} secret address for a spreadsheet stops working.",
             "{} secret addresses for spreadsheets stop working.",
         ),
-        "subscription": plural(
-            counts["subscription"],
+        _Kind.SUBSCRIPTION: plural(
+            counts[_Kind.SUBSCRIPTION],
             "{} subscription to the list ends.",
             "{} subscriptions to the list end.",
         ),
-        "subscription of account": plural(
-            counts["subscription of account"],
+        _Kind.ANY_SUBSCRIPTION: plural(
+            counts[_Kind.ANY_SUBSCRIPTION],
             "{} subscription to news ends.",
             "{} subscriptions to news end.",
         ),
-        "attached alert": _describe_detached(counts["attached alert"]),
-        "verdict": plural(
-            counts["verdict"],
+        _Kind.ATTACHED_ALERT: _describe_detached(counts[_Kind.ATTACHED_ALERT]),
+        _Kind.VERDICT: plural(
+            counts[_Kind.VERDICT],
             "{} verdict of the team gives way to one that the list’s owner gave as an operator.",
             "{} verdicts of the team give way to those that the list’s owner gave as an operator.",
         ),
-        "follower": plural(
-            counts["follower"],
+        _Kind.FOLLOWER: plural(
+            counts[_Kind.FOLLOWER],
             "{} other user no longer gets the list’s checks and news.",
             "{} other users no longer get the list’s checks and news.",
         ),
-        "check": plural(
-            counts["check"],
+        _Kind.CHECK: plural(
+            counts[_Kind.CHECK],
             "{} check may end midway, so that its pages have to be paid for again.",
             "{} checks may end midway, so that their pages have to be paid for again.",
         ),

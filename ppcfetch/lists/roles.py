@@ -71,35 +71,43 @@ def set_watch_role(connection: Connection, user_id: int, domain: DomainName, rol
 def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) -> list[Event]:
     """Set the flags by which events are ranked, according to the role of each event's domain.
 
-    Warnings about a client come before any news of rivals. A client's deliberate changes get
-    `is_known` and rank lower, since the user presumably knows of them. `is_known` applies only to a
-    client that is listed with rivals, and is nowhere a rival itself.
+    Warnings about a client come before any news of rivals. An agency that compares Oak with its
+    rivals presumably knows of Oak's own launches and new offers, so those events get `is_known`
+    and rank lower.
     """
-    # Look up roles only where they matter.
+    # Roles matter only for events that are not routine, so the other domains are not looked up.
     notable = {event.domain for event in events if event.copy_change or not is_routine(event)}
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
-    with_planned_events = {event.domain for event in events if _is_planned(event)}
-    changed = [domain.name for domain in with_planned_events - rivals]
-    clients = _read_clients_with_rivals(connection, user_id, changed) if changed else ()
-    return [
-        replace(event, is_known=True)
-        if event.domain.name in clients and _is_planned(event)
-        else event
-        for event in with_clients(events, rivals)
-    ]
+
+    deliberately_changed = {event.domain for event in events if _is_deliberate(event)}
+    possible_clients = [domain.name for domain in deliberately_changed - rivals]
+    known_clients = _read_clients_with_rivals(connection, user_id, possible_clients)
+
+    flagged_events = []
+    for event in with_clients(events, rivals):
+        if event.domain.name in known_clients and _is_deliberate(event):
+            flagged_events.append(replace(event, is_known=True))
+        else:
+            flagged_events.append(event)
+    return flagged_events
 
 
 def _read_clients_with_rivals(connection: Connection, user_id: int, domains: list[str]) -> set[str]:
-    query = t"""
-        SELECT domain FROM ({editable_lists_sql(user_id)}) own
-        JOIN list_domains listed ON list_id = own.id
+    """Return the given domains that are clients in a list with rivals, which the user can edit."""
+    if not domains:
+        return set()
+    clients = t"""
+        SELECT domain
+        FROM ({editable_lists_sql(user_id)}) editable_lists
+        JOIN list_domains client ON client.list_id = editable_lists.id
         WHERE domain = ANY(CAST({domains} AS text[])) AND NOT is_rival
-            AND EXISTS (SELECT FROM list_domains WHERE list_id = listed.list_id AND is_rival)
+            AND EXISTS (SELECT FROM list_domains WHERE list_id = client.list_id AND is_rival)
+        -- The user wants to hear of a client's changes if it is a rival in another list or watch.
         EXCEPT {rival_domains_sql(user_id)}
     """
-    return set(run_sql(connection, query, plan_once=True).scalars())
+    return set(run_sql(connection, clients, plan_once=True).scalars())
 
 
-def _is_planned(event: Event) -> bool:
-    """Return whether an event is deliberate, like a launch or a new offer. A stop may not be."""
+def _is_deliberate(event: Event) -> bool:
+    """Return whether the advertiser surely meant a change. Ads can also stop by accident."""
     return event.copy_change is not None or event.kind in {Kind.ADS_LAUNCHED, Kind.FORMAT_NEW}

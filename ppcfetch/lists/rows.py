@@ -1,8 +1,11 @@
 """Build the rows of a domain list's table, with a few queries for any number of domains.
 
-A row combines a domain's stored summary (see `lists.summary`) with the viewer's verdicts, which say
-whether an advertiser is the domain's own account, a partner or "somebody else". Its numbers are as
-of the domain's last complete check; see `lists.summary` for which ads count as active.
+On a list's page, the row of oak.example may say that 12 of its 40 ads are active, that Oak Ltd runs
+most of them, and that one advertiser is still to be reviewed.
+
+The numbers come from the domain's cached summary, and are as of its last complete check; see
+`lists.summary`. They are combined with the viewer's verdicts, which say whether an advertiser is
+the domain's own account, a partner or "somebody else".
 """
 
 from collections.abc import Mapping, Sequence
@@ -38,6 +41,11 @@ MAX_NAMES = 20
 """A row names at most this many unreviewed advertisers."""
 _COUNTRY_BATCH_SIZE = 500
 
+type _Summary = ListRowSummary | Row[Any]
+"""A row of `_rows_sql` has a summary's fields too, so thousands of them need no conversion."""
+type _Verdicts = Mapping[str, Row[Any]]
+"""One domain's rows of `_read_verdicts`, by advertiser ID."""
+
 FROM_LIST_DOMAINS_SQL = t"""
 FROM list_domains listed
 LEFT JOIN domains ON domains.domain = listed.domain
@@ -45,6 +53,7 @@ LEFT JOIN domains ON domains.domain = listed.domain
 {JOIN_COUNT_SQL}
 """
 # `checked_at` is the time of the last complete check, and `attempted_at` that of any check.
+# `is_missing` means that the cached summary is missing or stale.
 # `has_failed` looks only at the latest check, so a newer running or complete check resets it.
 ROW_STATE_COLUMNS = t"""
 listed.domain, listed.is_rival,
@@ -90,7 +99,9 @@ class ListedDomain:
     domain: DomainName
     standing: Standing
     checked_at: datetime | None = None
+    """When the last complete check ended."""
     attempted_at: datetime | None = None
+    """When the last check ended, whatever its outcome."""
     is_running: bool = False
     """Whether a check is in progress."""
     is_asking: bool = False
@@ -101,6 +112,7 @@ class ListedDomain:
     advertiser_id: str | None = None
     """The advertiser to show: an active "somebody else" if any, else the most active one."""
     advertiser: str | None = None
+    """That advertiser's name."""
     payers: int = 0
     """The number of advertisers with active ads."""
     verdict: Verdict | None = None
@@ -125,6 +137,7 @@ class ListedDomain:
     running_ads: int | None = None
     """The number of ads shown within 3 days of the check. It is unrelated to `is_running`."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
+    """How much of the domain's ads the checks have read."""
 
     @property
     def role(self) -> Role:
@@ -144,8 +157,11 @@ class ListedDomain:
     @property
     def is_uncounted(self) -> bool:
         """Whether it has active ads, but it is not known if any of them are running."""
-        may_be_running = self.running_ads == 0 and self.extent.may_lack_running_ads
-        return self.standing is Standing.ACTIVE and (self.running_ads is None or may_be_running)
+        if self.standing is not Standing.ACTIVE:
+            return False
+        if self.running_ads is None:
+            return True
+        return self.running_ads == 0 and self.extent.may_lack_running_ads
 
     @property
     def largest_label(self) -> str | None:
@@ -187,7 +203,8 @@ class ListRows:
 def read_list_rows(connection: Connection, list_id: int, viewer: int | None = None) -> ListRows:
     """Return a row for each domain of a list, with the viewer's verdicts but without countries."""
     db_rows = run_sql(connection, t"{_rows_sql(list_id)} ORDER BY listed.domain").all()
-    return ListRows(db_rows[0].now if db_rows else None, _build_rows(connection, db_rows, viewer))
+    now = db_rows[0].now if db_rows else None
+    return ListRows(now, _build_rows(connection, db_rows, viewer))
 
 
 def read_some_rows(
@@ -205,64 +222,172 @@ def _rows_sql(list_id: int) -> Template:
     # be the domain's own account. `strangers` are the active advertisers without such proof.
     return t"""
         SELECT {ROW_STATE_COLUMNS}, now() AS now, summary.active, summary.new, summary.payers,
-            summary.own,
-            summary.strangers, summary.first_shown, summary.last_shown, summary.advertiser_id,
-            {EXTENT_COLUMNS},
+            summary.own, summary.strangers, summary.first_shown, summary.last_shown,
+            summary.advertiser_id, {EXTENT_COLUMNS},
             (SELECT name FROM advertisers WHERE advertiser_id = summary.advertiser_id) AS name
         {FROM_LIST_DOMAINS_SQL}
         WHERE listed.list_id = {list_id}
     """
 
 
+def _build_rows(
+    connection: Connection, result_rows: Sequence[Row[Any]], viewer: int | None
+) -> Sequence[ListedDomain]:
+    db_rows = as_named_tuples(result_rows)
+    summaries: dict[str, _Summary] = {row.domain: row for row in db_rows if row.checked_at}
+    if uncached_domains := [row.domain for row in db_rows if row.is_missing]:
+        for summary in summarise(connection, uncached_domains):
+            summaries[summary.domain] = summary
+    verdicts = _read_verdicts(connection, list(summaries), viewer)
+
+    ids_to_name: list[str] = []
+    for domain in summaries:
+        ids_to_name += _unreviewed_ids(summaries[domain], verdicts[domain])[:MAX_NAMES]
+    names = _read_advertiser_names(connection, ids_to_name)
+    extents = extents_of(connection, db_rows)
+
+    rows = []
+    for db_row in db_rows:
+        domain = db_row.domain
+        row = ListedDomain(
+            DomainName(domain),
+            _standing(db_row, extents[domain], summaries.get(domain)),
+            attempted_at=db_row.attempted_at,
+            is_running=db_row.is_running,
+            is_asking=db_row.is_asking,
+            is_rival=db_row.is_rival,
+            extent=extents[domain],
+        )
+        if db_row.checked_at:
+            _fill_numbers(row, db_row, summaries[domain])
+            _fill_advertisers(row, summaries[domain], verdicts[domain], names)
+        rows.append(row)
+    return rows
+
+
 def _read_verdicts(
     connection: Connection, domains: list[str], viewer: int | None
-) -> Sequence[Row[Any]]:
+) -> Mapping[str, _Verdicts]:
+    """Return each domain's advertisers that have a verdict, those with the most ads first."""
     is_wanted = t"domain = ANY(CAST({domains} AS text[]))"
-    # One row per advertiser with a verdict, largest first. `active` is counted only for somebody
-    # else.
-    query = t"""
+    reviewed_advertisers = t"""
         SELECT domain, advertiser_id, verdict, advertisers.name,
+            -- Active ads are counted only for somebody else, and are otherwise NULL.
             CASE verdict WHEN {WARNING_VERDICT} THEN {ACTIVE_ADS} END AS active
-        FROM ({viewer_verdicts_sql(is_wanted, viewer)}) verdicts_seen
+        FROM ({viewer_verdicts_sql(is_wanted, viewer)}) viewer_verdicts
         JOIN domain_advertisers advertiser USING (domain, advertiser_id)
         JOIN domains USING (domain)
         JOIN advertisers USING (advertiser_id)
         ORDER BY domain, advertiser.ads DESC, advertiser_id
     """
-    return run_sql(connection, query).all()
+    verdicts: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in domains}
+    for row in as_named_tuples(run_sql(connection, reviewed_advertisers).all()):
+        verdicts[row.domain][row.advertiser_id] = row
+    return verdicts
 
 
-def _build_rows(
-    connection: Connection, result_rows: Sequence[Row[Any]], viewer: int | None
-) -> Sequence[ListedDomain]:
-    db_rows = as_named_tuples(result_rows)
-    # A database row doubles as its domain's summary. Missing or stale summaries are computed now.
-    summaries: dict[str, Row[Any] | ListRowSummary] = {
-        row.domain: row for row in db_rows if row.checked_at
-    }
-    if missing := [row.domain for row in db_rows if row.is_missing]:
-        summaries |= {summary.domain: summary for summary in summarise(connection, missing)}
-    verdicts: dict[str, dict[str, Row[Any]]] = {domain: {} for domain in summaries}
-    for verdict in as_named_tuples(_read_verdicts(connection, list(summaries), viewer)):
-        verdicts[verdict.domain][verdict.advertiser_id] = verdict
-    ids = [
-        advertiser_id
-        for domain, summary in summaries.items()
-        for advertiser_id in _unreviewed_ids(summary, verdicts[domain])[:MAX_NAMES]
-    ]
-    query = t"""
+def _read_advertiser_names(connection: Connection, ids: list[str]) -> Mapping[str, str | None]:
+    names = t"""
         SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(CAST({ids} AS text[]))
     """
-    names: dict[str, str | None] = dict(run_sql(connection, query).all())
-    extents = extents_of(connection, db_rows)
-    return [
-        _checked_row(
-            row, summaries[row.domain], verdicts[row.domain], names, extent=extents[row.domain]
-        )
-        if row.checked_at
-        else _unchecked_row(row, extents[row.domain])
-        for row in db_rows
-    ]
+    return dict(run_sql(connection, names).all())
+
+
+def _unreviewed_ids(summary: _Summary, verdicts: _Verdicts) -> Sequence[str]:
+    return [advertiser_id for advertiser_id in summary.strangers if advertiser_id not in verdicts]
+
+
+def _standing(db_row: Row[Any], extent: Extent, summary: _Summary | None) -> Standing:
+    if db_row.has_failed:
+        return Standing.FAILED
+    if summary is None:
+        return Standing.UNREAD
+    if summary.active:
+        return Standing.ACTIVE
+    if extent.may_lack_running_ads:
+        return Standing.UNREAD
+    return Standing.QUIET if db_row.ads else Standing.NONE
+
+
+def _fill_numbers(row: ListedDomain, db_row: Row[Any], summary: _Summary) -> None:
+    row.checked_at = db_row.checked_at
+    row.ads = db_row.ads
+    row.running_ads = db_row.running_ads
+    row.active = summary.active
+    row.new = summary.new
+    row.payers = summary.payers
+    row.first_shown = summary.first_shown
+    row.last_shown = summary.last_shown
+
+
+def _fill_advertisers(
+    row: ListedDomain, summary: _Summary, verdicts: _Verdicts, names: Mapping[str, str | None]
+) -> None:
+    def verdict_of(advertiser_id: str | None) -> Verdict | None:
+        stored_verdict = None
+        if advertiser_id and advertiser_id in verdicts:
+            stored_verdict = Verdict(verdicts[advertiser_id].verdict)
+        return effective_verdict(stored_verdict, is_proven=summary.own)
+
+    # Show the largest active "somebody else" as a warning, or else the most active advertiser.
+    row.advertiser_id = summary.advertiser_id
+    row.advertiser = summary.name
+    for reviewed in verdicts.values():
+        is_active_somebody_else = bool(reviewed.active)
+        if is_active_somebody_else:
+            row.advertiser_id = reviewed.advertiser_id
+            row.advertiser = reviewed.name
+            row.active_of_other = reviewed.active
+            break
+    row.verdict = verdict_of(row.advertiser_id)
+
+    largest_id = summary.advertiser_id
+    if largest_id and largest_id != row.advertiser_id:
+        row.largest = LargestAdvertiser(largest_id, summary.name, verdict_of(largest_id))
+
+    unreviewed_ids = _unreviewed_ids(summary, verdicts)
+    row.unreviewed = len(unreviewed_ids)
+    row.unreviewed_ids = tuple(unreviewed_ids[:MAX_NAMES])
+    row.unreviewed_names = tuple(names.get(key) or key for key in row.unreviewed_ids)
+
+
+def read_countries(
+    connection: Connection, rows: Sequence[ListedDomain]
+) -> Mapping[str, Sequence[str]]:
+    """Return the countries where each row's ads were shown, as far as that was looked up."""
+    names = [row.domain.name for row in rows if row.ads]
+    countries: dict[str, Sequence[str]] = {}
+    for start in range(0, len(names), _COUNTRY_BATCH_SIZE):
+        batch = names[start : start + _COUNTRY_BATCH_SIZE]
+        query = t"""
+            SELECT given.domain, array_agg(DISTINCT country ORDER BY country)
+            FROM unnest(CAST({batch} AS text[])) AS given (domain)
+            CROSS JOIN LATERAL (
+                SELECT DISTINCT countries FROM ad_content
+                WHERE domain = given.domain AND countries IS NOT NULL
+            ) country_sets
+            CROSS JOIN unnest(country_sets.countries) AS country
+            GROUP BY given.domain
+        """
+        countries.update(dict(run_sql(connection, query).all()))
+    return countries
+
+
+def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
+    """Return the rows with the result of `read_countries`."""
+    countries = read_countries(connection, rows)
+    return [replace(row, countries=countries.get(row.domain.name, ())) for row in rows]
+
+
+def with_unique_names(
+    connection: Connection, rows: Sequence[ListedDomain]
+) -> Sequence[ListedDomain]:
+    """Return the rows with labels that distinguish advertisers of the same name."""
+    ids = {row.advertiser_id for row in rows if row.advertiser_id}
+    ids |= {row.unreviewed_ids[0] for row in rows if row.unreviewed_ids}
+    ids |= {row.largest.advertiser_id for row in rows if row.largest}
+    labels = read_disambiguated_names(connection, ids)
+    return [replace(row, twins=labels) for row in rows]
 
 
 def domains_of_list(connection: Connection, list_id: int) -> Sequence[DomainName]:
@@ -291,121 +416,7 @@ def domains_shown_in(connection: Connection, list_id: int, country: str) -> froz
             SELECT FROM ad_content
             WHERE ad_content.domain = list_domains.domain AND countries IS NOT NULL
                 AND {country} = ANY(countries)
-            OFFSET 0
+            OFFSET 0  -- Makes PostgreSQL test each domain, instead of turning this into a join.
         )
     """
     return frozenset(run_sql(connection, query).scalars())
-
-
-def read_countries(
-    connection: Connection, rows: Sequence[ListedDomain]
-) -> Mapping[str, Sequence[str]]:
-    """Return the countries where each row's ads were shown, as far as that was looked up."""
-    names = [row.domain.name for row in rows if row.ads]
-    countries: dict[str, Sequence[str]] = {}
-    for start in range(0, len(names), _COUNTRY_BATCH_SIZE):
-        batch = names[start : start + _COUNTRY_BATCH_SIZE]
-        query = t"""
-            SELECT given.domain, array_agg(DISTINCT country ORDER BY country)
-            FROM unnest(CAST({batch} AS text[])) AS given (domain)
-            CROSS JOIN LATERAL (
-                SELECT DISTINCT countries FROM ad_content
-                WHERE domain = given.domain AND countries IS NOT NULL
-            ) sets, unnest(sets.countries) AS country
-            GROUP BY given.domain
-        """
-        countries.update(dict(run_sql(connection, query).all()))
-    return countries
-
-
-def with_countries(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
-    """Return the rows with the result of `read_countries`."""
-    countries = read_countries(connection, rows)
-    return [replace(row, countries=countries.get(row.domain.name, ())) for row in rows]
-
-
-def with_unique_names(
-    connection: Connection, rows: Sequence[ListedDomain]
-) -> Sequence[ListedDomain]:
-    """Return the rows with labels that distinguish advertisers of the same name."""
-    ids = {row.advertiser_id for row in rows if row.advertiser_id}
-    ids |= {row.unreviewed_ids[0] for row in rows if row.unreviewed_ids}
-    ids |= {row.largest.advertiser_id for row in rows if row.largest}
-    labels = read_disambiguated_names(connection, ids)
-    return [replace(row, twins=labels) for row in rows]
-
-
-def _unchecked_row(row: Row[Any], extent: Extent) -> ListedDomain:
-    return ListedDomain(
-        DomainName(row.domain),
-        _domain_status(row, extent, 0),
-        attempted_at=row.attempted_at,
-        is_running=row.is_running,
-        is_asking=row.is_asking,
-        is_rival=row.is_rival,
-        extent=extent,
-    )
-
-
-def _unreviewed_ids(
-    summary: Row[Any] | ListRowSummary, verdicts: Mapping[str, Row[Any]]
-) -> Sequence[str]:
-    return [advertiser_id for advertiser_id in summary.strangers if advertiser_id not in verdicts]
-
-
-def _checked_row(
-    row: Row[Any],
-    summary: Row[Any] | ListRowSummary,
-    verdicts: Mapping[str, Row[Any]],
-    names: Mapping[str, str | None],
-    *,
-    extent: Extent,
-) -> ListedDomain:
-    # Show the largest active "somebody else" as a warning, or else the most active advertiser.
-    somebody_else = next((verdict for verdict in verdicts.values() if verdict.active), None)
-    advertiser = somebody_else or summary
-    unreviewed = _unreviewed_ids(summary, verdicts)
-
-    def verdict_of(advertiser_id: str | None) -> Verdict | None:
-        stored = verdicts.get(advertiser_id or "")
-        return effective_verdict(Verdict(stored.verdict) if stored else None, is_proven=summary.own)
-
-    largest = None
-    if summary.advertiser_id and summary.advertiser_id != advertiser.advertiser_id:
-        largest_id = summary.advertiser_id
-        largest = LargestAdvertiser(largest_id, summary.name, verdict_of(largest_id))
-    return ListedDomain(
-        DomainName(row.domain),
-        _domain_status(row, extent, summary.active),
-        extent=extent,
-        checked_at=row.checked_at,
-        attempted_at=row.attempted_at,
-        is_running=row.is_running,
-        is_asking=row.is_asking,
-        is_rival=row.is_rival,
-        active=summary.active,
-        running_ads=row.running_ads,
-        ads=row.ads,
-        advertiser_id=advertiser.advertiser_id,
-        advertiser=advertiser.name,
-        payers=summary.payers,
-        verdict=verdict_of(advertiser.advertiser_id),
-        largest=largest,
-        active_of_other=somebody_else.active if somebody_else else None,
-        first_shown=summary.first_shown,
-        last_shown=summary.last_shown,
-        new=summary.new,
-        unreviewed=len(unreviewed),
-        unreviewed_names=tuple(names.get(key) or key for key in unreviewed[:MAX_NAMES]),
-        unreviewed_ids=tuple(unreviewed[:MAX_NAMES]),
-    )
-
-
-def _domain_status(row: Row[Any], extent: Extent, active: int) -> Standing:
-    if row.has_failed:
-        return Standing.FAILED
-    if row.checked_at is None or (extent.may_lack_running_ads and not active):
-        return Standing.UNREAD
-    if active:
-        return Standing.ACTIVE
-    return Standing.QUIET if row.ads else Standing.NONE

@@ -1,14 +1,17 @@
 """Compute and cache the numbers that a domain list shows for each domain.
 
-A summary is as of the domain's last complete check; active ads are those shown in the 30 days
-before. Each check stores the summary as it ends, because computing thousands at once is too slow. A
-check that stops halfway makes the stored summary stale. Queries then compute it on demand, until a
-worker's periodic call of `store_missing_summaries` replaces it.
+A list's page shows, for each of up to 10,000 domains, how many ads are active and who runs them.
+Computing that for every visit is too slow, so each check stores its domain's *summary* as it ends.
+
+A summary is as of the domain's last complete check; *active* ads are those shown in the 30 days
+before it. A check that stops halfway makes the stored summary stale. Queries then compute it on
+demand, until a worker's periodic call of `store_missing_summaries` replaces it.
 """
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Engine, Row
@@ -21,10 +24,11 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.accounts import read_records
 from ppcfetch.verdicts.store import AdvertiserKey
 
+# The next three fragments need `domains` and `domain_advertisers advertiser` in their query.
 IS_ACTIVE = t"""
 coalesce({archive_day_sql(t"advertiser.last_shown")} > {ACTIVE_AFTER}, false)
 """
-"""Whether `advertiser`, a row of `domain_advertisers`, has active ads."""
+"""Whether `advertiser` has active ads."""
 
 ACTIVE_ADS = t"""(
     SELECT CAST(coalesce(sum(ended), 0) AS bigint) FROM ad_days
@@ -33,6 +37,7 @@ ACTIVE_ADS = t"""(
 )"""
 """Counts the active ads of `advertiser`. `ended` counts the ads last shown on `day`."""
 NEWEST_FIRST = t"advertiser.first_shown DESC NULLS LAST, advertiser.advertiser_id"
+
 JOIN_SUMMARY_SQL = t"""
 LEFT JOIN domain_summaries summary ON summary.domain = domains.domain
 """
@@ -49,7 +54,10 @@ TOP_ADVERTISERS = 50
 
 @dataclass(frozen=True, slots=True)
 class ListRowSummary:
-    """A domain's numbers and advertisers, before any user's verdicts on advertisers are applied."""
+    """A domain's numbers and advertisers, before any user's verdicts on advertisers are applied.
+
+    Most fields are named after their columns in `domain_summaries`.
+    """
 
     domain: str
     check_id: int | None
@@ -79,8 +87,12 @@ class ListRowSummary:
 def summarise(connection: Connection, domains: Sequence[str]) -> Sequence[ListRowSummary]:
     """Compute the summaries of domains, without reading or writing the cache."""
     rows = _compute_summaries(connection, domains)
-    keys = {(row.domain, active_id) for row in rows for active_id in row.payers or ()}
-    keys |= {(row.domain, row.advertiser_id) for row in rows if row.advertiser_id}
+    keys: set[AdvertiserKey] = set()
+    for row in rows:
+        for advertiser_id in row.active_ids or ():
+            keys.add((row.domain, advertiser_id))
+        if row.advertiser_id:
+            keys.add((row.domain, row.advertiser_id))
     records = read_records(connection, list(keys))
     own_accounts = {key for key, record in records.items() if record.proof}
     return [_summary_from_row(row, own_accounts) for row in rows]
@@ -99,7 +111,8 @@ def store_missing_summaries(engine: Engine) -> int:
         SELECT domains.domain FROM domains {JOIN_SUMMARY_SQL}
         WHERE {LACKS_SUMMARY_SQL} AND domains.domain IN (
             SELECT domain FROM list_domains
-            UNION ALL SELECT domain FROM watches UNION ALL SELECT domain FROM brand_alerts
+            UNION ALL SELECT domain FROM watches
+            UNION ALL SELECT domain FROM brand_alerts
         )
         LIMIT {SUMMARY_BATCH_SIZE:literal} FOR SHARE OF domains SKIP LOCKED
     """
@@ -110,42 +123,53 @@ def store_missing_summaries(engine: Engine) -> int:
 
 
 def _compute_summaries(connection: Connection, domains: Sequence[str]) -> Sequence[Row[Any]]:
-    # One row per domain: its ad counts (`counted`), the IDs of its active advertisers and the dates
-    # of its ads (`paid`), and the advertiser with the most active ads (`largest`).
-    query = t"""
+    """Return one row for each stored domain, with its counts and advertisers."""
+    summaries = t"""
         SELECT asked.domain, domains.complete_fetch_id AS fetch_id, domains.attempted_at,
-            counted.*, paid.*,
-            largest.advertiser_id, advertisers.name
+            counted.*,  -- `active`, `new` and `quiet`
+            all_advertisers.active_ids, all_advertisers.first_shown, all_advertisers.last_shown,
+            most_active.advertiser_id, advertisers.name
         FROM (
             SELECT unnest(CAST({list(domains)} AS text[])) AS domain,
                 {ALL_ADVERTISERS:literal} AS advertiser_id
         ) asked
         JOIN domains ON domains.domain = asked.domain
-        {JOIN_FIGURES_SQL}
+        {JOIN_FIGURES_SQL}  -- Counts the ads of `asked`, as `counted`.
         CROSS JOIN LATERAL (
             SELECT array_agg(advertiser.advertiser_id ORDER BY {NEWEST_FIRST})
-                    FILTER (WHERE {IS_ACTIVE}) AS payers,
-                min(first_shown) AS first_shown, max(last_shown) AS last_shown
+                    FILTER (WHERE {IS_ACTIVE}) AS active_ids,
+                min(first_shown) AS first_shown,
+                max(last_shown) AS last_shown
             FROM domain_advertisers advertiser
             WHERE advertiser.domain = asked.domain AND advertiser.ads > 0
-        ) paid
-        LEFT JOIN LATERAL (
-            SELECT candidate.advertiser_id FROM (
-                SELECT advertiser.advertiser_id, advertiser.ads FROM domain_advertisers advertiser
-                WHERE advertiser.domain = asked.domain AND advertiser.ads > 0
-                ORDER BY {IS_ACTIVE} DESC, advertiser.ads DESC, advertiser.advertiser_id
-                LIMIT {TOP_ADVERTISERS:literal}
-            ) candidate
-            CROSS JOIN LATERAL (
-                SELECT coalesce(sum(ended), 0) AS active FROM ad_days
-                WHERE domain = asked.domain AND advertiser_id = candidate.advertiser_id
-                    AND day > {ACTIVE_AFTER}
-            ) shown
-            ORDER BY shown.active DESC, candidate.ads DESC, candidate.advertiser_id LIMIT 1
-        ) largest ON true
-        LEFT JOIN advertisers ON advertisers.advertiser_id = largest.advertiser_id
+        ) all_advertisers
+        LEFT JOIN LATERAL ({_most_active_advertiser_sql(t"asked.domain")}) most_active ON true
+        LEFT JOIN advertisers ON advertisers.advertiser_id = most_active.advertiser_id
     """
-    return run_sql(connection, query).all()
+    return run_sql(connection, summaries).all()
+
+
+def _most_active_advertiser_sql(domain: Template) -> Template:
+    """Return a subquery for the ID of the advertiser with the most active ads, if there is any."""
+    return t"""
+        SELECT candidate.advertiser_id
+        FROM (
+            -- Counting active ads takes a query for each advertiser, so count only the likeliest.
+            SELECT advertiser.advertiser_id, advertiser.ads
+            FROM domain_advertisers advertiser
+            WHERE advertiser.domain = {domain} AND advertiser.ads > 0
+            ORDER BY {IS_ACTIVE} DESC, advertiser.ads DESC, advertiser.advertiser_id
+            LIMIT {TOP_ADVERTISERS:literal}
+        ) candidate
+        CROSS JOIN LATERAL (
+            SELECT coalesce(sum(ended), 0) AS ads
+            FROM ad_days
+            WHERE domain = {domain} AND advertiser_id = candidate.advertiser_id
+                AND day > {ACTIVE_AFTER}
+        ) active
+        ORDER BY active.ads DESC, candidate.ads DESC, candidate.advertiser_id
+        LIMIT 1
+    """
 
 
 def _upsert_summary(connection: Connection, summary: ListRowSummary) -> None:
@@ -167,7 +191,13 @@ def _upsert_summary(connection: Connection, summary: ListRowSummary) -> None:
 
 
 def _summary_from_row(row: Row[Any], own_accounts: Collection[AdvertiserKey]) -> ListRowSummary:
-    active_ids = row.payers or ()
+    active_ids = row.active_ids or ()
+    own_ids, other_ids = [], []
+    for advertiser_id in active_ids:
+        if (row.domain, advertiser_id) in own_accounts:
+            own_ids.append(advertiser_id)
+        else:
+            other_ids.append(advertiser_id)
     return ListRowSummary(
         domain=row.domain,
         check_id=row.fetch_id,
@@ -180,7 +210,7 @@ def _summary_from_row(row: Row[Any], own_accounts: Collection[AdvertiserKey]) ->
         last_shown=row.last_shown,
         attempted_at=row.attempted_at,
         new=row.new,
-        namesakes=[payer for payer in active_ids if (row.domain, payer) in own_accounts],
-        strangers=[payer for payer in active_ids if (row.domain, payer) not in own_accounts],
+        namesakes=own_ids,
+        strangers=other_ids,
         quiet=row.quiet,
     )

@@ -1,13 +1,20 @@
 """Read one page of a domain list's table, and the totals over all its rows, for the list's page.
 
-Normally the database counts and sorts the domains' cached summaries, and only the page's rows are
-built. For a text search, a sort by advertiser or verdict, or while a summary is missing, all rows
-are built and filtered in Python. A test keeps both paths equal.
+A user opens a list of 10,000 domains, and sees 100 rows under tabs that each show a count. Building
+every row just to count and sort them is slow, so there are two ways to read the table:
+
+- Normally the database counts and sorts the domains' cached summaries (see `lists.summary`), and
+  only the page's rows are built.
+- For a text search, a sort by advertiser or verdict, or while a summary is missing, all rows are
+  built, and Python filters, sorts and counts them.
+
+Each rule therefore exists in SQL and in Python. A test keeps the two equal.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Row
@@ -34,21 +41,22 @@ LIST_PAGE_SIZE = 100
 RATE_SAMPLE_PERIOD = timedelta(minutes=10)
 """The checks that ended within this time are used to estimate how long the others will take."""
 
+# Conditions and sort keys on `_table_rows_sql`. `lists.choice` has their twins in Python.
 _TAB_FILTERS = {
     Tab.ALL: t"true",
     Tab.ACTIVE: t"NOT has_failed AND active > 0",
     Tab.RUNNING: t"NOT has_failed AND running_ads > 0",
     Tab.OTHERS: t"is_warning",
-    Tab.UNREVIEWED: t"unreviewed > 0",
+    Tab.UNREVIEWED: t"to_decide > 0",
     Tab.NEW: t"new > 0",
     Tab.QUIET: t"NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads > 0",
     Tab.NONE: t"NOT (has_failed OR may_lack_running_ads) AND active = 0 AND ads = 0",
     Tab.FAILED: t"has_failed",
-    Tab.UNREAD: t"NOT has_failed AND (checked_at IS NULL OR may_lack_running_ads AND active = 0)",
+    Tab.UNREAD: t"NOT has_failed AND (checked_at IS NULL OR (may_lack_running_ads AND active = 0))",
 }
 _SORT_COLUMNS = {
     Sort.DOMAIN: [t"domain"],
-    Sort.UNREVIEWED: [t"unreviewed", t"new", t"active"],
+    Sort.UNREVIEWED: [t"to_decide", t"new", t"active"],
     Sort.NEW: [t"new"],
     Sort.ACTIVE: [t"active"],
     Sort.RUNNING: [t"running_ads"],
@@ -56,9 +64,6 @@ _SORT_COLUMNS = {
     Sort.SINCE: [t"first_shown"],
     Sort.LAST: [t"last_shown"],
 }
-_TAB_COUNTS_SQL = join_sql(
-    t", ", [t"count(*) FILTER (WHERE {condition})" for condition in _TAB_FILTERS.values()]
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,7 +71,9 @@ class Totals:
     """How many domains of a list are in which state."""
 
     now: datetime | None
+    """The database's time. It may be None if the list is empty."""
     tabs: Mapping[Tab, int]
+    """The number of rows under each tab."""
     unreviewed: int
     """Unreviewed advertisers, each counted once for every client domain that it advertises."""
     running: int
@@ -110,19 +117,20 @@ def read_table(
     # For a long list Postgres would JIT-compile the query, which takes far longer than running it.
     run_sql(connection, t"SET LOCAL jit = off")
     start = (choice.page - 1) * count
-    # The fast path: count, filter and sort in SQL.
+
     if choice.sort in _SORT_COLUMNS and not choice.text:
         result = _read_totals_and_page(connection, choice, viewer, window, start=start, count=count)
-        now, is_missing, tab_counts, *other_totals, domains = result
-        if not is_missing:
-            totals = Totals(now, dict(zip(_TAB_FILTERS, tab_counts, strict=True)), *other_totals)
-            rows = read_some_rows(connection, choice.list_id, viewer, domains) if domains else ()
-            return ListTable(_with_details(connection, rows), totals.tabs[choice.tab], totals)
-    # The slow path: build all rows, and do the same in Python.
+        if not result.lacks_summary:
+            totals = _totals_from_row(result)
+            page: Sequence[ListedDomain] = ()
+            if result.page_domains:
+                page = read_some_rows(connection, choice.list_id, viewer, result.page_domains)
+            return ListTable(_with_details(connection, page), totals.tabs[choice.tab], totals)
+
     full_list = read_list_rows(connection, choice.list_id, viewer)
-    rows = filter_and_sort(connection, full_list.rows, choice)
-    page = _with_details(connection, rows[start : start + count])
-    return ListTable(page, len(rows), totals_of(full_list, window))
+    matches = filter_and_sort(connection, full_list.rows, choice)
+    page = matches[start : start + count]
+    return ListTable(_with_details(connection, page), len(matches), totals_of(full_list, window))
 
 
 def _read_totals_and_page(
@@ -134,65 +142,103 @@ def _read_totals_and_page(
     start: int,
     count: int,
 ) -> Row[*tuple[Any, ...]]:
+    """Return a single row with the fields of `Totals`, and the domains on the chosen page."""
     direction = t"DESC" if choice.is_descending else t"ASC"
-    order = join_sql(t", ", [t"{key} {direction} NULLS LAST" for key in _SORT_COLUMNS[choice.sort]])
-    is_listed = t"domain IN (SELECT domain FROM list_domains WHERE list_id = {choice.list_id})"
-    # Returns a single row: the fields of `Totals` in order, whether any summary is missing, and the
-    # page's domains. `lists.rows` explains `ROW_STATE_COLUMNS`.
-    query = t"""
-        WITH reviews AS (
-            -- The advertisers that have a verdict for the viewer, and those marked as somebody
-            -- else.
-            SELECT domain, array_agg(advertiser_id) AS reviewed,
-                array_agg(advertiser_id) FILTER (WHERE verdict = {WARNING_VERDICT}) AS others
-            FROM ({viewer_verdicts_sql(is_listed, viewer)}) seen
+    sort_keys = [t"{column} {direction} NULLS LAST" for column in _SORT_COLUMNS[choice.sort]]
+    tab_counts = [t"count(*) FILTER (WHERE {condition})" for condition in _TAB_FILTERS.values()]
+    # As subqueries, these times are computed once instead of for every row.
+    window_start = t"(SELECT now() - {window})"
+    sample_start = t"(SELECT now() - {RATE_SAMPLE_PERIOD})"
+    totals_and_page = t"""
+        WITH {_table_rows_sql(choice.list_id, viewer)}
+        SELECT now() AS now,
+            bool_or(is_missing) AS lacks_summary,
+            ARRAY[{join_sql(t", ", tab_counts)}] AS tab_counts,
+            CAST(coalesce(sum(to_decide), 0) AS bigint) AS unreviewed,
+            count(*) FILTER (WHERE is_running) AS running,
+            count(*) - count(checked_at) AS unread,
+            count(*) FILTER (
+                WHERE NOT (is_running OR has_failed)
+                    -- The check has not recently stopped to ask whether it may spend more.
+                    AND NOT (is_asking AND attempted_at > {window_start})
+                    AND coalesce(checked_at <= {window_start}, true)
+            ) AS outdated,
+            min(checked_at) AS oldest,
+            count(*) FILTER (WHERE attempted_at >= {sample_start}) AS ended,
+            min(attempted_at) FILTER (WHERE attempted_at >= {sample_start}) AS ended_since,
+            count(checked_at) FILTER (
+                WHERE NOT has_failed AND active > 0
+                    AND (running_ads IS NULL OR (running_ads = 0 AND may_lack_running_ads))
+            ) AS uncounted,
+            count(*) FILTER (WHERE checked_at IS NULL AND (ads > 0 OR total_lower > 0))
+                AS partly_read,
+            count(checked_at) FILTER (WHERE is_lower_bound) AS lower_bounds,
+            ARRAY(
+                SELECT domain FROM table_rows
+                WHERE {_TAB_FILTERS[choice.tab]}
+                ORDER BY {join_sql(t", ", sort_keys)}, domain
+                OFFSET {start} LIMIT {count}
+            ) AS page_domains
+        FROM table_rows
+    """
+    return run_sql(connection, totals_and_page).one()
+
+
+def _table_rows_sql(list_id: int, viewer: int) -> Template:
+    """Return a WITH list that defines `table_rows`, which has one row for each domain of a list.
+
+    Its columns are named after the attributes of `ListedDomain` and `Extent`. A summary has two
+    arrays of active advertisers: `namesakes` are proven to be the domain's own accounts, and
+    `strangers` are the rest. The operator `&&` tests whether two arrays overlap.
+    """
+    is_listed = t"domain IN (SELECT domain FROM list_domains WHERE list_id = {list_id})"
+    return t"""
+        reviews AS (
+            SELECT domain,
+                array_agg(advertiser_id) AS reviewed_ids,
+                array_agg(advertiser_id) FILTER (WHERE verdict = {WARNING_VERDICT})
+                    AS somebody_else_ids
+            FROM ({viewer_verdicts_sql(is_listed, viewer)}) viewer_verdicts
             GROUP BY domain
         ), table_rows AS MATERIALIZED (
             SELECT {ROW_STATE_COLUMNS}, running_ads, active, new, first_shown, last_shown,
                 domains.total_lower,
                 {IS_LOWER_BOUND_SQL} AS is_lower_bound,
                 {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
-                -- Active advertisers are proven own accounts (`namesakes`) or third parties
-                -- (`strangers`).
-                others && strangers OR others && namesakes AS is_warning,
-                -- Third parties without a verdict are unreviewed, except at a rival. `&&` means
-                -- overlap.
-                CASE WHEN listed.is_rival AND strangers IS NOT NULL THEN 0
-                    WHEN reviewed && strangers
-                    THEN (SELECT count(*) FROM unnest(strangers) AS id WHERE id <> ALL(reviewed))
-                    ELSE cardinality(strangers)
-                END AS unreviewed
+                -- Is any active advertiser marked as somebody else?
+                (somebody_else_ids && summary.strangers)
+                    OR (somebody_else_ids && summary.namesakes) AS is_warning,
+                -- The strangers without a verdict. A rival's advertisers need no review.
+                CASE
+                    WHEN listed.is_rival AND summary.strangers IS NOT NULL THEN 0
+                    WHEN reviewed_ids && summary.strangers THEN (
+                        SELECT count(*) FROM unnest(summary.strangers) AS id
+                        WHERE id <> ALL(reviewed_ids)
+                    )
+                    ELSE cardinality(summary.strangers)
+                END AS to_decide
             {FROM_LIST_DOMAINS_SQL}
             LEFT JOIN reviews ON reviews.domain = listed.domain
-            WHERE listed.list_id = {choice.list_id}
+            WHERE listed.list_id = {list_id}
         )
-        SELECT now() AS now, bool_or(is_missing) AS is_missing, ARRAY[{_TAB_COUNTS_SQL}] AS tabs,
-            CAST(coalesce(sum(unreviewed), 0) AS bigint) AS unreviewed,
-            count(*) FILTER (WHERE is_running) AS running,
-            count(*) - count(checked_at) AS unread,
-            count(*) FILTER (
-                WHERE NOT (is_running OR has_failed)
-                    AND NOT (is_asking AND attempted_at > (SELECT now() - {window}))
-                    AND coalesce(checked_at <= (SELECT now() - {window}), true)
-            ) AS outdated,
-            min(checked_at) AS oldest,
-            count(*) FILTER (WHERE attempted_at >= (SELECT now() - {RATE_SAMPLE_PERIOD})) AS ended,
-            min(attempted_at) FILTER (WHERE attempted_at >= (SELECT now() - {RATE_SAMPLE_PERIOD}))
-                AS ended_since,
-            count(checked_at) FILTER (
-                WHERE NOT has_failed AND active > 0
-                    AND (running_ads IS NULL OR running_ads = 0 AND may_lack_running_ads)
-            ) AS uncounted,
-            count(*) FILTER (WHERE checked_at IS NULL AND (ads > 0 OR total_lower > 0))
-                AS partly_read,
-            count(checked_at) FILTER (WHERE is_lower_bound) AS lower_bounds,
-            ARRAY(
-                SELECT domain FROM table_rows WHERE {_TAB_FILTERS[choice.tab]}
-                ORDER BY {order}, domain OFFSET {start} LIMIT {count}
-            ) AS domains
-        FROM table_rows
     """
-    return run_sql(connection, query).one()
+
+
+def _totals_from_row(row: Row[*tuple[Any, ...]]) -> Totals:
+    return Totals(
+        now=row.now,
+        tabs=dict(zip(_TAB_FILTERS, row.tab_counts, strict=True)),
+        unreviewed=row.unreviewed,
+        running=row.running,
+        unread=row.unread,
+        outdated=row.outdated,
+        oldest=row.oldest,
+        ended=row.ended,
+        ended_since=row.ended_since,
+        uncounted=row.uncounted,
+        partly_read=row.partly_read,
+        lower_bounds=row.lower_bounds,
+    )
 
 
 def _with_details(connection: Connection, rows: Sequence[ListedDomain]) -> Sequence[ListedDomain]:
@@ -207,16 +253,16 @@ def totals_of(full_list: ListRows, window: timedelta = timedelta.max) -> Totals:
         return (now or then) - then
 
     def is_outdated(row: ListedDomain) -> bool:
-        stopped_recently = row.is_asking and row.attempted_at and age(row.attempted_at) < window
-        if row.is_running or row.standing is Standing.FAILED or stopped_recently:
+        if row.is_running or row.standing is Standing.FAILED:
             return False
+        if row.is_asking and row.attempted_at and age(row.attempted_at) < window:
+            return False  # The check recently stopped to ask whether it may spend more.
         return row.checked_at is None or age(row.checked_at) >= window
 
-    recent_ends = [
-        row.attempted_at
-        for row in rows
-        if row.attempted_at and age(row.attempted_at) <= RATE_SAMPLE_PERIOD
-    ]
+    recent_ends = []
+    for row in rows:
+        if row.attempted_at and age(row.attempted_at) <= RATE_SAMPLE_PERIOD:
+            recent_ends.append(row.attempted_at)
     return Totals(
         now=now,
         tabs={tab: sum(is_in_tab(row, tab) for row in rows) for tab in Tab},

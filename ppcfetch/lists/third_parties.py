@@ -43,16 +43,26 @@ def read_unreviewed(
     then count them for just the rows that are shown.
     """
     roles = read_roles(connection, list_id)
-    query = search.casefold()
-    exact = [domain for domain in (*roles.clients, *roles.rivals) if domain.name == query]
-    active = _read_active(connection, exact or roles.clients, viewer, count_ads=count_ads)
-    to_review = [
-        (domain, advertiser)
-        for domain, advertiser in active
-        if advertiser.account.is_for_review
-        and (exact or query in f"{domain.unicode} {advertiser.label}".casefold())
-    ]
-    return sorted(to_review, key=lambda pair: pair[1].verdict is None)
+    search = search.casefold()
+    domains = roles.clients
+    name_part = search
+    for domain in (*roles.clients, *roles.rivals):
+        if domain.name == search:
+            domains = [domain]
+            name_part = ""
+            break
+
+    disputed, unreviewed = [], []
+    for domain, advertiser in _read_active(connection, domains, viewer, count_ads=count_ads):
+        if not advertiser.account.is_for_review:
+            continue
+        if name_part and name_part not in f"{domain.unicode} {advertiser.label}".casefold():
+            continue
+        if advertiser.verdict is None:
+            unreviewed.append((domain, advertiser))
+        else:
+            disputed.append((domain, advertiser))
+    return disputed + unreviewed
 
 
 def read_advertisers_by_key(
@@ -62,8 +72,8 @@ def read_advertisers_by_key(
 
     Inactive advertisers are included only if `with_quiet` is set.
     """
-    domains = [key[0] for key in keys]
-    ids = [key[1] for key in keys]
+    domains = [domain for domain, _advertiser_id in keys]
+    ids = [advertiser_id for _domain, advertiser_id in keys]
     chosen = t"""
         (domain, advertiser_id)
             IN (SELECT * FROM unnest(CAST({domains} AS text[]), CAST({ids} AS text[])))
@@ -78,17 +88,22 @@ def has_disputed_account(connection: Connection, list_id: int, viewer: int) -> b
     is_client = (
         t"domain IN (SELECT domain FROM list_domains WHERE list_id = {list_id} AND NOT is_rival)"
     )
-    # An account is disputed if it was recognised as a client's own (it is in `namesakes`), but some
-    # user has marked it as somebody else. EXCEPT drops accounts that have a verdict for the viewer.
-    query = t"""
+    has_dispute = t"""
         SELECT EXISTS (
-            SELECT domain, marked.advertiser_id
-            FROM ({MARKED_OTHER}) marked JOIN domain_summaries USING (domain)
-            WHERE {is_client} AND marked.advertiser_id = ANY(namesakes)
-            EXCEPT SELECT domain, advertiser_id FROM ({viewer_verdicts_sql(is_client, viewer)}) seen
+            -- The advertisers that some user has marked as somebody else,
+            SELECT domain, marked_as_other.advertiser_id
+            FROM ({MARKED_OTHER}) marked_as_other
+            JOIN domain_summaries USING (domain)
+            WHERE {is_client}
+                -- although they were recognised as the client's own accounts,
+                AND marked_as_other.advertiser_id = ANY(domain_summaries.namesakes)
+            -- unless a verdict that applies to the viewer has settled the matter.
+            EXCEPT
+            SELECT domain, advertiser_id
+            FROM ({viewer_verdicts_sql(is_client, viewer)}) viewer_verdicts
         )
     """
-    return bool(run_sql(connection, query).scalar())
+    return bool(run_sql(connection, has_dispute).scalar())
 
 
 def _read_active(
@@ -122,19 +137,16 @@ def _advertisers_sql(chosen: Template, *, count_ads: bool, with_quiet: bool) -> 
 def _build_advertisers(
     connection: Connection, rows: Iterable[Row[Any]], viewer: int
 ) -> Sequence[tuple[DomainName, PayingAdvertiser]]:
-    advertisers = [
-        (
-            DomainName(row.domain),
-            PayingAdvertiser(
-                row.advertiser_id,
-                row.name,
-                row.ads,
-                Figures(held=row.ads, active=row.active),
-                row.first_shown,
-                row.last_shown,
-                elsewhere=tuple(map(DomainName, row.elsewhere)),
-            ),
+    advertisers = []
+    for row in rows:
+        advertiser = PayingAdvertiser(
+            row.advertiser_id,
+            row.name,
+            row.ads,
+            Figures(held=row.ads, active=row.active),
+            row.first_shown,
+            row.last_shown,
+            elsewhere=tuple(map(DomainName, row.elsewhere)),
         )
-        for row in rows
-    ]
+        advertisers.append((DomainName(row.domain), advertiser))
     return add_verdicts_and_names(connection, advertisers, viewer)

@@ -7,23 +7,13 @@ A chart needs a complete check. These explanations are the same for every viewer
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.checks.billing.allowance import PAYER_LIMITS
 from ppcfetch.checks.lifecycle.check import CheckState
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
-
-_SELECT_LATEST_CHECKS = text("""
-SELECT given.domain, checked_at, latest.state, latest.needs_consent,
-    (SELECT wait_reason FROM jobs WHERE id = latest.job_id AND due_at > now()) AS wait_reason
-FROM unnest(CAST(:domains AS text[])) AS given (domain)
-LEFT JOIN domains USING (domain)
-LEFT JOIN LATERAL (
-    SELECT state, needs_consent, job_id FROM fetches
-    WHERE domain = given.domain ORDER BY id DESC LIMIT 1
-) latest ON true
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def read_missing_chart_reasons(
@@ -31,8 +21,19 @@ def read_missing_chart_reasons(
 ) -> Mapping[str, str]:
     """Return an explanation by domain name. Pass only domains that have no chart."""
     names = list(map(str, domains))
-    rows = connection.execute(_SELECT_LATEST_CHECKS, {"domains": names})
-    return {row.domain: _explain(row) for row in rows}
+    latest_checks = t"""
+        SELECT given.domain, checked_at, latest.state, latest.needs_consent,
+            (SELECT wait_reason FROM jobs WHERE id = latest.job_id AND due_at > now())
+                AS wait_reason
+        FROM unnest(CAST({names} AS text[])) AS given (domain)
+        LEFT JOIN domains USING (domain)
+        LEFT JOIN LATERAL (
+            SELECT state, needs_consent, job_id FROM fetches
+            WHERE domain = given.domain
+            ORDER BY id DESC LIMIT 1
+        ) latest ON true
+    """
+    return {row.domain: _explain(row) for row in run_sql(connection, latest_checks)}
 
 
 def _explain(check: Row[Any]) -> str:
