@@ -7,28 +7,14 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from datetime import date
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.figures import AsOf
 from ppcfetch.days import ACTIVE_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.queries.takedowns import read_removal_days
 from ppcfetch.reports.period import ReportPeriod
-
-_SELECT_CHECKED_DOMAINS = text("""
-SELECT domain, checked_at FROM domains
-WHERE domain = ANY(CAST(:domains AS text[])) AND checked_at >= :start
-""")
-
-_SELECT_DAILY_COUNTS = text("""
-SELECT requested.domain, counted.*
-FROM unnest(CAST(:domains AS text[])) AS requested (domain)
-CROSS JOIN LATERAL (
-    SELECT day, CAST(sum(started) AS bigint) AS started, CAST(sum(ended) AS bigint) AS ended
-    FROM ad_days WHERE domain = requested.domain AND advertiser_id = '' AND day > :after
-    GROUP BY day
-) counted
-""")
 
 
 def count_active_ads(
@@ -39,13 +25,29 @@ def count_active_ads(
     Domains that have not been checked since the period began are left out.
     """
     names = [domain.name for domain in domains]
-    rows = connection.execute(_SELECT_CHECKED_DOMAINS, {"domains": names, "start": period.start})
+    select_checked_domains = t"""
+        SELECT domain, checked_at
+        FROM domains
+        WHERE domain = ANY(CAST({names} AS text[])) AND checked_at >= {period.start}
+    """
+    rows = run_sql(connection, select_checked_domains)
     last_days = {row.domain: min(archive_day(row.checked_at), period.last) for row in rows}
+
+    checked_names = list(last_days)
+    select_daily_counts = t"""
+        SELECT requested.domain, counted.*
+        FROM unnest(CAST({checked_names} AS text[])) AS requested (domain)
+        CROSS JOIN LATERAL (
+            SELECT day, CAST(sum(started) AS bigint) AS started, CAST(sum(ended) AS bigint) AS ended
+            FROM ad_days
+            WHERE domain = requested.domain
+                AND advertiser_id = ''  -- The totals of all advertisers.
+                AND day > {period.first - ACTIVE_PERIOD}
+            GROUP BY day
+        ) counted
+    """
     daily_counts = defaultdict(list)
-    daily_rows = connection.execute(
-        _SELECT_DAILY_COUNTS, {"domains": list(last_days), "after": period.first - ACTIVE_PERIOD}
-    )
-    for domain, day, started, ended in daily_rows:
+    for domain, day, started, ended in run_sql(connection, select_daily_counts):
         daily_counts[domain].append((day, started, ended))
     removal_days = read_removal_days(connection, last_days)
     return {
@@ -62,5 +64,8 @@ def _active_on(day: date, days: Sequence[tuple[date, int, int]], taken_down: dat
     cutoff = AsOf(day, day, taken_down if taken_down <= day else None).quiet
     active = 0
     for when, started, ended in days:
-        active += (ended if when > cutoff else 0) - (started if when > day else 0)
+        if when > cutoff:
+            active += ended
+        if when > day:
+            active -= started
     return active

@@ -16,6 +16,10 @@ from ppcfetch.reports.period import ReportPeriod
 
 _SAMPLE_SIZE = 100
 """The number of ads for each domain and format."""
+_MAX_OLDEST_ADS = 5000
+"""How many of a format's oldest ads are examined. A domain with no more is searched completely."""
+_MAX_OLDEST_ADS_OF_LARGE_DOMAIN = 1000
+"""A larger domain cannot be searched completely, so it is searched only briefly."""
 
 
 class SampledAd(NamedTuple):
@@ -27,7 +31,7 @@ class SampledAd(NamedTuple):
     has_content: bool
     """Whether its text or picture has been downloaded."""
     is_among_oldest: bool = False
-    """Whether `read_longest_running` has also examined every older ad of its format."""
+    """Whether it was found by going through the oldest ads in order, so no older ad was skipped."""
 
 
 def read_newest(
@@ -37,7 +41,7 @@ def read_newest(
     formats = sorted(FORMAT_CODES.values())
     end = start_of(period.after)
     # One row per domain, advertiser and distinct text or picture: the newest such ad.
-    query = t"""
+    select_newest = t"""
         WITH sample AS (
             SELECT newest.*, (
                 SELECT coalesce(headline, wording, encode(picture, 'hex')) FROM ad_content
@@ -60,52 +64,63 @@ def read_newest(
         FROM distinct_ads
         ORDER BY first_shown DESC, creative_id
     """
-    return [SampledAd(*row) for row in run_sql(connection, query).all()]
+    return [SampledAd(*row) for row in run_sql(connection, select_newest).all()]
 
 
 def read_longest_running(
     connection: Connection, domains: Sequence[str], period: ReportPeriod
 ) -> list[SampledAd]:
-    """Return a sample of the ads that ran in a period, the longest-running first."""
+    """Return a sample of the ads that ran in a period, the longest-running first.
+
+    No index covers an ad's duration. So the sample is the oldest ads that ran in the period, topped
+    up with the most recently shown, in case the oldest have ended. An ad can be in both parts.
+    """
     formats = sorted(FORMAT_CODES.values())
     end = start_of(period.after)
-    # No index covers an ad's duration. So the sample is the oldest ads that ran in the period,
-    # topped up with the most recently shown, in case the oldest have ended. An ad can be in both
-    # parts.
-    query = t"""
-        SELECT requested.domain, advertiser_id, creative_id, EXISTS (
-            SELECT FROM ad_content
-            WHERE domain = requested.domain AND advertiser_id = sample.advertiser_id
-                AND creative_id = sample.creative_id
-                AND num_nonnulls(headline, wording, picture) > 0
-            OFFSET 0  -- Makes the planner look up each ad by its key.
-        ) AS has_content, is_among_oldest
+    select_oldest = t"""
+        SELECT *, true AS is_among_oldest
+        FROM (
+            SELECT advertiser_id, creative_id, first_shown, last_shown
+            FROM ads
+            WHERE domain = requested.domain AND format = wanted.format AND first_shown < {end}
+            ORDER BY first_shown NULLS FIRST
+            -- Without a constant limit, the planner would sort all ads of a large domain.
+            LIMIT {_MAX_OLDEST_ADS:literal}
+        ) by_start
+        LIMIT CASE
+            WHEN domains.ads > {_MAX_OLDEST_ADS:literal}
+                THEN {_MAX_OLDEST_ADS_OF_LARGE_DOMAIN:literal}
+            ELSE {_MAX_OLDEST_ADS:literal}
+        END
+    """
+    select_recently_shown = t"""
+        SELECT advertiser_id, creative_id, first_shown, last_shown, false AS is_among_oldest
+        FROM ads
+        WHERE domain = requested.domain AND format = wanted.format AND last_shown >= {period.start}
+        ORDER BY last_shown DESC NULLS LAST
+        LIMIT {_SAMPLE_SIZE}
+    """
+    has_content = t"""EXISTS (
+        SELECT FROM ad_content
+        WHERE domain = requested.domain
+            AND advertiser_id = sample.advertiser_id
+            AND creative_id = sample.creative_id
+            AND num_nonnulls(headline, wording, picture) > 0
+        OFFSET 0  -- Makes the planner look up each ad by its key.
+    )"""
+    days_run = t"date_part('day', least(last_shown, {end}) - first_shown)"
+    select_longest_running = t"""
+        SELECT requested.domain, advertiser_id, creative_id, {has_content} AS has_content,
+            is_among_oldest
         FROM unnest(CAST({domains} AS text[])) AS requested (domain)
         LEFT JOIN domains USING (domain)
         CROSS JOIN unnest(CAST({formats} AS smallint[])) AS wanted (format)
         CROSS JOIN LATERAL (
-            WITH by_start AS (
-                SELECT advertiser_id, creative_id, first_shown, last_shown FROM ads
-                WHERE domain = requested.domain AND format = wanted.format AND first_shown < {end}
-                ORDER BY first_shown NULLS FIRST
-                -- Without a constant limit, the planner would sort all ads of a large domain.
-                LIMIT 5000
-            ), oldest AS (  -- A small domain is searched completely, and a large one only briefly.
-                SELECT *, true AS is_among_oldest FROM by_start
-                LIMIT CASE WHEN domains.ads > 5000 THEN 1000 ELSE 5000 END
-            ), recently_shown AS (
-                SELECT advertiser_id, creative_id, first_shown, last_shown, false AS is_among_oldest
-                FROM ads WHERE domain = requested.domain AND format = wanted.format
-                    AND last_shown >= {period.start}
-                ORDER BY last_shown DESC NULLS LAST LIMIT {_SAMPLE_SIZE}
-            )
-            SELECT * FROM (SELECT * FROM oldest UNION ALL SELECT * FROM recently_shown) both_parts
+            SELECT * FROM (({select_oldest}) UNION ALL ({select_recently_shown})) both_parts
             WHERE first_shown < {end} AND last_shown >= {period.start}
             -- PostgreSQL reads the parts in order, so the oldest fill the sample first.
             LIMIT {_SAMPLE_SIZE}
         ) sample
-        -- First by the days run by the end of the period.
-        ORDER BY date_part('day', least(last_shown, {end}) - first_shown) DESC,
-            has_content DESC, is_among_oldest DESC, creative_id
+        ORDER BY {days_run} DESC, has_content DESC, is_among_oldest DESC, creative_id
     """
-    return [SampledAd(*row) for row in run_sql(connection, query).all()]
+    return [SampledAd(*row) for row in run_sql(connection, select_longest_running).all()]

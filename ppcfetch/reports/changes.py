@@ -1,38 +1,30 @@
 """Turn the news about a client's rivals into report rows, such as "Elm cut $80 to $60".
 
-The input is `Event`s. An event is a volume change, such as a launch or stop, or a copy change, such
-as a new offer. A copy change with `away_since` is an ending. Related events arrive merged into one,
-which lists them in `parts`, `steps` and `members`. A topic is an offer ID.
+Ada prepares a monthly report for her client. Each of the biggest rivals gets a few main rows and an
+expandable section with some more, and any other rival gets up to two rows. Every row has a key (see
+`change_keys`), by which Ada can *untick* it to leave it out.
 
-Each output row has a key, such as `oak.example/event12`, by which the report's author can untick it
-to leave it out. An unconfirmed row (`is_doubted`) has an amount that OCR may have misread.
+A *volume change* is a change in the number of ads, such as a launch or a stop. A *copy change* is a
+change in their words, such as a new offer, whose ID is its *topic*. Related events arrive merged
+into one piece of news. Here, `event` is such a piece of news, and `row` is a row of the report.
 """
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date
-from itertools import filterfalse
 
 from babel.dates import format_date
 from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.keys import ocr_key
-from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, isolate_bidi, number, sanitise_text
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
-from ppcfetch.news.grouping.copy_rows import fold_wordings, without_doubted_parts
 from ppcfetch.news.grouping.impact import impact_of
-from ppcfetch.news.grouping.ranking import (
-    MAX_RIVAL_ROWS,
-    group_events,
-    is_minor,
-    is_price_feed,
-    rank,
-)
-from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
+from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS, group_events, is_price_feed
+from ppcfetch.news.queries.ranked_news import BiggestEvents, RankedNews, read_ranked_news
 from ppcfetch.news.queries.selection import PeriodRule
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news.sentences.clause import Clause, dependencies_of
@@ -45,18 +37,17 @@ from ppcfetch.news.sentences.copy_changes import (
 from ppcfetch.news.sentences.line import EventText
 from ppcfetch.news.sentences.sentences import describe_row
 from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind
+from ppcfetch.reports.change_keys import all_row_keys, row_key
+from ppcfetch.reports.change_ranking import events_for_client, rank_major_rows
 from ppcfetch.reports.offers import Offer
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.tense import in_tense_of
-from ppcfetch.verdicts import Verdict
 
 _MAX_SHORT_ROWS = 2
 """A rival that is not shown in detail gets at most this many rows."""
 _MAX_COLLAPSED_ROWS = 10
 """A rival shown in detail gets up to this many extra rows in an expandable section."""
 _OFFER_ENDINGS = (CopyChangeKind.OFFER_ENDED, CopyChangeKind.PRICE_RESTORED)
-_OFFER_KEY_KINDS = (Kind.WORDING_NEW, Kind.WORDING_CHANGED, "running")
-"""The kinds in the row keys of one offer. New phrase rules may turn one kind into another."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,42 +55,50 @@ class RivalChange:
     """One row of a report: something that a rival did."""
 
     words: str
+    """The quoted phrase, or else the subject of the row's sentence."""
     day: date | None
+
+    # What the row says and shows.
+    line: EventText = EventText("")  # noqa: RUF009 - it is frozen
+    """The words that the client reads."""
+    sentence: str = ""
+    """The whole change in words, if it is a major one."""
+    label: str = ""
+    note: str = ""
     was: str = ""
     """The phrase before the change."""
-    is_doubted: bool = False
+    found_on: date | None = None
+    """The day on which the change was found, if it happened before the report's period."""
     offer: Offer | None = None
     ad_key: tuple[str, str, str] | None = None
     """The domain, advertiser ID and creative ID of an example ad."""
-    key: str = ""
-    """Identifies the row when the author unticks it."""
-    label: str = ""
-    note: str = ""
-    sentence: str = ""
-    """The whole change in words, if it is a major one."""
-    place: int = 0
-    """The row's rank among the changes of all rivals; lower is more important."""
-    former_keys: Collection[str] = ()
-    """Keys that the row may have had before phrases were regrouped or rows were merged."""
-    line: EventText = EventText("")  # noqa: RUF009 - it is frozen
-    """The words that the client reads."""
-    topics: Collection[int] = ()
-    """The topics of all offers that the row reports."""
     under: Sequence[RivalChange] = ()
     """Nested rows, ticked or not: a launch's first offers and ad messages, or a stop's endings."""
-    impact: float = 0
-    """The size of the change times the fraction of ads affected."""
-    event_ids: Sequence[int] = ()
-    """The stored events that the row reports."""
-    is_only_listed: bool = False
-    """Whether the row belongs to another period too, and must not open this one's report."""
-    phrases: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """The new phrases that the row reports, keyed by their event, as in `event:12`."""
+
+    # What kind of row it is, and how important.
+    is_doubted: bool = False
+    """Whether OCR may have misread its amount. Such a row is called unconfirmed."""
     is_takedown: bool = False
     is_ended_offer: bool = False
     """Whether the row reports that an offer or a temporary price has ended."""
-    found_on: date | None = None
-    """The day on which the change was found, if it happened before the report's period."""
+    is_only_listed: bool = False
+    """Whether the row belongs to another period too, and must not open this one's report."""
+    place: int = 0
+    """The row's rank among the changes of all rivals; lower is more important."""
+    impact: float = 0
+    """The size of the change times the fraction of ads affected."""
+
+    # What identifies the row and its sources.
+    key: str = ""
+    """Identifies the row when the author unticks it."""
+    former_keys: Collection[str] = ()
+    """Keys that the row may have had before phrases were regrouped or rows were merged."""
+    topics: Collection[int] = ()
+    """The topics of all offers that the row reports."""
+    event_ids: Sequence[int] = ()
+    """The stored events that the row reports."""
+    phrases: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """The new phrases that the row reports, keyed by their event, as in `event:12`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,17 +137,25 @@ def read_changes(  # noqa: PLR0913 - options with defaults
 ) -> Sequence[RivalChanges]:
     """Return the changes of each rival that has any, the rival with the biggest news first.
 
-    `listed` is the number of main rows for a rival that is `in_detail`. `unticked` has the keys of
-    offers that a launch's row must not quote. `with_volume_changes` includes volume changes, and
-    `with_payers` those of third-party advertisers too. `with_feeds` sums up many price changes in
-    one row, and `is_over` forces the past tense.
-    `filter_events` gets the events before they are merged into rows, and returns those to report.
+    Args:
+        names: The names to print instead of the rivals' own, by domain.
+        in_detail: The rivals that get `listed` main rows and an expandable section.
+        with_volume_changes: Whether to report volume changes.
+        with_payers: Whether to report the volume changes of third-party advertisers too.
+        with_feeds: Whether to sum up many price changes in one row.
+        unticked: The keys of offers that the row of a launch must not quote.
+        is_over: Whether to force the past tense.
+        rule: Whether a change belongs to the period in which it happened or was found.
+        filter_events: Gets the events before they are merged, and returns those to report.
     """
-    query = BiggestEvents(
-        {
-            rival: listed + _MAX_COLLAPSED_ROWS if rival in in_detail else _MAX_SHORT_ROWS
-            for rival in rivals
-        },
+    limits = {}
+    for rival in rivals:
+        if rival in in_detail:
+            limits[rival] = listed + _MAX_COLLAPSED_ROWS
+        else:
+            limits[rival] = _MAX_SHORT_ROWS
+    biggest_events = BiggestEvents(
+        limits,
         period.first,
         period.last,
         kinds={kind for kind in Kind if NEWS[kind].is_reported},
@@ -161,56 +168,69 @@ def read_changes(  # noqa: PLR0913 - options with defaults
     takedowns = [event for event in read_takedowns(connection, rivals) if event.day < period.first]
     news = read_ranked_news(
         connection,
-        query,
+        biggest_events,
         author,
         beside=takedowns,
-        adapt=lambda events: _for_client(filter_events(events)),
+        adapt=lambda events: events_for_client(filter_events(events)),
     )
-    # `news.further` counts the smaller copy changes that were not loaded, by domain and kind.
-    unloaded = Counter[str]()
+    ranked_events = rank_major_rows(news.rows, with_feeds=with_feeds and with_volume_changes)
+    events_by_rival = group_events(ranked_events, lambda event: event.domain)
+
+    # Build a row for each event that will be shown.
+    places = {event.id: place for place, event in enumerate(ranked_events)}
+    rivals_with_unticked = {key.partition("/")[0] for key in unticked}
+    rows_by_rival: dict[DomainName, list[RivalChange]] = {}
+    for loaded_event in _load_shown_events(news, events_by_rival, in_detail, listed):
+        event = in_tense_of(period, loaded_event, is_over=is_over)
+        event = _without_current_count(event)
+        event = _renamed(event, names or {})
+        if event.domain.name in rivals_with_unticked:
+            event = _with_bare_messages(event)
+        row = replace(_build_row(event, period, unticked), place=places[event.id])
+        rows_by_rival.setdefault(event.domain, []).append(row)
+
+    # `news.further` counts the smaller copy changes that were not even loaded.
+    unloaded_counts = Counter[str]()
     for (name, _kind), count in news.further.items():
-        unloaded[name] += count
-    ranked = _rank_major_rows(news.rows, with_feeds=with_feeds and with_volume_changes)
-    events_by_rival = group_events(ranked, lambda row: row.domain)
-    # Load the texts of the events that will be shown. Only detailed main rows get an example ad.
+        unloaded_counts[name] += count
+
+    all_changes = []
+    for rival, events in events_by_rival.items():
+        main_rows = rows_by_rival[rival][:listed]
+        collapsed_rows = rows_by_rival[rival][listed:]
+        more = len(events) - len(main_rows) + unloaded_counts[rival.name]
+        all_changes.append(RivalChanges(rival, main_rows, more, collapsed_rows))
+    return all_changes
+
+
+def _load_shown_events(
+    news: RankedNews,
+    events_by_rival: Mapping[DomainName, Sequence[NewsRow]],
+    in_detail: Collection[DomainName],
+    listed: int,
+) -> list[DetailedRow]:
+    """Load the texts of the events that get a row. Only detailed main rows get an example ad."""
     main_events: list[NewsRow] = []
     collapsed_events: list[NewsRow] = []
     short_events: list[NewsRow] = []
-    for domain, events in events_by_rival.items():
-        if domain in in_detail:
+    for rival, events in events_by_rival.items():
+        if rival in in_detail:
             main_events += events[:listed]
             collapsed_events += events[listed : listed + _MAX_COLLAPSED_ROWS]
         else:
             short_events += events[:_MAX_SHORT_ROWS]
     [with_ad] = news.detailed(main_events)
     [without_ad] = news.detailed(collapsed_events + short_events, ads=0)
-    shown_events = [
-        _renamed(_without_current_count(in_tense_of(period, row, is_over=is_over)), names or {})
-        for row in with_ad + without_ad
-    ]
-    # Long quotations could reveal an unticked offer, so shorten them for those rivals.
-    edited_domains = {key.partition("/")[0] for key in unticked}
-    shown_events = [
-        _with_bare_messages(row) if row.domain.name in edited_domains else row
-        for row in shown_events
-    ]
-    ranks = {row.id: index for index, row in enumerate(ranked)}
-    rows = {
-        domain: [replace(_build_row(row, period, unticked), place=ranks[row.id]) for row in events]
-        for domain, events in group_events(shown_events, lambda row: row.domain).items()
-    }
-    return [
-        _build_rival_changes(events, rows[domain], unloaded[domain.name], listed)
-        for domain, events in events_by_rival.items()
-    ]
+    return with_ad + without_ad
 
 
 def with_unticked_keys(changes: RivalChanges, unticked: Collection[str]) -> RivalChanges:
     """Give each row that was unticked under a former key that key again, so it stays unticked."""
 
     def rekey(row: RivalChange) -> RivalChange:
-        key = next((former for former in row.former_keys if former in unticked), row.key)
-        return replace(row, key=key, under=tuple(map(rekey, row.under)))
+        unticked_keys = [key for key in row.former_keys if key in unticked]
+        key = unticked_keys[0] if unticked_keys else row.key
+        return replace(row, key=key, under=tuple(rekey(nested) for nested in row.under))
 
     listed = [rekey(row) for row in changes.listed]
     further = [rekey(row) for row in changes.further]
@@ -221,180 +241,162 @@ def without_unticked(changes: RivalChanges, unticked: Collection[str]) -> RivalC
     """Remove a rival's unticked rows, without moving up rows that the author has not seen."""
     changes = with_unticked_keys(changes, unticked)
     listed = [row for row in changes.listed if row.key not in unticked]
-    further = [row for row in changes.further if row.key not in unticked]
     if changes.key_of_further in unticked:
-        return RivalChanges(changes.domain, listed, 0)
-    more = changes.more - len(changes.further) + len(further)
-    return RivalChanges(changes.domain, listed, more, further)
+        return RivalChanges(changes.domain, listed, more=0)
+    further = [row for row in changes.further if row.key not in unticked]
+    removed_count = len(changes.further) - len(further)
+    return RivalChanges(changes.domain, listed, changes.more - removed_count, further)
 
 
 def keys_of_offers(all_changes: Iterable[RivalChanges], unticked: Collection[str]) -> set[str]:
-    """Return the offer-table keys of the offers that unticked rows report."""
-    return {
-        f"{rival.domain.name}/running{topic}"
-        for rival in all_changes
-        for parent in (*rival.listed, *rival.further)
-        for row in (parent, *parent.under)
-        if any(key in unticked for key in (row.key, *row.former_keys))
-        for topic in row.topics
-    }
+    """Return the keys, in the table of offers, of the offers that unticked rows report."""
+    offer_keys: set[str] = set()
+    for rival in all_changes:
+        rows = []
+        for row in (*rival.listed, *rival.further):
+            rows += [row, *row.under]
+        for row in rows:
+            if any(key in unticked for key in (row.key, *row.former_keys)):
+                offer_keys.update(f"{rival.domain.name}/running{topic}" for topic in row.topics)
+    return offer_keys
 
 
 def unconfirmed_keys(all_changes: Iterable[RivalChanges]) -> set[str]:
     """Return the keys of the rows that a report has only if its author ticks them."""
-    return {
-        row.key
-        for rival in all_changes
-        for row in (*rival.listed, *rival.further)
-        if row.is_doubted
-    }
+    keys = set()
+    for rival in all_changes:
+        for row in (*rival.listed, *rival.further):
+            if row.is_doubted:
+                keys.add(row.key)
+    return keys
 
 
-def _rank_major_rows(merged: Iterable[NewsRow], *, with_feeds: bool) -> Sequence[NewsRow]:
-    """Return a row for each major change, the unconfirmed ones last.
-
-    New advertisers rank low: they are warnings in brand protection, but matter less to a client.
-    """
-    major = filterfalse(is_minor, merged) if with_feeds else rank(_legacy_rows(merged))
-    rows = map(without_doubted_parts, major)
-    return sorted(rows, key=lambda row: (row.is_doubted, row.kind is Kind.ADVERTISER_ACTIVE))
-
-
-def _for_client(events: Sequence[Event]) -> list[Event]:
-    """Keep the reportable events, and flag new advertisers to merge into their volume changes."""
-    reportable = [event for event in events if _is_reportable(event)]
-    with_volume_change = {
-        (event.domain, event.advertiser_id) for event in reportable if event.volume_change
-    }
-    adapted = []
-    for event in reportable:
-        is_new_advertiser = event.kind is Kind.ADVERTISER_ACTIVE
-        if is_new_advertiser and (event.domain, event.advertiser_id) in with_volume_change:
-            adapted.append(replace(event, is_at_rival=True, verdict=None))  # Not a warning.
-        else:
-            adapted.append(event)
-    return adapted
-
-
-def _legacy_rows(merged: Iterable[NewsRow]) -> Iterator[NewsRow]:
-    """Yield rows as legacy links show them: one per price change or ending, however small."""
-    for row in merged:
-        events: Iterable[NewsRow] = (row,)
-        if is_price_feed(row):
-            events = fold_wordings(row.parts)
-        elif row.copy_change and row.away_since and row.parts:
-            events = row.parts
-        for event in events:
-            change = event.copy_change
-            was_listed = change and event.is_owners and not (change.is_minor or change.is_small)
-            if was_listed or not is_minor(event):
-                yield event
-
-
-def _build_rival_changes(
-    events: Sequence[Event], rows: Sequence[RivalChange], unloaded: int, listed: int
-) -> RivalChanges:
-    more = len(events) - len(rows[:listed]) + unloaded
-    return RivalChanges(events[0].domain, rows[:listed], more, rows[listed:])
-
-
-def _is_reportable(event: Event) -> bool:
-    """Return whether an event is news. A returning advertiser or a rival's own account is not."""
-    if event.kind is Kind.ADVERTISER_ACTIVE:
-        return event.away_since is None and event.verdict is not Verdict.OWN
-    return event.news_kind.is_reported
-
-
-def _without_current_count(row: DetailedRow) -> DetailedRow:
+def _without_current_count(event: DetailedRow) -> DetailedRow:
     """Drop the "now runs N ads" count from a volume change in a period that is over."""
-    return replace(row, running_ads=None) if row.volume_change and row.is_past else row
+    if event.volume_change and event.is_past:
+        return replace(event, running_ads=None)
+    return event
 
 
 def _with_bare_messages(event: DetailedRow) -> DetailedRow:
-    """Quote a row's new slogans without the surrounding ad text, which may be unticked."""
-    return replace(event, message_quote="", opened=[*map(_with_bare_messages, event.opened)])
+    """Quote new slogans without the ad text around them, which could reveal an unticked offer."""
+    nested_events = [_with_bare_messages(nested) for nested in event.opened]
+    return replace(event, message_quote="", opened=nested_events)
 
 
 def _renamed(event: DetailedRow, names: Mapping[str, str]) -> DetailedRow:
     """Return an event that uses the report's display name for its domain."""
     name = names.get(event.domain.name)
-    return replace(event, brand=name, title=name) if name else event
+    if not name:
+        return event
+    return replace(event, brand=name, title=name)
 
 
-def _row_key(event: Event) -> str:
-    if event.copy_change is None:
-        return f"{event.domain.name}/event{event.id}"
-    if is_price_feed(event):
-        return f"{event.domain.name}/prices"
-    return f"{event.domain.name}/{event.kind}{event.copy_change.family or event.copy_change.topic}"
+def _build_row(event: DetailedRow, period: ReportPeriod, unticked: Collection[str]) -> RivalChange:
+    """Build a row with its nested rows. Its own text omits the unconfirmed and unticked ones."""
+    # A volume change has all its copy changes in `under`, and the first few of them again in
+    # `opened`, with their texts loaded. Each of those few gets a nested row.
+    nested_events = event.opened if event.under else ()
+    nested_rows = []
+    quotable_events = []
+    for nested_event in nested_events:
+        named_event = replace(nested_event, brand=event.brand, title=event.title)
+        nested_row = _build_single_row(named_event, period)
+        nested_rows.append(nested_row)
+        is_unticked = any(key in unticked for key in nested_row.former_keys)
+        if not is_unticked and not nested_event.is_doubted:
+            quotable_events.append(nested_event)
 
-
-def _former_keys(event: Event) -> list[str]:
-    """Return the keys that an event's row may have had under an earlier topic or kind."""
-    kinds = [event.kind] if event.away_since else _OFFER_KEY_KINDS
-    topics = sorted(event.former_topics) if isinstance(event, DetailedRow) else []
-    keys = [f"{event.domain.name}/{kind}{topic}" for topic in topics for kind in kinds]
-    # A launch becomes a cut when the old price ends.
-    if event.copy_change and not event.away_since:
-        current_ids = dict.fromkeys(
-            (event.copy_change.topic, event.copy_change.family or event.copy_change.topic)
+    if len(quotable_events) < len(nested_events):
+        events_without_text = event.under[len(nested_events) :]
+        event = replace(
+            event,
+            under=[*quotable_events, *events_without_text],
+            opened=quotable_events,
+            shown=(),  # The launch's example ads would show the omitted words.
+            shared_words="",
         )
-        keys += [
-            f"{event.domain.name}/{kind}{key_id}" for key_id in current_ids for kind in kinds[:2]
-        ]
-    return keys
 
-
-def _can_feature(event: DetailedRow, ad: StoredAd) -> bool:
-    """Return whether a small card of an ad shows an event's phrase, and no raw placeholder."""
-    headline = ad.content.words.headline or ""
-    parts = event.phrase.split(" - ")
-    return "{" not in headline and all(ocr_key(part) in ocr_key(headline) for part in parts)
-
-
-def _build_row(row: DetailedRow, period: ReportPeriod, unticked: Collection[str]) -> RivalChange:
-    """Build a row with its nested rows. Its text omits the unconfirmed and unticked ones."""
-    # `under` has all copy changes nested under a volume change. `opened` has the first few of them,
-    # with their texts loaded.
-    members = row.opened if row.under else ()
-    children = [
-        _build_change(replace(child, brand=row.brand, title=row.title), period) for child in members
-    ]
-    included = []
-    for member, child in zip(members, children, strict=True):
-        is_unticked = any(key in unticked for key in child.former_keys)
-        if not (is_unticked or member.is_doubted):
-            included.append(member)
-    if len(included) < len(children):
-        # Drop the launch's ads (`shown`) too, because they show the same words.
-        under = [*included, *row.under[len(children) :]]
-        row = replace(row, under=under, opened=included, shown=(), shared_words="")
-    change = replace(_build_change(row, period), under=children)
-    if is_price_feed(row):
+    row = replace(_build_single_row(event, period), under=nested_rows)
+    if is_price_feed(event):
         # Unticking a summary of many prices hides only this month's, and none of its offers.
-        key = f"{change.key}{period.last:%Y%m}"
-        return replace(change, key=key, former_keys=[key, *change.former_keys], topics=())
-    return change
+        key = f"{row.key}{period.last:%Y%m}"
+        return replace(row, key=key, former_keys=[key, *row.former_keys], topics=())
+    return row
 
 
-def _keys_of_members(row: DetailedRow) -> list[str]:
-    """Return the current and former keys of every event merged into a row.
+def _build_single_row(event: DetailedRow, period: ReportPeriod) -> RivalChange:
+    if event.copy_change:
+        line = describe_copy_change(event, period.last)
+        label = line.label
+        ended_on = event.away_since  # A copy change has this day only if it is an ending.
+    else:
+        line = describe_row(replace(event, verdict=None))  # Verdicts are not for the client.
+        label = event.news_kind.label
+        ended_on = None
+    if event.kind is Kind.TAKEN_DOWN:
+        line = replace(_with_stop_first(line, event, period), is_warning=False)
+        line = line.with_clauses(Clause((), dependencies_of(*event.members)), ())
 
-    Stored drafts, report choices and legacy links may have unticked the row under a former key.
-    """
-    members = (row, *row.steps, *(row.opened if row.copy_change else ()), *row.members)
-    return list(
-        dict.fromkeys(key for event in members for key in (_row_key(event), *_former_keys(event)))
+    ad_key = None
+    if event.has_current_ad and not ended_on:
+        ad_key = _choose_example_ad(event.latest)
+    return RivalChange(
+        words=quote_copy_change(event) or line.subject,
+        day=ended_on or event.day,
+        line=line,
+        sentence=change_sentence(event),
+        label=label,
+        note=format_price_change(event),
+        was=event.old_phrase,
+        found_on=event.found_on,
+        ad_key=ad_key,
+        is_doubted=event.is_doubted,
+        is_takedown=event.kind is Kind.TAKEN_DOWN,
+        is_ended_offer=event.copy_change is not None and event.copy_change.kind in _OFFER_ENDINGS,
+        is_only_listed=event.is_only_listed,
+        impact=impact_of(event),
+        key=row_key(event),
+        former_keys=all_row_keys(event),
+        topics=_topics(event),
+        event_ids=_stored_event_ids(event),
+        phrases=_new_phrases(event),
     )
 
 
-def _topics(row: NewsRow) -> set[int]:
-    return {
-        event.copy_change.topic
-        for part in (row, *row.under)
-        for event in part.members
-        if event.copy_change
-    }
+def _choose_example_ad(event: DetailedRow) -> tuple[str, str, str] | None:
+    """Return the key of the first ad whose small card would show the event's whole phrase."""
+    for stored in event.shown:
+        headline = stored.content.words.headline or ""
+        if "{" in headline:
+            continue  # The card would show a raw placeholder.
+        if all(ocr_key(part) in ocr_key(headline) for part in event.phrase.split(" - ")):
+            return stored.domain.name, stored.ad.advertiser_id, stored.ad.creative_id
+    return None
+
+
+def _topics(event: NewsRow) -> set[int]:
+    topics = set()
+    for part in (event, *event.under):
+        for stored_event in part.members:
+            if stored_event.copy_change:
+                topics.add(stored_event.copy_change.topic)
+    return topics
+
+
+def _stored_event_ids(event: DetailedRow) -> list[int]:
+    event_ids: set[int] = set()
+    for part in (event, *event.opened):
+        event_ids.update(stored_event.id for stored_event in part.members)
+    return sorted(event_ids)
+
+
+def _new_phrases(event: DetailedRow) -> dict[str, str]:
+    phrases = {}
+    for part in (event, *event.steps, *event.opened):
+        if part.phrases and not part.away_since:
+            phrases[dependencies_of(part)[0]] = sanitise_text(part.phrases[0].text)
+    return phrases
 
 
 def _with_stop_first(line: EventText, takedown: DetailedRow, period: ReportPeriod) -> EventText:
@@ -414,44 +416,4 @@ def _with_stop_first(line: EventText, takedown: DetailedRow, period: ReportPerio
         rest=_(" had been running"),
         evidence=removal.format(number(takedown.ads)),
         has_days=True,
-    )
-
-
-def _build_change(event: DetailedRow, period: ReportPeriod) -> RivalChange:
-    if event.copy_change:
-        line = describe_copy_change(event, period.last)
-    else:
-        line = describe_row(replace(event, verdict=None))  # Verdicts are not for the client.
-    if event.kind is Kind.TAKEN_DOWN:
-        line = replace(_with_stop_first(line, event, period), is_warning=False)
-        line = line.with_clauses(Clause((), dependencies_of(*event.members)), ())
-    latest = event.latest
-    ended_on = event.away_since if event.copy_change else None
-    ad = None
-    if event.has_current_ad and not ended_on:
-        ad = next((stored for stored in latest.shown if _can_feature(latest, stored)), None)
-    return RivalChange(
-        words=quote_copy_change(event) or line.subject,
-        day=ended_on or event.day,
-        was=event.old_phrase,
-        is_doubted=event.is_doubted,
-        ad_key=(ad.domain.name, ad.ad.advertiser_id, ad.ad.creative_id) if ad else None,
-        key=_row_key(event),
-        label=line.label if event.copy_change else event.news_kind.label,
-        note=format_price_change(event),
-        sentence=change_sentence(event),
-        former_keys=_keys_of_members(event),
-        line=line,
-        topics=_topics(event),
-        impact=impact_of(event),
-        is_only_listed=event.is_only_listed,
-        phrases={
-            dependencies_of(part)[0]: sanitise_text(part.phrases[0].text)
-            for part in (event, *event.steps, *event.opened)
-            if part.phrases and not part.away_since
-        },
-        event_ids=sorted({member.id for part in (event, *event.opened) for member in part.members}),
-        found_on=event.found_on,
-        is_takedown=event.kind is Kind.TAKEN_DOWN,
-        is_ended_offer=event.copy_change is not None and event.copy_change.kind in _OFFER_ENDINGS,
     )

@@ -1,8 +1,12 @@
-"""Read what each domain ("shop") offers at the end of a period, for reports and list overviews.
+"""Read what each domain offers at the end of a period, for client reports and list overviews.
 
-Offers are grouped by benefit (price, discount, trial or perk), the most advertised first. Each is
-quoted from its ad, so nothing implies that two shops sell the same product. A topic is an offer's
-ID within its domain. A report's author can pin an offer to show it first, or untick it to omit it.
+A client wants to compare their "Sofas From £599" with what the rivals advertise. They get a table
+with a row for each domain, here called a *shop*, and a column for each *benefit*: price, discount,
+trial or perk. Each offer is quoted from its ad, so nothing implies that two shops sell the same
+product.
+
+A report's author can *pin* an offer to show it first, or *untick* it to leave it out. Both choices
+are stored under a key such as `oak.example/running7`, where 7 is the offer's ID, its *topic*.
 """
 
 from collections import defaultdict
@@ -22,6 +26,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.queries.selection import read_tracking_began
 from ppcfetch.reports.edits import key_domain
+from ppcfetch.reports.offer_rows import CurrentOfferRow
 from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.reports.offers import Offer, offers_from_rows
 from ppcfetch.reports.period import ReportPeriod
@@ -67,7 +72,10 @@ class CurrentOffer:
         """Return the offer's checkbox key, preferring a key under which it is already unticked."""
         offer = self.offer
         keys = keys_of_topics(offer.domain.name, (offer.topic, *offer.former_topics))
-        return next((key for key in keys if key in unticked), keys[0])
+        for key in keys:
+            if key in unticked:
+                return key
+        return keys[0]
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,8 +103,11 @@ class Shop:
     @property
     def main_offers(self) -> Sequence[CurrentOffer]:
         """The offers that a list's table shows for the shop."""
-        by_benefit = (self.in_most_ads(benefit, MAIN_OFFERS_PER_BENEFIT) for benefit in Benefit)
-        return [entry for shown, _omitted in by_benefit for entry in shown]
+        main_offers: list[CurrentOffer] = []
+        for benefit in Benefit:
+            shown, _omitted = self.in_most_ads(benefit, MAIN_OFFERS_PER_BENEFIT)
+            main_offers += shown
+        return main_offers
 
     def in_most_ads(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
         """Return a benefit's pinned and most advertised offers, and the number omitted."""
@@ -106,13 +117,21 @@ class Shop:
         return shown, self.counts.get(benefit, len(offers)) - len(shown)
 
     def best(self, benefit: Benefit, most: int) -> tuple[Sequence[CurrentOffer], int]:
-        """Return the best offers for the buyer, round-robin by unit, and the number omitted."""
+        """Return the `most` best offers for the buyer, grouped by unit, and the number omitted.
+
+        Amounts in different units cannot be compared, so the best offer of every unit is chosen
+        before the second best of any.
+        """
+
+        def best_first(entry: CurrentOffer) -> tuple[int, bool, int, Decimal, str]:
+            cost = entry.value or Decimal(0)
+            if benefit != Benefit.PRICE:
+                cost = -cost  # A price is better if it is low, but a discount if it is big.
+            return entry.rank, entry.value is None, -entry.offer.ads, cost, entry.offer.headline
+
         offers = [entry for entry in self.offers if entry.benefit == benefit]
-        sign = 1 if benefit == Benefit.PRICE else -1  # Low prices first, but big discounts.
-        # The second sort decides, and the first breaks its ties.
-        offers.sort(key=lambda entry: (sign * (entry.value or 0), entry.offer.headline))
-        offers.sort(key=lambda entry: (entry.rank, entry.value is None, -entry.offer.ads))
-        shown = sorted(offers[:most], key=lambda entry: (entry.value is None, entry.unit))
+        shown = sorted(offers, key=best_first)[:most]
+        shown.sort(key=lambda entry: (entry.value is None, entry.unit))
         return shown, self.counts.get(benefit, len(offers)) - len(shown)
 
 
@@ -122,72 +141,81 @@ def keys_of_topics(domain: str, topics: Iterable[int]) -> list[str]:
 
 
 def read_main_offers(
-    selection: OfferSelection, domains: Sequence[DomainName], most: int
+    selection: OfferSelection, domains: Sequence[DomainName], limit: int
 ) -> Sequence[Shop]:
-    """Return a shop for each domain, with up to `most` offers of each benefit."""
-    rows = selection.current(domains, most)
-    return _build_shops(selection, domains, rows)
+    """Return a shop for each domain, with up to `limit` offers of each benefit."""
+    shops = load_shops(selection, domains, selection.current(domains, limit))
+    return _mark_other_offers(selection, shops)
 
 
-def _build_shops(
-    selection: OfferSelection, domains: Sequence[DomainName], rows: Sequence[Row[Any]]
-) -> Sequence[Shop]:
-    offers = offers_from_rows(selection, [row for row in rows if not row.is_doubted], rows)
-    shops = fill_shops(selection.connection, domains, selection.period, current=rows, offers=offers)
-    with_others = selection.with_other_offers(domains)
-    return [replace(shop, has_other_offers=shop.domain.name in with_others) for shop in shops]
-
-
-def read_shops_of_report(connection: Connection, base: Report) -> Sequence[Shop]:
+def read_shops_of_report(connection: Connection, report: Report) -> Sequence[Shop]:
     """Return the client, the rivals with the most ads, and any other with a pinned offer."""
-    options = base.options
-    checked = [entry.domain for entry in base.standings]
-    all_domains = [*dict.fromkeys([options.client, *checked, *base.unchecked_names])]
-    with_pins = set(map(key_domain, options.edits.pins))
-    domains = [
-        domain
-        for index, domain in enumerate(all_domains)
-        if index <= MAX_DETAILED_RIVALS or domain.name in with_pins
-    ]
+    options = report.options
+    domains = _domains_of_report(report)
     selection = OfferSelection(
         connection, domains, options.period, options.user_id, clients=[options.client]
     )
-    # Legacy links, which lack volume changes, keep the lowest prices: their authors could untick
-    # no others.
-    select = selection.current if options.with_volume_changes else selection.best
-    # Both are keyed by (domain, topic). Pinned offers are added first, so that they lead.
-    pins, rows = {}, {}
+
+    # Both are keyed by domain and topic. Pinned offers are added first, so that they lead.
+    rows: dict[tuple[str, int], CurrentOfferRow] = {}
+    pins: dict[tuple[str, int], str] = {}
     for domain in domains:
-        for key, row in sorted(select_pinned(selection, domain, options.edits.pins).items()):
-            pins[row.domain, row.topic] = key
-            rows[row.domain, row.topic] = row
-    top_rows = select(domains, _MAX_PER_BENEFIT)
-    if options.is_concise:
-        top_rows = _drop_rare_offers(top_rows)
-    rows |= {(row.domain, row.topic): row for row in top_rows}
+        pinned_rows = select_pinned(selection, domain, options.edits.pins)
+        for pin, pinned_row in sorted(pinned_rows.items()):
+            rows[pinned_row.domain, pinned_row.topic] = pinned_row
+            pins[pinned_row.domain, pinned_row.topic] = pin
+    for row in _select_top_offers(selection, domains, options):
+        rows[row.domain, row.topic] = row
+    shops = _mark_other_offers(selection, load_shops(selection, domains, list(rows.values())))
+
+    # Apply the author's names and pins.
     names = {**options.edits.names, options.client.name: options.client_name}
-    shops = []
-    for shop in _build_shops(selection, domains, list(rows.values())):
-        offers = tuple(
-            replace(current, pin=pins.get((shop.domain.name, current.offer.topic), ""))
-            for current in shop.offers
-        )
-        shops.append(replace(shop, name=names.get(shop.domain.name) or shop.name, offers=offers))
-    return shops
+    edited_shops = []
+    for shop in shops:
+        offers = []
+        for current in shop.offers:
+            pin = pins.get((shop.domain.name, current.offer.topic), "")
+            offers.append(replace(current, pin=pin))
+        name = names.get(shop.domain.name) or shop.name
+        edited_shops.append(replace(shop, name=name, offers=tuple(offers)))
+    return edited_shops
 
 
-def _drop_rare_offers(rows: Sequence[Row[Any]]) -> list[Row[Any]]:
-    """In a large catalogue, keep only offers with at least half the ads of the top offer.
+def _domains_of_report(report: Report) -> list[DomainName]:
+    options = report.options
+    checked = [standing.domain for standing in report.standings]
+    client, *rivals = dict.fromkeys([options.client, *checked, *report.unchecked_names])
+    with_pins = {key_domain(pin) for pin in options.edits.pins}
+    pinned_rivals = [rival for rival in rivals[MAX_DETAILED_RIVALS:] if rival.name in with_pins]
+    return [client, *rivals[:MAX_DETAILED_RIVALS], *pinned_rivals]
 
-    `rows` are sorted by descending ad count; `alike` counts the shop's offers with that benefit.
-    """
-    max_ads = {(row.domain, row.benefit, row.is_doubted): row.ads for row in reversed(rows)}
-    return [
-        row
-        for row in rows
-        if row.alike <= _CATALOGUE_THRESHOLD
-        or 2 * row.ads >= max_ads[row.domain, row.benefit, row.is_doubted]
-    ]
+
+def _select_top_offers(
+    selection: OfferSelection, domains: Sequence[DomainName], options: ReportOptions
+) -> Sequence[CurrentOfferRow]:
+    """Return the offers that a report shows even if they are not pinned."""
+    if options.with_volume_changes:
+        rows = selection.current(domains, _MAX_PER_BENEFIT)
+    else:
+        # Only links from early releases lack volume changes. They showed the lowest prices, and
+        # must go on doing so, because their authors had no chance to untick any other offer.
+        rows = selection.best(domains, _MAX_PER_BENEFIT)
+    if options.is_concise:
+        return _drop_rare_offers(rows)
+    return rows
+
+
+def _drop_rare_offers(rows: Sequence[CurrentOfferRow]) -> list[CurrentOfferRow]:
+    """In a large catalogue, keep only offers with at least half the ads of the top offer."""
+    max_ads: dict[tuple[str, str, bool], int] = {}
+    kept = []
+    for row in rows:
+        # The rows are sorted by descending ad count, so the first of a group has its maximum.
+        group = (row.domain, row.benefit, row.is_doubted)
+        max_ads.setdefault(group, row.ads)
+        if row.offers_with_benefit <= _CATALOGUE_THRESHOLD or 2 * row.ads >= max_ads[group]:
+            kept.append(row)
+    return kept
 
 
 def find_offers(
@@ -197,10 +225,24 @@ def find_offers(
     selection = OfferSelection(
         connection, [domain], options.period, options.user_id, clients=[options.client]
     )
-    rows = selection.find(domain, words=words, most=_MAX_SEARCH_RESULTS)
-    [shop] = _build_shops(selection, [domain], rows)
-    omitted = rows[0].found - len(rows) if rows else 0
+    rows = selection.find(domain, words=words, limit=_MAX_SEARCH_RESULTS)
+    [shop] = _mark_other_offers(selection, load_shops(selection, [domain], rows))
+    omitted = rows[0].total_matches - len(rows) if rows else 0
     return shop.offers, omitted
+
+
+def load_shops(
+    selection: OfferSelection, domains: Sequence[DomainName], rows: Sequence[CurrentOfferRow]
+) -> Sequence[Shop]:
+    """Return a shop for each domain, and load the ad text of its offers among `rows`."""
+    confirmed_rows = [row for row in rows if not row.is_doubted]
+    offers = offers_from_rows(selection, confirmed_rows, current=rows)
+    return fill_shops(selection.connection, domains, selection.period, current=rows, offers=offers)
+
+
+def _mark_other_offers(selection: OfferSelection, shops: Sequence[Shop]) -> list[Shop]:
+    with_others = selection.with_other_offers([shop.domain for shop in shops])
+    return [replace(shop, has_other_offers=shop.domain.name in with_others) for shop in shops]
 
 
 def fill_shops(
@@ -208,75 +250,97 @@ def fill_shops(
     domains: Sequence[DomainName],
     period: ReportPeriod,
     *,
-    current: Iterable[Row[Any]] = (),
+    current: Iterable[CurrentOfferRow] = (),
     offers: Iterable[Offer] = (),
 ) -> Sequence[Shop]:
-    """Build each domain's shop from rows of `OfferSelection.current` and their loaded `offers`."""
+    """Return a shop for each domain, from the `current` rows and their already loaded `offers`."""
     names = read_brand_names(connection, domains)
-    checked = _read_checked_domains(connection, domains, period)
+    checks = _read_checked_domains(connection, domains, period)
     tracked_since = read_tracking_began(connection, domains)
-    by_topic = {(offer.domain.name, offer.topic): offer for offer in offers}
+    offers_by_topic = {(offer.domain.name, offer.topic): offer for offer in offers}
     rows_by_domain = defaultdict(list)
-    for offer_row in current:
-        rows_by_domain[offer_row.domain].append(offer_row)
+    for row in current:
+        rows_by_domain[row.domain].append(row)
+
     shops = []
     for domain in domains:
-        name = names[domain.name]
-        row = checked.get(domain.name)
-        if row is None:
-            shops.append(Shop(domain, name))
+        check = checks.get(domain.name)
+        if check is None:
+            shops.append(Shop(domain, names[domain.name]))
             continue
-        checked_on = archive_day(row.checked_at)
-        shop = Shop(domain, name, checked_on, tracked_since.get(row.domain), row.is_read)
-        shop = replace(shop, known_until=row.known_until)
-        shops.append(_with_offers(shop, rows_by_domain[domain.name], by_topic, period.last))
+        shop = Shop(
+            domain,
+            names[domain.name],
+            checked_on=archive_day(check.checked_at),
+            tracked_since=tracked_since.get(domain.name),
+            is_read=check.is_read,
+            known_until=check.known_until,
+        )
+        shops.append(_with_offers(shop, rows_by_domain[domain.name], offers_by_topic, period.last))
     return shops
 
 
 def _read_checked_domains(
     connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
 ) -> dict[str, Row[Any]]:
-    names = list(map(str, domains))
-    # `is_read` means that an empty list of offers can be trusted: the domain has no ads, has stored
-    # offers, or has ad texts of which none still waits in `offer_queue`.
-    query = t"""
+    """Return how much is known about each domain that was checked since the period began."""
+    names = [domain.name for domain in domains]
+    select_checked_domains = t"""
         SELECT domain, checked_at,
-            CASE WHEN ads = 0 THEN {known_until_sql(t"domains.domain")}
-                ELSE {offers_known_until_sql(t"domains.domain")} END AS known_until,
-            ads = 0 AND NOT {IS_LOWER_BOUND_SQL}
-            OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain) OR (
+            CASE
+                WHEN ads = 0 THEN {known_until_sql(t"domains.domain")}
+                ELSE {offers_known_until_sql(t"domains.domain")}
+            END AS known_until,
+            -- An empty list of offers can be trusted if the domain certainly has no ads,
+            (ads = 0 AND NOT {IS_LOWER_BOUND_SQL})
+            -- or has stored offers,
+            OR EXISTS (SELECT FROM offer_runs WHERE domain = domains.domain)
+            -- or has ad texts, none of which still waits to be searched for offers.
+            OR (
                 EXISTS (SELECT FROM ad_versions WHERE domain = domains.domain)
                 AND NOT EXISTS (SELECT FROM offer_queue WHERE domain = domains.domain)
             ) AS is_read
-        FROM domains WHERE domain = ANY(CAST({names} AS text[])) AND checked_at >= {period.start}
+        FROM domains
+        WHERE domain = ANY(CAST({names} AS text[])) AND checked_at >= {period.start}
     """
-    return {row.domain: row for row in run_sql(connection, query)}
+    return {row.domain: row for row in run_sql(connection, select_checked_domains)}
 
 
 def _with_offers(
-    shop: Shop, rows: Sequence[Row[Any]], by_topic: Mapping[tuple[str, int], Offer], day: date
+    shop: Shop,
+    rows: Sequence[CurrentOfferRow],
+    offers_by_topic: Mapping[tuple[str, int], Offer],
+    day: date,
 ) -> Shop:
-    """Return the shop with its confirmed offers as of `day`, and with its offer counts."""
-    # An unconfirmed offer may be misread. `alike` counts the offers that have the same `benefit`
-    # and `is_doubted` as the row.
-    confirmed = [row for row in rows if not row.is_doubted]
-    current = []
-    for row in confirmed:
-        offer = by_topic.get((row.domain, row.topic))
+    """Return the shop with its offers as of `day`. Offers that may be misread are only counted."""
+    last_known_day = shop.known_until or shop.checked_on or day
+    # The archive reports late, so an offer that was seen on or after this day has not paused.
+    recent_from = min(day, last_known_day) - ARCHIVE_LAG
+
+    current_offers = []
+    confirmed_counts: dict[Benefit, int] = {}
+    doubted_counts: dict[Benefit, int] = {}
+    for row in rows:
+        benefit = Benefit(row.benefit)
+        if row.is_doubted:
+            doubted_counts[benefit] = row.offers_with_benefit
+            continue
+        confirmed_counts[benefit] = row.offers_with_benefit
+
+        offer = offers_by_topic.get((row.domain, row.topic))
         if offer is None or offer.run is None:
             continue
         _benefit, value, unit, written = measure_terms(offer.terms)
         since = offer.run.since
-        is_inferred = (since or date.min) < (shop.tracked_since or date.max)
-        benefit = Benefit(row.benefit)
-        entry = CurrentOffer(offer, benefit, value, unit, written, since, is_inferred, row.rank)
-        has_paused = (
-            offer.last_day < min(day, shop.known_until or shop.checked_on or day) - ARCHIVE_LAG
-        )
-        current.append(replace(entry, last_seen=offer.last_day) if has_paused else entry)
+        is_inferred = since is None or shop.tracked_since is None or since < shop.tracked_since
+        current = CurrentOffer(offer, benefit, value, unit, written, since, is_inferred, row.rank)
+        if offer.last_day < recent_from:
+            current = replace(current, last_seen=offer.last_day)
+        current_offers.append(current)
+
     return replace(
         shop,
-        offers=tuple(current),
-        doubted=sum({row.benefit: row.alike for row in rows if row.is_doubted}.values()),
-        counts={Benefit(row.benefit): row.alike for row in confirmed},
+        offers=tuple(current_offers),
+        doubted=sum(doubted_counts.values()),
+        counts=confirmed_counts,
     )

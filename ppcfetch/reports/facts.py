@@ -1,17 +1,19 @@
-"""Read a domain's basic figures ("facts") for a period: running ads, chart markers, sample ads.
+"""Read the basic figures ("facts") that a page shows about a domain even if it has no news.
 
-List pages, the inbox and client reports show these even for a domain without news. The markers are
-volume changes, such as launches and stops (see `ppcfetch.ad_volume`). `viewer` is the ID of the
-user whose verdicts apply, which say whether an advertiser belongs to a domain's owner.
+For Oak in March, the facts may be: 45 running ads against 21 in February, a chart with a marker for
+the launch on the 9th, and a few of its newest ads. List pages, the inbox and client reports first
+call `read_facts` for the figures, and then `with_newest_ads` for the ads.
+
+`viewer` is the ID of the user whose verdicts say which advertisers belong to a domain's owner.
 """
 
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date, timedelta
 from functools import cached_property
 from math import ceil
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.activity import Activity
 from ppcfetch.ad_volume.busiest import read_busiest
@@ -28,6 +30,7 @@ from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.grouping.ranking import group_events, is_minor
@@ -39,10 +42,6 @@ from ppcfetch.reports.period import ReportPeriod
 
 _PAGE_SIZE = 10
 
-_SELECT_RUNNING_ADS = text("""
-SELECT domain, running_ads FROM domain_activity WHERE domain = ANY(CAST(:domains AS text[]))
-""")
-
 
 @dataclass(frozen=True)
 class Facts:
@@ -53,24 +52,28 @@ class Facts:
     volume_changes: Sequence[DetailedRow] = ()
     """Its launches, cutbacks, stops and returns in the year up to the period's end."""
     is_taken_down: bool = False
-    ads: Sequence[StoredAd] = ()
-    """Its newest distinct ads, if `with_newest_ads` has added them."""
-    is_over: bool = False
-    """Whether the period has ended for the reader. If so, pages show its average ad count."""
-    payers: Mapping[str, str] = field(default_factory=dict, hash=False)
-    """The names to print beside `ads`, by advertiser ID."""
-    longest_id: str = ""
-    """The creative ID of its longest-running ad, which only a report looks for."""
-    unread_ads: Sequence[StoredAd] = ()
-    """The newest or longest-running ads for a report, if only their format and dates are known."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
     """Why the counts are minimums, if checks have missed ads."""
+    is_over: bool = False
+    """Whether the period has ended for the reader. If so, pages show its average ad count."""
     is_compared_with_start: bool = False
     """Whether to compare its last count with the count before the period, as for a list's week."""
 
+    # `with_newest_ads` adds these fields.
+    ads: Sequence[StoredAd] = ()
+    """Its newest distinct ads."""
+    payers: Mapping[str, str] = field(default_factory=dict, hash=False)
+    """The names to print beside `ads`, by advertiser ID."""
+
+    # It adds these only for a client report.
+    longest_id: str = ""
+    """The creative ID of its longest-running ad."""
+    unread_ads: Sequence[StoredAd] = ()
+    """Its newest or longest-running ads, if only their format and dates are known."""
+
     @cached_property
     def numbers(self) -> Comparison:
-        """The ad counts of this period and the previous one. Bars and sorting use the former."""
+        """The period's ad count, and the earlier count with which it is compared."""
         if self.is_compared_with_start:
             return compare_with_start(self.activity, self.period.first, self.period.last)
         return compare(self.activity, self.period.first, self.period.last, is_over=self.is_over)
@@ -104,7 +107,7 @@ class _FactsPage:
     facts: Mapping[DomainName, Facts]
     page: int
     pages: int
-    most: float
+    max_ads: float
     """The highest ad count on any page, so that the bars of all pages share one scale."""
 
 
@@ -118,20 +121,46 @@ def read_facts_page(
     is_over: bool = False,
 ) -> _FactsPage:
     """Return one page of a list's facts. A page number out of range is clamped."""
-    listed = [*roles.clients, *roles.rivals]
-    ad_counts = _read_ad_counts(connection, listed, period, is_over=is_over)
-    ranked = [
-        *roles.clients,
-        *sorted(roles.rivals, key=lambda rival: -ad_counts.get(rival.name, 0)),
-    ]
+    all_domains = [*roles.clients, *roles.rivals]
+    if is_over:
+        ad_counts = _read_past_ad_counts(connection, all_domains, period)
+    else:
+        ad_counts = _read_running_ad_counts(connection, all_domains)
+    busiest_rivals = sorted(roles.rivals, key=lambda rival: -ad_counts.get(rival.name, 0))
+    ranked = [*roles.clients, *busiest_rivals]
+
     pages = max(1, ceil(len(ranked) / _PAGE_SIZE))
     page = min(max(1, page), pages)
     domains = ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE]
+
     facts = read_facts(connection, domains, period, viewer, is_over=is_over)
     if is_short_period(period.first, period.last):
-        facts = {domain: replace(own, is_compared_with_start=True) for domain, own in facts.items()}
+        facts = {domain: replace(facts[domain], is_compared_with_start=True) for domain in facts}
     facts = with_newest_ads(connection, facts, domains, viewer, clients=roles.clients)
     return _FactsPage(domains, facts, page, pages, max(ad_counts.values(), default=0))
+
+
+def _read_running_ad_counts(
+    connection: Connection, domains: Sequence[DomainName]
+) -> Mapping[str, float]:
+    """Return each domain's latest ad count, without loading its daily counts for a whole year."""
+    names = [domain.name for domain in domains]
+    select_counts = t"""
+        SELECT domain, running_ads FROM domain_activity WHERE domain = ANY(CAST({names} AS text[]))
+    """
+    return {row.domain: row.running_ads for row in run_sql(connection, select_counts)}
+
+
+def _read_past_ad_counts(
+    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod
+) -> Mapping[str, float]:
+    """Return the counts that the page shows: the average, or for a short period its last count."""
+    is_average = not is_short_period(period.first, period.last)
+    ad_counts = {}
+    for name, activity in read_each_activity(connection, domains):
+        comparison = compare(activity, period.first, period.last, is_over=is_average)
+        ad_counts[name] = comparison.ads or 0
+    return ad_counts
 
 
 def read_facts_of_busiest(
@@ -142,26 +171,12 @@ def read_facts_of_busiest(
     *,
     most: int,
 ) -> Mapping[DomainName, Facts]:
-    """Return the facts and newest ads of the domains with the most running ads, in that order."""
+    """Return the facts and newest ads of up to `most` domains, by descending running ads."""
     busiest = read_busiest(connection, domains, period.last, most)
-    facts = read_facts(connection, busiest, period, viewer) if busiest else {}
+    if not busiest:
+        return {}
+    facts = read_facts(connection, busiest, period, viewer)
     return with_newest_ads(connection, facts, busiest, viewer)
-
-
-def _read_ad_counts(
-    connection: Connection, domains: Sequence[DomainName], period: ReportPeriod, *, is_over: bool
-) -> Mapping[str, float]:
-    """Return each domain's ad count. Only a past period needs the whole year's daily series."""
-    if not is_over:
-        return dict(
-            connection.execute(_SELECT_RUNNING_ADS, {"domains": list(map(str, domains))}).all()
-        )
-    # The page shows no average for a short period, but its last count.
-    is_average = not is_short_period(period.first, period.last)
-    return {
-        domain: compare(activity, period.first, period.last, is_over=is_average).ads or 0
-        for domain, activity in read_each_activity(connection, domains)
-    }
 
 
 def read_facts(
@@ -173,26 +188,29 @@ def read_facts(
     is_over: bool = False,
 ) -> Mapping[DomainName, Facts]:
     """Return the facts of those domains whose ads have been counted, in the given order."""
-    activity = read_activity(connection, domains)
-    with_gap = [name for name, counts in activity.items() if counts.completeness.is_lower_bound]
-    extents = read_extents(connection, list(map(DomainName, with_gap)))
+    activities = read_activity(connection, domains)
+    with_missed_ads = []
+    for name, activity in activities.items():
+        if activity.completeness.is_lower_bound:
+            with_missed_ads.append(DomainName(name))
+    extents = read_extents(connection, with_missed_ads)
     chart_events = read_chart_events(connection, domains, period.last, viewer)
     volume_changes = group_events(chart_events, lambda event: event.domain)
-    taken_down = {
-        event.domain for event in read_takedowns(connection, domains) if event.day <= period.last
-    }
-    return {
-        domain: Facts(
-            activity[domain.name],
-            period,
-            volume_changes.get(domain, ()),
-            domain in taken_down,
-            is_over=is_over,
-            extent=extents.get(domain, Extent()),
-        )
-        for domain in domains
-        if domain.name in activity
-    }
+    takedowns = read_takedowns(connection, domains)
+    taken_down = {takedown.domain for takedown in takedowns if takedown.day <= period.last}
+
+    facts = {}
+    for domain in domains:
+        if domain.name in activities:
+            facts[domain] = Facts(
+                activities[domain.name],
+                period,
+                volume_changes=volume_changes.get(domain, ()),
+                is_taken_down=domain in taken_down,
+                extent=extents.get(domain, Extent()),
+                is_over=is_over,
+            )
+    return facts
 
 
 def read_chart_events(
@@ -202,13 +220,15 @@ def read_chart_events(
     span = EventFilter(first_day=last - timedelta(days=HORIZON), last_day=last)
     events = read_events(connection, domains, span, viewer, kinds=VOLUME_CHANGE_KINDS)
     major = [event for event in events if not is_minor(event)]
-    return with_details(connection, major, ads=0) if major else []
+    if not major:
+        return []
+    return with_details(connection, major, ads=0)
 
 
 def with_newest_ads(  # noqa: PLR0913 - options with defaults
     connection: Connection,
     facts: Mapping[DomainName, Facts],
-    rivals: Collection[DomainName],
+    domains: Collection[DomainName],
     viewer: int | None,
     *,
     filter_ads: Callable[[Sequence[StoredAd]], Sequence[StoredAd]] = list,
@@ -216,41 +236,63 @@ def with_newest_ads(  # noqa: PLR0913 - options with defaults
     clients: Collection[DomainName] | None = None,
     with_longest: bool = False,
 ) -> Mapping[DomainName, Facts]:
-    """Return `facts` with the newest distinct ads of each of `rivals`, excluding resellers' ads.
+    """Return `facts` with the newest distinct ads of each of `domains`, excluding resellers' ads.
 
-    `filter_ads` gets the candidates of all rivals, and returns the ads that may be shown.
-    `featured` ads come before the newest ones, even if they have ended.
-    At `clients` (default: the viewer's), a new advertiser's ads need a verdict to be shown.
+    Args:
+        filter_ads: Gets the candidates of all domains at once, and returns those that may be shown.
+        featured: Ads to put before the newest ones, even if they ended during the period.
+        clients: The domains at which a new advertiser's ads need a verdict to be shown. By default,
+            these are the viewer's clients.
+        with_longest: Whether to add the longest-running ad and unread ads, as a report does.
     """
-    domains = [domain for domain in facts if domain in rivals and not facts[domain].is_taken_down]
-    if not domains:
+    eligible = [domain for domain in facts if domain in domains and not facts[domain].is_taken_down]
+    if not eligible:
         return facts
-    period, result = facts[domains[0]].period, dict(facts)
-    names = [domain.name for domain in domains]
-    pools = read_candidates(
+    period = facts[eligible[0]].period
+    names = [domain.name for domain in eligible]
+    shortlists = read_candidates(
         connection, names, period, viewer, clients=clients, for_report=with_longest
     )
-    # Filter all domains' candidates in one call, then choose each domain's ads from what is left.
-    keys = [key for pool in pools.values() for key in (*pool.newest, *pool.longest_running)]
-    ads = read_ads_by_key(connection, set(keys))
-    allowed_ads = filter_ads([*featured, *(ads[key] for key in keys)])
-    allowed = {(card.domain, card.ad.creative_id) for card in allowed_ads}
-    featured = [card for card in featured if (card.ad.last_shown or period.start) >= period.start]
 
-    def only_allowed(cards: Iterable[StoredAd]) -> list[StoredAd]:
-        return [card for card in cards if (card.domain, card.ad.creative_id) in allowed]
+    # Load and filter the shortlisted ads of all domains in one batch.
+    ad_keys = []
+    for shortlist in shortlists.values():
+        ad_keys += [*shortlist.newest, *shortlist.longest_running]
+    ads_by_key = read_ads_by_key(connection, set(ad_keys))
+    shortlisted_ads = [ads_by_key[key] for key in ad_keys]
+    allowed_ads = filter_ads([*featured, *shortlisted_ads])
+    allowed_ids = {(stored.domain, stored.ad.creative_id) for stored in allowed_ads}
 
-    for domain, pool in zip(domains, pools.values(), strict=True):
-        featured_ads = only_allowed(card for card in featured if card.domain == domain)
-        newest = only_allowed(ads[key] for key in pool.newest)
-        cards = choose_cards(featured_ads, newest, facts[domain].day)
-        if longest := only_allowed(ads[key] for key in pool.longest_running):
-            cards = add_longest_running(cards, longest[0], featured_ads)
-        result[domain] = replace(
+    def only_allowed(ads: Sequence[StoredAd]) -> list[StoredAd]:
+        return [stored for stored in ads if (stored.domain, stored.ad.creative_id) in allowed_ids]
+
+    facts_with_ads = dict(facts)
+    for domain in eligible:
+        shortlist = shortlists[domain.name]
+        featured_ads = only_allowed(_ads_in_period(featured, domain, period))
+        newest_ads = only_allowed([ads_by_key[key] for key in shortlist.newest])
+        longest_ads = only_allowed([ads_by_key[key] for key in shortlist.longest_running])
+
+        chosen_ads = choose_cards(featured_ads, newest_ads, facts[domain].day)
+        if longest_ads:
+            chosen_ads = add_longest_running(chosen_ads, longest_ads[0], featured_ads)
+        facts_with_ads[domain] = replace(
             facts[domain],
-            ads=list(filter(has_visible_content, cards)),
-            unread_ads=[card for card in cards if not has_visible_content(card)],
-            payers=pool.payers,
-            longest_id=pool.longest_id,
+            ads=[stored for stored in chosen_ads if has_visible_content(stored)],
+            unread_ads=[stored for stored in chosen_ads if not has_visible_content(stored)],
+            payers=shortlist.payers,
+            longest_id=shortlist.longest_id,
         )
-    return result
+    return facts_with_ads
+
+
+def _ads_in_period(
+    ads: Sequence[StoredAd], domain: DomainName, period: ReportPeriod
+) -> list[StoredAd]:
+    """Return a domain's ads among `ads`, except those that ended before the period."""
+    kept = []
+    for stored in ads:
+        last_shown = stored.ad.last_shown
+        if stored.domain == domain and (last_shown is None or last_shown >= period.start):
+            kept.append(stored)
+    return kept

@@ -5,6 +5,7 @@ counts that the list's page shows, so the three cannot differ.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
 from datetime import date, datetime
 from typing import Any
 
@@ -12,27 +13,67 @@ from sqlalchemy import Connection
 
 from ppcfetch.catalogue.extent import EXTENT_FIELDS
 from ppcfetch.days import archive_day
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.lists.choice import RowChoice, filter_and_sort
 from ppcfetch.lists.roles import read_roles
 from ppcfetch.lists.rows import ListedDomain, read_countries, read_list_rows
 from ppcfetch.news.queries.takedowns import read_takedowns
-from ppcfetch.reports.offer_coverage import read_offer_coverage
+from ppcfetch.reports.offer_coverage import OfferCoverage, read_offer_coverage
 from ppcfetch.reports.overview import compared_domains
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.period_counts import PeriodCounts, read_period_counts
 from ppcfetch.reports.period_texts import read_found_changes, read_main_offer_texts
 
 RECORD_COLUMNS = (
-    *("domain", "state", "payer", "whose_account", "active_advertisers", "active", "ads"),
-    *("active_of_other", "countries", "first_shown", "last_shown", "checked_at"),
-    *("new", "unreviewed", "unreviewed_advertisers", "payer_id", "unreviewed_ids", "role"),
-    *("taken_down_on", "running_ads", "average_running_ads", "average_running_ads_before"),
+    "domain",
+    "state",
+    "payer",
+    "whose_account",
+    "active_advertisers",
+    "active",
+    "ads",
+    "active_of_other",
+    "countries",
+    "first_shown",
+    "last_shown",
+    "checked_at",
+    "new",
+    "unreviewed",
+    "unreviewed_advertisers",
+    "payer_id",
+    "unreviewed_ids",
+    "role",
+    "taken_down_on",
+    "running_ads",
+    "average_running_ads",
+    "average_running_ads_before",
     *EXTENT_FIELDS,
-    *("are_offers_compared", "ads_in_period", "words_known", "known_until"),
-    *("from", "to", "running_ads_at_start", "is_start_minimum"),
-    *("running_ads_at_end", "is_end_minimum", "running_ads_remark", "main_offers", "changes"),
+    "are_offers_compared",
+    "ads_in_period",
+    "words_known",
+    "known_until",
+    "from",
+    "to",
+    "running_ads_at_start",
+    "is_start_minimum",
+    "running_ads_at_end",
+    "is_end_minimum",
+    "running_ads_remark",
+    "main_offers",
+    "changes",
 )
 """The keys of a record, in the order of the file's columns."""
+
+
+@dataclass(frozen=True, slots=True)
+class _PeriodFigures:
+    """What a list's domains did in a period, by domain name. Without a period, all are empty."""
+
+    period: ReportPeriod | None = None
+    counts: Mapping[str, PeriodCounts] = field(default_factory=dict)
+    coverages: Mapping[str, OfferCoverage] = field(default_factory=dict)
+    main_offers: Mapping[str, str] = field(default_factory=dict)
+    changes: Mapping[str, Sequence[str]] = field(default_factory=dict)
 
 
 def read_list_records(
@@ -53,59 +94,99 @@ def read_list_records(
     domains = [row.domain for row in rows]
     countries = read_countries(connection, rows)
     takedowns = {event.domain.name: event.day for event in read_takedowns(connection, domains)}
-    counts: Mapping[str, PeriodCounts] = {}
-    coverages = {}
-    main_offers: Mapping[str, str] = {}
-    changes: Mapping[str, Sequence[str]] = {}
+    figures = _PeriodFigures()
     if period:
-        counts = read_period_counts(connection, domains, period, is_over=is_over)
-        roles = read_roles(connection, list_id)
-        coverages = dict(read_offer_coverage(connection, compared_domains(roles), period))
-        main_offers = read_main_offer_texts(connection, roles, period, viewer)
-        changes = read_found_changes(connection, roles, period, viewer, is_over=is_over)
-    unknown_counts = PeriodCounts()._asdict()
+        figures = _read_period_figures(
+            connection, list_id, domains, period, viewer=viewer, is_over=is_over
+        )
 
     def build_record(row: ListedDomain) -> dict[str, Any]:
-        name, extent = row.domain.name, row.extent
-        ads_in_period, words_known, are_offers_compared = coverages.get(name, (None, None, None))
-        has_figures = row.checked_at is not None
-        found = changes.get(name)
-        if period and not found and (extent.known_until or date.min) < period.first:
-            found = None  # No day of the period is known, so we cannot say that nothing changed.
-        return {
-            "domain": name,
-            "state": row.standing,
-            "payer": row.advertiser or row.advertiser_id,
-            "whose_account": (row.verdict or "unknown") if row.advertiser_id else None,
-            "active_advertisers": row.payers if has_figures else None,
-            "active": row.active,
-            "ads": row.ads,
-            "active_of_other": row.active_of_other,
-            "countries": countries.get(name, ()),
-            "first_shown": _day_of(row.first_shown),
-            "last_shown": _day_of(row.last_shown),
-            "checked_at": extent.time_of_count(row.checked_at),
-            "new": row.new,
-            "unreviewed": row.unreviewed,
-            "unreviewed_advertisers": row.unreviewed_names,
-            "payer_id": row.advertiser_id,
-            "unreviewed_ids": row.unreviewed_ids,
-            "role": row.role,
-            "taken_down_on": takedowns.get(name),
-            "running_ads": extent.running_ads,
-            **(counts[name]._asdict() if name in counts else unknown_counts),
-            **extent.fields,
-            "are_offers_compared": are_offers_compared,
-            "ads_in_period": ads_in_period if has_figures else None,
-            "words_known": words_known if has_figures else None,
-            "known_until": extent.known_until,
-            "from": period.first if period else None,
-            "to": period.last if period else None,
-            "main_offers": main_offers.get(name),
-            "changes": found,
-        }
+        name = row.domain.name
+        return _build_record(row, countries.get(name, ()), takedowns.get(name), figures)
 
     return ((row, build_record(row)) for row in rows)
+
+
+def _read_period_figures(
+    connection: Connection,
+    list_id: int,
+    domains: Sequence[DomainName],
+    period: ReportPeriod,
+    *,
+    viewer: int,
+    is_over: bool,
+) -> _PeriodFigures:
+    counts = read_period_counts(connection, domains, period, is_over=is_over)
+    roles = read_roles(connection, list_id)
+    return _PeriodFigures(
+        period=period,
+        counts=counts,
+        coverages=read_offer_coverage(connection, compared_domains(roles), period),
+        main_offers=read_main_offer_texts(connection, roles, period, viewer),
+        changes=read_found_changes(connection, roles, period, viewer, is_over=is_over),
+    )
+
+
+def _build_record(
+    row: ListedDomain,
+    countries: Sequence[str],
+    taken_down_on: date | None,
+    figures: _PeriodFigures,
+) -> dict[str, Any]:
+    name, extent, period = row.domain.name, row.extent, figures.period
+    counts = figures.counts.get(name, PeriodCounts())
+    ads_in_period, words_known, are_offers_compared = figures.coverages.get(
+        name, (None, None, None)
+    )
+    active_advertisers: int | None = row.payers
+    if row.checked_at is None:
+        # Before the first check, these counts are unknown rather than zero.
+        active_advertisers = ads_in_period = words_known = None
+
+    whose_account = None
+    if row.advertiser_id:
+        whose_account = row.verdict or "unknown"
+
+    first_day = last_day = None
+    changes = figures.changes.get(name)
+    if period:
+        first_day, last_day = period.first, period.last
+        is_period_unknown = extent.known_until is None or extent.known_until < period.first
+        if is_period_unknown and not changes:
+            changes = None  # An empty list would claim that nothing changed.
+
+    return {
+        "domain": name,
+        "state": row.standing,
+        "payer": row.advertiser or row.advertiser_id,
+        "whose_account": whose_account,
+        "active_advertisers": active_advertisers,
+        "active": row.active,
+        "ads": row.ads,
+        "active_of_other": row.active_of_other,
+        "countries": countries,
+        "first_shown": _day_of(row.first_shown),
+        "last_shown": _day_of(row.last_shown),
+        "checked_at": extent.time_of_count(row.checked_at),
+        "new": row.new,
+        "unreviewed": row.unreviewed,
+        "unreviewed_advertisers": row.unreviewed_names,
+        "payer_id": row.advertiser_id,
+        "unreviewed_ids": row.unreviewed_ids,
+        "role": row.role,
+        "taken_down_on": taken_down_on,
+        "running_ads": extent.running_ads,
+        **counts._asdict(),  # The averages, and the running ads at the period's start and end.
+        **extent.fields,  # The `EXTENT_FIELDS`, which say whether checks have missed ads.
+        "are_offers_compared": are_offers_compared,
+        "ads_in_period": ads_in_period,
+        "words_known": words_known,  # Those of `ads_in_period` whose text was read.
+        "known_until": extent.known_until,
+        "from": first_day,
+        "to": last_day,
+        "main_offers": figures.main_offers.get(name),
+        "changes": changes,
+    }
 
 
 def _day_of(moment: datetime | None) -> date | None:

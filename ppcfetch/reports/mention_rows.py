@@ -60,25 +60,38 @@ def read_mention_rows(
     result = []
     for rival, mentions in by_rival.items():
         all_rows = [_build_row(mention, names[rival.name]) for mention in mentions]
-        # Keep only the first row of each excerpt.
-        rows = list({row.key: row for row in reversed(all_rows)}.values())[::-1]
+        rows = _without_repeats(all_rows)
         unticked = [row.words for row in rows if row.key not in ticked]
         offered = rows[:_MAX_ROWS] + [row for row in rows[_MAX_ROWS:] if row.key in ticked]
         result.append(MentionRows(rival, offered, len(mentions) - len(offered), unticked))
     return result
 
 
+def _without_repeats(rows: Sequence[RivalChange]) -> list[RivalChange]:
+    """Keep only the first row of each quotation, at the position of its last row."""
+    rows_by_key: dict[str, RivalChange] = {}
+    for row in rows:
+        first_row = rows_by_key.pop(row.key, row)
+        rows_by_key[row.key] = first_row
+    return list(rows_by_key.values())
+
+
 def with_mentions(
     changes: Sequence[RivalChanges], mentions: Sequence[MentionRows], ticked: Collection[str]
 ) -> Sequence[RivalChanges]:
     """Return the rivals' changes with the ticked mentions before all other rows."""
-    others = {rival.domain: rival for rival in changes}
-    mentioning = []
+    changes_by_rival = {rival.domain: rival for rival in changes}
+    mentioning = {}
     for rival in mentions:
-        if rows := [row for row in rival.rows if row.key in ticked]:
-            rival_changes = others.pop(rival.domain, RivalChanges(rival.domain, (), 0))
-            mentioning.append(replace(rival_changes, listed=[*rows, *rival_changes.listed]))
-    return [*mentioning, *others.values()]
+        ticked_rows = [row for row in rival.rows if row.key in ticked]
+        if not ticked_rows:
+            continue
+        no_changes = RivalChanges(rival.domain, listed=(), more=0)
+        rival_changes = changes_by_rival.get(rival.domain, no_changes)
+        listed = [*ticked_rows, *rival_changes.listed]
+        mentioning[rival.domain] = replace(rival_changes, listed=listed)
+    other_rivals = [rival for rival in changes if rival.domain not in mentioning]
+    return [*mentioning.values(), *other_rivals]
 
 
 def is_mention(row: RivalChange) -> bool:
@@ -87,9 +100,19 @@ def is_mention(row: RivalChange) -> bool:
 
 
 def find_quotation(key: str, texts: Sequence[str]) -> str:
-    """Return the quotation in a stored page's `texts` whose checksum matches a row key, or ""."""
-    quoted = (sanitise_text(words[1:-1], len(words)) for words in texts if words.startswith("“"))
-    return next((quote for quote in quoted if _row_key(key.partition("/")[0], quote) == key), "")
+    """Return the quotation among a stored page's `texts` that has the given row key, or "".
+
+    A key holds only a checksum of its quotation, so each quoted text has to be tried.
+    """
+    rival = key.partition("/")[0]
+    for text in texts:
+        if not text.startswith("“"):
+            continue
+        without_quotation_marks = text[1:-1]
+        quote = sanitise_text(without_quotation_marks, len(text))
+        if _row_key(rival, quote) == key:
+            return quote
+    return ""
 
 
 def _row_key(rival: str, quote: str) -> str:
@@ -101,8 +124,8 @@ def _build_row(mention: Mention, name: str) -> RivalChange:
     sentence = _("{who} named you in {ads}: {what}")
     line = fill_template(sentence, f"“{isolate_bidi(quote)}”", who=name, ads=count_ads(mention.ads))
     return RivalChange(
-        quote,
-        mention.since,
+        words=quote,
+        day=mention.since,
         ad_key=(mention.rival.name, mention.advertiser_id, mention.quote.creative_id),
         key=_row_key(mention.rival.name, quote),
         note=_("read from a picture") if mention.quote.from_picture else "",

@@ -1,11 +1,14 @@
 """Read an offer's price or discount history for a step chart, such as $80, then $60, then $80.
 
-List overviews and ad pages show these charts. A topic is an offer's ID, and a story is a chain of
-copy changes to one offer. Only changes with a direction (claim level 1) make a step: a cut, a rise,
-or a bigger or smaller discount. See `ppcfetch.ad_copy`.
+List overviews and ad pages show these charts. Each amount is an offer of its own, with an ID called
+its *topic*, and stored events link one amount to the next. A chart is built backwards from the
+latest amount, by following those events. See `ppcfetch.ad_copy`.
+
+In the SQL, an event's `move` is its `CopyChange` as JSON. `domain || ''` and `OFFSET 0` only steer
+the planner.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from typing import Any, NamedTuple
@@ -26,7 +29,11 @@ from ppcfetch.text.prices.roles import AmountRole
 
 _MAX_STEPS = 8
 """A chart shows this many of the latest steps, and only counts earlier ones."""
+_DIRECTIONAL_LEVEL = 1
+"""The `CopyChange.level` of a cut, a rise, or a bigger or smaller discount: each is a step."""
+
 type _Phrases = Mapping[tuple[str, int], Phrase]
+"""Phrases by domain and phrase ID."""
 
 
 class OfferInAd(NamedTuple):
@@ -36,6 +43,14 @@ class OfferInAd(NamedTuple):
     advertiser_id: str
     creative_id: str
     topic: int
+
+
+class _Sighting(NamedTuple):
+    """The phrase with which an ad last made an offer, and when that phrase was shown."""
+
+    phrase_id: int
+    first_day: date | None
+    last_day: date
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,44 +92,44 @@ def read_steps(
     `offers` maps each offer to its first day, if known, which is used if the amount never changed.
     """
     sightings = _read_sightings(connection, list(offers), period)
-    stories = _read_stories(connection, sightings, period)
-    # A chart ends with the offer's latest successor, which may be in another ad.
-    final_offers = {offer: _offer_after(story[-1]) for offer, story in stories.items()}
-    successors = set(final_offers.values()) - set(sightings)
-    all_sightings = sightings | _read_sightings(connection, list(successors), period)
-    phrase_keys = {(offer.domain, row.phrase_id) for offer, row in all_sightings.items()}
-    for offer, story in stories.items():
-        phrase_keys |= {
-            (offer.domain, event.copy_change.old_phrase_id or 0)
-            for event in story
-            if event.copy_change
-        }
-    phrases = read_phrases_by_key(connection, phrase_keys)
-    tracked_since = (
-        read_tracking_began(connection, {offer.domain for offer in sightings}) if sightings else {}
-    )
-    # Build each chart from its final amount backwards.
+    if not sightings:
+        return {}
+    histories = _read_histories(connection, sightings, period)
+
+    # A chart ends with the offer that the last change led to, which may be in another ad.
+    final_offers = {offer: _offer_after(history[-1]) for offer, history in histories.items()}
+    unread_offers = set(final_offers.values()) - set(sightings)
+    all_sightings = sightings | _read_sightings(connection, list(unread_offers), period)
+    phrases = read_phrases_by_key(connection, _phrase_keys(all_sightings, histories))
+    tracked_since = read_tracking_began(connection, {offer.domain for offer in sightings})
+
     charts = {}
     for offer in sightings:
-        row = all_sightings.get(final_offers.get(offer, offer))
-        if row is None:
+        final_offer = final_offers.get(offer, offer)
+        sighting = all_sightings.get(final_offer)
+        if sighting is None:
             continue
-        phrase = phrases.get((offer.domain, row.phrase_id))
+        phrase = phrases.get((offer.domain, sighting.phrase_id))
         amount = _single_amount(phrase)
         if phrase is None or amount is None:
             continue
-        since = offers[offer]
-        first_day = since or row.first_day or period.first
-        last_day = min(row.last_day, period.last)
-        last_step = OfferStep(
-            amount, first_day, last_day, row.creative, is_doubted=False, has_start=bool(since)
+
+        known_first_day = offers[offer]
+        final_step = OfferStep(
+            amount,
+            first_day=known_first_day or sighting.first_day or period.first,
+            last_day=min(sighting.last_day, period.last),
+            creative_id=final_offer.creative_id,
+            is_doubted=False,
+            has_start=known_first_day is not None,
         )
-        steps = list(_steps_backwards(last_step, stories.get(offer, ()), phrases, period))
+        steps = _build_steps(final_step, histories.get(offer, ()), phrases, period)
+        shown = steps[-_MAX_STEPS:]
         charts[offer] = OfferSteps(
             quote=phrase.excerpt,
             advertiser_id=offer.advertiser_id,
-            shown=steps[:_MAX_STEPS][::-1],
-            earlier=len(steps[_MAX_STEPS:]),
+            shown=shown,
+            earlier=len(steps) - len(shown),
             tracked_since=tracked_since.get(offer.domain, date.max),
         )
     return charts
@@ -125,12 +140,15 @@ def read_steps_of_ad(
 ) -> Sequence[OfferSteps]:
     """Return the steps of those offers of an ad whose amount has changed in a period."""
     domain, ad = stored.domain.name, stored.ad
-    query = t"""
-        SELECT unnest(offer_topics) FROM ad_versions
-        WHERE domain = {domain} AND advertiser_id = {ad.advertiser_id}
-            AND creative_id = {ad.creative_id} AND replaced_on IS NULL
+    select_topics = t"""
+        SELECT unnest(offer_topics)
+        FROM ad_versions
+        WHERE domain = {domain}
+            AND advertiser_id = {ad.advertiser_id}
+            AND creative_id = {ad.creative_id}
+            AND replaced_on IS NULL
     """
-    topics = run_sql(connection, query, plan_once=True).scalars()
+    topics = run_sql(connection, select_topics, plan_once=True).scalars()
     offers = {OfferInAd(domain, ad.advertiser_id, ad.creative_id, topic): None for topic in topics}
     charts = read_steps(connection, offers, period).values()
     return [chart for chart in charts if len(chart.shown) > 1]
@@ -138,146 +156,224 @@ def read_steps_of_ad(
 
 def _read_sightings(
     connection: Connection, offers: Sequence[OfferInAd], period: ReportPeriod
-) -> dict[OfferInAd, Row[Any]]:
+) -> dict[OfferInAd, _Sighting]:
+    """Return the sighting of each offer that its ad has made by the end of the period."""
     if not offers:
         return {}
-    domains, advertisers, creatives, topics = map(list, zip(*offers, strict=True))
-    # One row (a "sighting") per requested `OfferInAd`: the offer's phrase in that ad, and the days
-    # on which it was shown. Here and below, `domain || ''` only steers the planner's choice of
-    # index.
-    query = t"""
-        SELECT offer_domain, advertiser, creative, offer_topic, phrase_id,
-            nullif(first_day, '-infinity') AS first_day, latest.last_day
+    domains, advertiser_ids, creative_ids, topics = map(list, zip(*offers, strict=True))
+    # An unknown `first_day` is stored as '-infinity', and `last_day` is 'infinity' while the ad
+    # still shows the offer.
+    select_sightings = t"""
+        SELECT requested.*, in_this_ad.phrase_id,
+            nullif(in_this_ad.first_day, '-infinity') AS first_day, in_any_ad.last_day
         FROM unnest(
-            CAST({domains} AS text[]), CAST({advertisers} AS text[]), CAST({creatives} AS text[]),
-            CAST({topics} AS integer[])
-        ) AS requested (offer_domain, advertiser, creative, offer_topic)
+            CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]),
+            CAST({creative_ids} AS text[]), CAST({topics} AS integer[])
+        ) AS requested (domain, advertiser_id, creative_id, topic)
         CROSS JOIN LATERAL (
             -- The latest phrase with which this ad made the offer.
-            SELECT phrase_id, first_day FROM offer_ads
-            WHERE creative_id = creative AND advertiser_id = advertiser
-                AND domain || '' = offer_domain
-                AND topic = offer_topic AND first_day <= {period.last}
-            ORDER BY first_day DESC LIMIT 1
-        ) own
+            SELECT phrase_id, first_day
+            FROM offer_ads
+            WHERE creative_id = requested.creative_id
+                AND advertiser_id = requested.advertiser_id
+                AND domain || '' = requested.domain
+                AND topic = requested.topic
+                AND first_day <= {period.last}
+            ORDER BY first_day DESC
+            LIMIT 1
+        ) in_this_ad
         CROSS JOIN LATERAL (
-            -- The last day on which any ad showed that phrase, in the same unbroken run of the
-            -- offer.
+            -- The last day on which any of the advertiser's ads showed that phrase.
             SELECT coalesce(nullif(last_day, 'infinity'), greatest(first_day, (
-                SELECT {archive_day_sql(t"last_shown")} FROM ads
-                WHERE domain = offer_domain AND advertiser_id = advertiser
-                    AND creative_id = same.creative_id
+                SELECT {archive_day_sql(t"last_shown")}
+                FROM ads
+                WHERE ads.domain = requested.domain
+                    AND ads.advertiser_id = requested.advertiser_id
+                    AND ads.creative_id = offer_ads.creative_id
             ))) AS last_day
-            FROM offer_ads same
-            WHERE domain = offer_domain AND topic = offer_topic AND advertiser_id = advertiser
-                AND phrase_id = own.phrase_id AND last_day <= (
-                    SELECT max(last_day) FROM offer_runs
-                    WHERE domain = offer_domain AND topic = offer_topic
-                        AND advertiser_id = advertiser AND first_day <= own.first_day
+            FROM offer_ads
+            WHERE domain = requested.domain
+                AND topic = requested.topic
+                AND advertiser_id = requested.advertiser_id
+                AND phrase_id = in_this_ad.phrase_id
+                -- If the offer ended and came back later, its return does not count.
+                AND last_day <= (
+                    SELECT max(last_day)
+                    FROM offer_runs
+                    WHERE domain = requested.domain
+                        AND topic = requested.topic
+                        AND advertiser_id = requested.advertiser_id
+                        AND first_day <= in_this_ad.first_day
                 )
-            ORDER BY same.last_day DESC LIMIT 1
-        ) latest
+            ORDER BY offer_ads.last_day DESC
+            LIMIT 1
+        ) in_any_ad
     """
-    return {_offer_of(row): row for row in run_sql(connection, query, plan_once=True)}
+    rows = run_sql(connection, select_sightings, plan_once=True)
+    return {_offer_of(row): _Sighting(row.phrase_id, row.first_day, row.last_day) for row in rows}
 
 
-def _read_stories(
-    connection: Connection, sightings: Mapping[OfferInAd, Row[Any]], period: ReportPeriod
+def _read_histories(
+    connection: Connection, sightings: Mapping[OfferInAd, _Sighting], period: ReportPeriod
 ) -> Mapping[OfferInAd, Sequence[Event]]:
-    """Return the changes before and after each offer, the oldest first, if it has any."""
-    if not sightings:
-        return {}
-    rows = _read_changes(connection, sightings, period)
-    events = read_events_by_id(
-        connection, {event_id for row in rows for event_id in (row.id, *row.related)}
-    )
-    directional = (
-        event
-        for event in events
-        if event.copy_change and event.copy_change.level == 1 and event.old_creative_id
-    )
-    chains = {event.id: chain for chain in chain_copy_changes(directional) for event in chain}
-    return {_offer_of(row): chains[row.id] for row in rows if row.id in chains}
+    """Return the changes of amount before and after each offer that has any, the oldest first."""
+    rows = _read_change_ids(connection, sightings, period)
+    event_ids = set()
+    for row in rows:
+        event_ids.add(row.event_id)
+        event_ids.update(row.related_ids)
+
+    amount_changes = []
+    for event in read_events_by_id(connection, event_ids):
+        change = event.copy_change
+        if change and change.level == _DIRECTIONAL_LEVEL and event.old_creative_id:
+            amount_changes.append(event)
+
+    histories_by_event = {}
+    for history in chain_copy_changes(amount_changes):
+        for event in history:
+            histories_by_event[event.id] = history
+
+    # The rows are sorted by day, so an offer gets the history of its latest change.
+    histories = {}
+    for row in rows:
+        if row.event_id in histories_by_event:
+            histories[_offer_of(row)] = histories_by_event[row.event_id]
+    return histories
 
 
-def _read_changes(
-    connection: Connection, sightings: Mapping[OfferInAd, Row[Any]], period: ReportPeriod
+def _read_change_ids(
+    connection: Connection, sightings: Mapping[OfferInAd, _Sighting], period: ReportPeriod
 ) -> Sequence[Row[Any]]:
-    domains, advertisers, creatives, topics = map(list, zip(*sightings, strict=True))
-    phrases = [row.phrase_id for row in sightings.values()]
-    # One row per requested `OfferInAd` and copy change that involves its ad or its phrase.
-    query = t"""
-        SELECT offer_domain, advertiser, creative, offer_topic, own.id, ARRAY(
-            -- The events with the same text apart from the amount.
-            SELECT id FROM events
-            WHERE CAST(move ->> 'wording' AS bigint) = CAST(own.move ->> 'wording' AS bigint)
-                AND move ->> 'wording' <> '0' AND domain || '' = offer_domain
-                AND day > {period.first} AND day <= {period.last} AND advertiser_id = advertiser
-                AND NOT is_withdrawn
-        ) AS related
-        FROM unnest(
-            CAST({domains} AS text[]), CAST({advertisers} AS text[]), CAST({creatives} AS text[]),
-            CAST({topics} AS integer[]), CAST({phrases} AS integer[])
-        ) AS requested (offer_domain, advertiser, creative, offer_topic, phrase)
-        CROSS JOIN LATERAL (
-            -- Changes to the offer, and then changes from it.
-            SELECT * FROM events
-            WHERE domain || '' = offer_domain AND CAST(move ->> 'topic' AS integer) = offer_topic
-                AND (creative = ANY(creative_ids) OR CAST(move ->> 'phrase_id' AS integer) = phrase)
-            UNION ALL
-            SELECT * FROM events
-            WHERE domain || '' = offer_domain
-                AND CAST(move ->> 'old_topic' AS integer) = offer_topic
-                AND (creative = old_creative_id
-                    OR CAST(move ->> 'old_phrase_id' AS integer) = phrase)
-            OFFSET 0
-        ) own
-        WHERE advertiser_id = advertiser AND day > {period.first} AND day <= {period.last}
-            AND old_creative_id IS NOT NULL AND NOT is_withdrawn
-        ORDER BY day, id
+    """Return one row per offer and change in the period that involves its ad or its phrase."""
+    domains, advertiser_ids, creative_ids, topics = map(list, zip(*sightings, strict=True))
+    phrase_ids = [sighting.phrase_id for sighting in sightings.values()]
+    # Events have the same `wording` if their texts differ only in the amount.
+    select_related_ids = t"""
+        SELECT id
+        FROM events
+        WHERE CAST(move ->> 'wording' AS bigint) = CAST(changes.move ->> 'wording' AS bigint)
+            AND move ->> 'wording' <> '0'
+            AND domain || '' = requested.domain
+            AND day > {period.first}
+            AND day <= {period.last}
+            AND advertiser_id = requested.advertiser_id
+            AND NOT is_withdrawn
     """
-    return run_sql(connection, query, plan_once=True).all()
+    select_changes = t"""
+        SELECT requested.*, changes.id AS event_id, ARRAY({select_related_ids}) AS related_ids
+        FROM unnest(
+            CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]),
+            CAST({creative_ids} AS text[]), CAST({topics} AS integer[]),
+            CAST({phrase_ids} AS integer[])
+        ) AS requested (domain, advertiser_id, creative_id, topic, phrase_id)
+        CROSS JOIN LATERAL (
+            -- The changes that led to the offer.
+            SELECT * FROM events
+            WHERE domain || '' = requested.domain
+                AND CAST(move ->> 'topic' AS integer) = requested.topic
+                AND (
+                    requested.creative_id = ANY(creative_ids)
+                    OR CAST(move ->> 'phrase_id' AS integer) = requested.phrase_id
+                )
+            UNION ALL
+            -- The changes that led away from it.
+            SELECT * FROM events
+            WHERE domain || '' = requested.domain
+                AND CAST(move ->> 'old_topic' AS integer) = requested.topic
+                AND (
+                    requested.creative_id = old_creative_id
+                    OR CAST(move ->> 'old_phrase_id' AS integer) = requested.phrase_id
+                )
+            OFFSET 0
+        ) changes
+        WHERE changes.advertiser_id = requested.advertiser_id
+            AND changes.day > {period.first}
+            AND changes.day <= {period.last}
+            AND changes.old_creative_id IS NOT NULL
+            AND NOT changes.is_withdrawn
+        ORDER BY changes.day, changes.id
+    """
+    return run_sql(connection, select_changes, plan_once=True).all()
 
 
 def _offer_of(row: Row[Any]) -> OfferInAd:
-    return OfferInAd(row.offer_domain, row.advertiser, row.creative, row.offer_topic)
+    return OfferInAd(row.domain, row.advertiser_id, row.creative_id, row.topic)
 
 
-def _offer_after(change: Event) -> OfferInAd:
+def _offer_after(event: Event) -> OfferInAd:
     """Return the offer that resulted from a change."""
-    topic = change.copy_change.topic if change.copy_change else 0
-    return OfferInAd(change.domain.name, change.advertiser_id or "", change.creative_ids[0], topic)
+    topic = event.copy_change.topic if event.copy_change else 0
+    return OfferInAd(event.domain.name, event.advertiser_id or "", event.creative_ids[0], topic)
 
 
-def _steps_backwards(
-    step: OfferStep, story: Sequence[Event], phrases: _Phrases, period: ReportPeriod
-) -> Iterator[OfferStep]:
-    """Yield steps from the latest back, until an amount is missing or in another currency."""
-    for event in reversed(story):
-        change = event.copy_change
-        if change is None:
-            continue
-        yield replace(
-            step,
+def _phrase_keys(
+    sightings: Mapping[OfferInAd, _Sighting], histories: Mapping[OfferInAd, Sequence[Event]]
+) -> set[tuple[str, int]]:
+    """Return the keys of the sighted phrases, and of the phrase before each change."""
+    keys = {(offer.domain, sighting.phrase_id) for offer, sighting in sightings.items()}
+    for offer, history in histories.items():
+        for event in history:
+            if event.copy_change and event.copy_change.old_phrase_id:
+                keys.add((offer.domain, event.copy_change.old_phrase_id))
+    return keys
+
+
+def _build_steps(
+    final_step: OfferStep, history: Sequence[Event], phrases: _Phrases, period: ReportPeriod
+) -> list[OfferStep]:
+    """Return the steps that lead up to `final_step` and include it, the oldest first.
+
+    They go back only until an amount is missing or in another currency.
+    """
+    steps = [final_step]
+    for event in reversed(history):
+        # This change began the oldest step that we have so far, and ended the step before it.
+        steps[0] = replace(
+            steps[0],
             first_day=event.day,
-            last_day=max(event.day, step.last_day),
+            last_day=max(event.day, steps[0].last_day),
             is_doubted=event.is_doubted,
             has_start=True,
             has_rough_start=event.has_rough_day,
         )
-        amount = _single_amount(phrases.get((event.domain.name, change.old_phrase_id or 0)))
-        if amount is None or amount.currency != step.amount.currency:
-            return
-        began = None if change.old_first_day == date.min else change.old_first_day
-        last = min(change.old_last_day or date.max, event.day - DAY)
-        first = min(last, began or period.first)
-        creative_id = event.old_creative_id or ""
-        step = OfferStep(amount, first, last, creative_id, is_doubted=False, has_start=bool(began))
-    yield step
+        previous_step = _step_before(event, phrases, period)
+        if previous_step is None or previous_step.amount.currency != final_step.amount.currency:
+            break
+        steps.insert(0, previous_step)
+    return steps
+
+
+def _step_before(event: Event, phrases: _Phrases, period: ReportPeriod) -> OfferStep | None:
+    """Return the step that a change ended, if its amount is known."""
+    change = event.copy_change
+    if change is None or not change.old_phrase_id:
+        return None
+    amount = _single_amount(phrases.get((event.domain.name, change.old_phrase_id)))
+    if amount is None:
+        return None
+
+    last_day = event.day - DAY
+    if change.old_last_day:
+        last_day = min(last_day, change.old_last_day)
+    known_first_day = change.old_first_day
+    if known_first_day == date.min:  # This stands for an unknown start.
+        known_first_day = None
+    return OfferStep(
+        amount,
+        first_day=min(last_day, known_first_day or period.first),
+        last_day=last_day,
+        creative_id=event.old_creative_id or "",
+        is_doubted=False,
+        has_start=known_first_day is not None,
+    )
 
 
 def _single_amount(phrase: Phrase | None) -> Amount | None:
+    """Return a phrase's only price, or its only discount if it has no price."""
     if phrase is None or phrase.terms is None:
         return None
     amounts = phrase.terms.of_role(AmountRole.PRICE) or phrase.terms.of_role(AmountRole.DISCOUNT)
-    return amounts[0] if len(amounts) == 1 else None
+    if len(amounts) != 1:
+        return None
+    return amounts[0]

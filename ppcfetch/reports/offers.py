@@ -1,20 +1,17 @@
-"""Turn the rows of an `OfferSelection` into `Offer` records with their ad text.
+"""Load the ad text of selected offers, for list overviews, exports and client reports.
 
-List overviews, exports and client reports show these. An offer is a phrase that promises a buyer
-something ("20% off"), and its terms are the parsed amounts. Equivalent phrases share an ID, the
-topic. A copy change launches or alters an offer, as a price cut does. See `ppcfetch.ad_copy`.
+An *offer* is a phrase in an ad that promises the buyer something, such as "Tents From $60". Its
+*terms* are the amounts parsed from it. Many ads may make one offer in slightly different phrases,
+which share an ID, the *topic*. This module chooses the phrase to quote, and adds the *copy change*
+that launched or altered the offer, such as a cut from $80. See `ppcfetch.ad_copy`.
 """
 
 from collections import Counter
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from enum import StrEnum
-from itertools import compress
-from typing import Any, NamedTuple
-
-import msgspec
-from sqlalchemy import Row
+from typing import NamedTuple
 
 from ppcfetch.ad_copy.copy_changes import CopyChange
 from ppcfetch.ad_copy.phrase import Phrase
@@ -24,6 +21,8 @@ from ppcfetch.catalogue.titles import read_advertiser_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.news.queries.rough_days import AdKey, read_rough_days
+from ppcfetch.reports.offer_details import OfferDetails, OfferEvent, read_offer_details
+from ppcfetch.reports.offer_rows import CurrentOfferRow, OfferRow
 from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.text.prices.amounts import Amount
 from ppcfetch.text.prices.roles import AmountRole
@@ -31,8 +30,8 @@ from ppcfetch.text.prices.terms import OfferTerm, Terms, changed_terms, read_ter
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.store import read_given_verdicts
 
-_COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)
 type _Phrases = Mapping[tuple[str, int], Phrase]
+"""Phrases by domain and phrase ID."""
 
 
 class OfferState(StrEnum):
@@ -72,31 +71,40 @@ class Offer:
     advertiser_id: str
     """Together with `creative_id`, identifies an example ad."""
     creative_id: str
-    is_by_other: bool = False
-    """Whether the viewer's verdict says that the advertiser is unrelated to the domain's owner."""
-    paid_by: str = ""
-    """The advertiser's name if it is a third party; otherwise empty."""
-    was: str = ""
-    """The phrase before the change."""
-    was_since: date | None = None
-    is_doubted: bool = False
-    """Whether a number of the change was read from just one picture."""
     topic: int = 0
-    place: Place = Place.HEADLINE
-    terms: Terms | None = None
-    old_terms: Terms | None = None
-    copy_change: CopyChange | None = None
-    """The offer's latest copy change in the period."""
-    variants: Sequence[str] = ()
-    """The text of other ads with this offer, for example for other towns."""
     former_topics: Collection[int] = ()
     """The topics that its phrases had under earlier grouping rules."""
-    run: LatestOfferRun | None = None
-    """None if the owner does not make the offer at the period's end, even if others do."""
+
+    # What the ads say.
     phrase: str = ""
     """The part of `headline` that makes the offer, since one headline may make several."""
+    place: Place = Place.HEADLINE
+    terms: Terms | None = None
+    variants: Sequence[str] = ()
+    """The text of other ads with this offer, for example for other towns."""
+
+    # Who advertises it. At most one of the two names is set.
     payer: str = ""
-    """The advertiser's name, if it advertises for the owner and the owner has another name."""
+    """The advertiser's name, if it advertises for the owner under another name, as agencies do."""
+    paid_by: str = ""
+    """The advertiser's name, if it is a third party such as a reseller."""
+    is_by_other: bool = False
+    """Whether the viewer has confirmed that this third party is unrelated to the domain's owner."""
+
+    # How it changed.
+    copy_change: CopyChange | None = None
+    """The offer's latest copy change in the period."""
+    was: str = ""
+    """The text before the change."""
+    was_since: date | None = None
+    """When that older text was first shown."""
+    old_terms: Terms | None = None
+    is_doubted: bool = False
+    """Whether a number of the change was read from just one picture."""
+
+    # More about its dates.
+    run: LatestOfferRun | None = None
+    """None if the owner does not make the offer at the period's end, even if others do."""
     rough_days: Collection[date] = ()
     """The days on which a check noticed an edit of the example ad that may be much older."""
 
@@ -109,139 +117,192 @@ class Offer:
     def missed_on(self) -> date | None:
         """The day of the check that first missed the offer, if its real last day is unknown."""
         day_after = self.last_day + timedelta(days=1)
-        return day_after if day_after in self.rough_days else None
+        if day_after in self.rough_days:
+            return day_after
+        return None
 
     @property
     def values(self) -> tuple[Amount | None, Amount | None]:
         """The amount before a change, if any, and the present one."""
-        before, now = self._main_terms()
-        return before.amount if before else None, now.amount if now else None
+        old_term, new_term = self._main_terms()
+        old_amount = old_term.amount if old_term else None
+        new_amount = new_term.amount if new_term else None
+        return old_amount, new_amount
 
     @property
     def amount_role(self) -> AmountRole | None:
         """What kind of amount `values` holds, such as a price or a discount."""
-        now = self._main_terms()[1]
-        return now.role if now else None
+        _old_term, new_term = self._main_terms()
+        if not new_term:
+            return None
+        return new_term.role
 
     def _main_terms(self) -> tuple[OfferTerm | None, OfferTerm | None]:
-        """Return the (old, new) term that changed, or else the offer's only main amount as new."""
-        # `terms` is missing only if external code constructed the offer.
-        new = self.terms or read_terms(self.headline)
-        old = self.old_terms or (read_terms(self.was) if self.was else None)
-        if old and new and (pairs := changed_terms(old, new)):
-            return pairs[0]
-        if new is None or not new.amounts or len(new.of_role(new.amounts[0].role)) > 1:
+        """Return the old and the new term: $80 and $60 after a cut, or None and $60 without one."""
+        # The terms are missing only if external code constructed the offer.
+        new_terms = self.terms or read_terms(self.headline)
+        old_terms = self.old_terms
+        if not old_terms and self.was:
+            old_terms = read_terms(self.was)
+
+        if old_terms and new_terms:
+            changed_pairs = changed_terms(old_terms, new_terms)
+            if changed_pairs:
+                return changed_pairs[0]
+
+        if new_terms is None or not new_terms.amounts:
+            return None, None
+        new_term = new_terms.amounts[0]
+        if len(new_terms.of_role(new_term.role)) > 1:
             return None, None  # Of two prices, neither is the offer's value.
-        now = new.amounts[0]
-        # Without an older phrase, use the former price that the ad itself states.
-        is_cut_by_ad = self.state is OfferState.CHANGED and not old
-        before = OfferTerm(now.role, new.former) if is_cut_by_ad and new.former else None
-        return before, now
+        if self.state is OfferState.CHANGED and not old_terms and new_terms.former:
+            # There is no older phrase, but the ad itself states a former price: "Was $80, Now $60".
+            return OfferTerm(new_term.role, new_terms.former), new_term
+        return None, new_term
 
 
-def read_all_offers(selection: OfferSelection, current: Sequence[Row[Any]]) -> list[Offer]:
+def read_all_offers(selection: OfferSelection, current: Sequence[CurrentOfferRow]) -> list[Offer]:
     """Return all offers of a selection: by state, then the latest to begin or end first."""
     return sorted(offers_from_rows(selection, selection.every(), current), key=_sort_key)
 
 
 def offers_from_rows(
-    selection: OfferSelection, rows: Sequence[Row[Any]], current: Sequence[Row[Any]] = ()
+    selection: OfferSelection, rows: Sequence[OfferRow], current: Sequence[CurrentOfferRow] = ()
 ) -> list[Offer]:
-    """Return an `Offer` for each selected row. Offers that are also in `current` get a `run`."""
-    offers = list(_load_offers(selection, rows, current))
-    rough_days = read_rough_days(selection.connection, {offer.ad_key for offer in offers})
-    return [
-        replace(offer, rough_days=days) if (days := rough_days.get(offer.ad_key)) else offer
-        for offer in offers
-    ]
+    """Return an `Offer` for each of `rows`.
 
-
-def _load_offers(
-    selection: OfferSelection, rows: Sequence[Row[Any]], current: Sequence[Row[Any]]
-) -> Iterator[Offer]:
-    # Load in batches: each offer's latest ads and copy change, their phrases, and advertisers.
-    connection, details = selection.connection, selection.details(rows)
-    changes = [
-        _COPY_CHANGE_DECODER.decode(detail.move) if detail.move else None for detail in details
-    ]
-    keys: set[tuple[str, int]] = set()
-    for row, detail, change in zip(rows, details, changes, strict=True):
-        phrase_ids = list(detail.phrase_ids)
-        if change:
-            phrase_ids += [change.phrase_id, change.old_phrase_id]
-        keys.update((row.domain, phrase_id) for phrase_id in phrase_ids if phrase_id)
-    phrases = read_phrases_by_key(connection, keys)
+    `current` has offers that their owners still make at the period's end. Only those get a `run`.
+    """
+    connection = selection.connection
+    all_details = read_offer_details(connection, rows, selection.period)
+    rows_with_details = list(zip(rows, all_details, strict=True))
+    phrases = read_phrases_by_key(connection, _phrase_keys(rows_with_details))
     third_parties = {(row.domain, row.advertiser_id) for row in rows if not row.is_owners}
     verdicts = read_given_verdicts(connection, third_parties, selection.viewer)
     names = read_advertiser_names(connection, {advertiser for _domain, advertiser in third_parties})
-    doubted_by_topic = {(row.domain, row.topic): row.is_doubted for row in current}
-    for row, detail, change in zip(rows, details, changes, strict=True):
-        ranked = _rank_phrases(row.domain, detail, phrases)
-        if not ranked:
+    current_rows = {(row.domain, row.topic): row for row in current}
+
+    offers = []
+    for row, details in rows_with_details:
+        ranked_phrases = _rank_phrases(row.domain, details, phrases)
+        if not ranked_phrases:
             continue  # A rule upgrade deleted the offer's phrases, and will store them again.
-        offer = _build_offer(row, detail, ranked)
+        offer = _build_offer(row, details, ranked_phrases)
+
+        account = (row.domain, row.advertiser_id)
         if not row.is_owners:
-            is_by_other = verdicts.get((row.domain, row.advertiser_id)) is Verdict.OTHER
-            advertiser = names.get(row.advertiser_id) or row.advertiser_id
-            offer = replace(offer, paid_by=advertiser, is_by_other=is_by_other)
-        elif name := selection.payers.get((row.domain, row.advertiser_id)):
-            offer = replace(offer, payer=name)
-        if change and row.event_id:
-            offer = _with_copy_change(offer, detail, change, phrases)
-        is_doubted = doubted_by_topic.get((row.domain, row.topic))
-        if is_doubted is not None:
-            # The offer still runs. It dates from its last change, if that has the quoted text.
-            new_phrase = phrases.get((row.domain, change.phrase_id)) if change else None
-            is_dated = new_phrase and new_phrase.excerpt == offer.headline
-            since = detail.day if is_dated else _first_day(ranked[0], row.domain, detail, phrases)
-            offer = replace(offer, run=LatestOfferRun(since, detail.last_day, is_doubted))
-        yield offer
+            name = names.get(row.advertiser_id) or row.advertiser_id
+            offer = replace(offer, paid_by=name, is_by_other=verdicts.get(account) is Verdict.OTHER)
+        elif payer := selection.payers.get(account):
+            offer = replace(offer, payer=payer)
+
+        # Without an `event_id`, the event is not the offer's news in this period.
+        if details.event and row.event_id:
+            offer = _with_copy_change(offer, details.event, phrases)
+
+        current_row = current_rows.get((row.domain, row.topic))
+        if current_row is not None:
+            since = _running_since(offer, ranked_phrases[0], details, phrases)
+            run = LatestOfferRun(since, details.last_day, current_row.is_doubted)
+            offer = replace(offer, run=run)
+        offers.append(offer)
+    return _with_rough_days(selection, offers)
 
 
-def _first_day(quoted: Phrase, domain: str, details: Row[Any], phrases: _Phrases) -> date | None:
-    """Return an offer's first day. "30% Off Boots" does not date from an older "30% Off Tents"."""
-    first: date = min(
-        day
-        for phrase_id, day in zip(details.phrase_ids, details.first_days, strict=True)
-        if _may_be_reworded(quoted, phrases.get((domain, phrase_id), quoted))
-    )
-    return details.since if first == min(details.first_days) else first
+def _phrase_keys(offers: Sequence[tuple[OfferRow, OfferDetails]]) -> set[tuple[str, int]]:
+    """Return the keys of the phrases in the offers' latest ads, and before and after a change."""
+    keys = set()
+    for row, details in offers:
+        phrase_ids: list[int | None] = list(details.phrase_ids)
+        if details.event:
+            change = details.event.change
+            phrase_ids += [change.phrase_id, change.old_phrase_id]
+        for phrase_id in phrase_ids:
+            if phrase_id:
+                keys.add((row.domain, phrase_id))
+    return keys
+
+
+def _with_rough_days(selection: OfferSelection, offers: Sequence[Offer]) -> list[Offer]:
+    days_by_ad = read_rough_days(selection.connection, {offer.ad_key for offer in offers})
+    completed = []
+    for offer in offers:
+        if rough_days := days_by_ad.get(offer.ad_key):
+            completed.append(replace(offer, rough_days=rough_days))
+        else:
+            completed.append(offer)
+    return completed
+
+
+def _running_since(
+    offer: Offer, quoted: Phrase, details: OfferDetails, phrases: _Phrases
+) -> date | None:
+    """Return the day since which a current offer has run, if that is known."""
+    domain = offer.domain.name
+    if details.event:
+        # The offer dates from its last change, if that change brought in the quoted text.
+        new_phrase = phrases.get((domain, details.event.change.phrase_id))
+        if new_phrase and new_phrase.excerpt == offer.headline:
+            return details.event.day
+
+    # "30% Off Boots" does not date from an older ad for "30% Off Tents".
+    days_of_same_product = []
+    for phrase_id, first_day in zip(details.phrase_ids, details.first_days, strict=True):
+        phrase = phrases.get((domain, phrase_id), quoted)
+        if _may_be_reworded(quoted, phrase):
+            days_of_same_product.append(first_day)
+    product_since = min(days_of_same_product)
+    if product_since > min(details.first_days):
+        return product_since
+    # No other product had the offer earlier. It may be even older than these latest ads.
+    return details.since
 
 
 def _may_be_reworded(phrase: Phrase, other: Phrase) -> bool:
     """Return whether two phrases with the same amounts may be about the same product.
 
-    That holds for a perk such as free delivery (not `is_for_a_product`), for an identical sentence,
-    for a price under the same headline, and if most product words (`subject`) are shared.
+    A perk such as free delivery is about no particular product, so it always qualifies.
     """
-    is_price = bool(phrase.terms and phrase.terms.of_role(AmountRole.PRICE))
-    is_same_sentence = phrase.place is Place.DESCRIPTION and phrase.text == other.text
-    is_same_priced_headline = is_price and phrase.headline == other.headline
-    if not phrase.is_for_a_product or is_same_sentence or is_same_priced_headline:
+    if not phrase.is_for_a_product:
         return True
-    fewer, more = sorted((phrase.subject, other.subject), key=len)
-    return not fewer or 2 * len(fewer & more) > len(fewer)
+    if phrase.place is Place.DESCRIPTION and phrase.text == other.text:
+        return True
+    is_price = phrase.terms and phrase.terms.of_role(AmountRole.PRICE)
+    if is_price and phrase.headline == other.headline:
+        return True
+
+    # `subject` has the words that name the product. Most of the smaller set must be shared.
+    fewer_words, more_words = sorted((phrase.subject, other.subject), key=len)
+    if not fewer_words:
+        return True
+    return len(fewer_words & more_words) > len(fewer_words) / 2
 
 
-def _rank_phrases(domain: str, details: Row[Any], phrases: _Phrases) -> list[Phrase]:
+def _rank_phrases(domain: str, details: OfferDetails, phrases: _Phrases) -> list[Phrase]:
     """Rank the phrases of the latest ads: untruncated first, then by ad count, then headlines."""
-    ad_counts = Counter(compress(details.phrase_ids, details.are_shown))
+    ad_counts = Counter[int]()
+    for phrase_id, is_shown in zip(details.phrase_ids, details.are_shown, strict=True):
+        if is_shown:
+            ad_counts[phrase_id] += 1
     if not ad_counts:
-        ad_counts[details.phrase_ids[0]] = 1
-    return sorted(
-        (phrases[domain, phrase_id] for phrase_id in ad_counts if (domain, phrase_id) in phrases),
-        key=lambda phrase: (
-            ends_in_ellipsis(phrase.text),
-            -ad_counts[phrase.id],
-            phrase.place is not Place.HEADLINE,
-            phrase.id,
-        ),
-    )
+        ad_counts[details.phrase_ids[0]] = 1  # Fall back on the latest ad.
+
+    def sort_key(phrase: Phrase) -> tuple[bool, int, bool, int]:
+        is_truncated = ends_in_ellipsis(phrase.text)
+        return is_truncated, -ad_counts[phrase.id], phrase.place is not Place.HEADLINE, phrase.id
+
+    keys = [(domain, phrase_id) for phrase_id in ad_counts]
+    stored_phrases = [phrases[key] for key in keys if key in phrases]
+    return sorted(stored_phrases, key=sort_key)
 
 
-def _build_offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -> Offer:
-    phrase = wordings[0]
-    headline, *variants = dict.fromkeys(wording.excerpt for wording in wordings)
+def _build_offer(row: OfferRow, details: OfferDetails, ranked_phrases: Sequence[Phrase]) -> Offer:
+    """Return an offer that quotes the first phrase, and has the other texts as its variants."""
+    quoted = ranked_phrases[0]
+    headline, *variants = dict.fromkeys(phrase.excerpt for phrase in ranked_phrases)
+    former_topics: set[int] = set()
+    for phrase in ranked_phrases:
+        former_topics.update(phrase.former_topics)
     return Offer(
         domain=DomainName(row.domain),
         state=OfferState(row.state),
@@ -251,47 +312,59 @@ def _build_offer(row: Row[Any], details: Row[Any], wordings: Sequence[Phrase]) -
         last_day=details.last_day,
         has_ended=row.has_ended,
         advertiser_id=row.advertiser_id,
-        creative_id=details.creative_ids[details.phrase_ids.index(phrase.id)],
+        creative_id=details.creative_ids[details.phrase_ids.index(quoted.id)],
         topic=row.topic,
-        phrase=sanitise_text(phrase.text),
-        place=phrase.place,
-        terms=phrase.terms,
+        phrase=sanitise_text(quoted.text),
+        place=quoted.place,
+        terms=quoted.terms,
         variants=variants,
-        former_topics={topic for wording in wordings for topic in wording.former_topics},
+        former_topics=former_topics,
     )
 
 
-def _with_copy_change(
-    offer: Offer, event: Row[Any], change: CopyChange, phrases: _Phrases
-) -> Offer:
+def _with_copy_change(offer: Offer, event: OfferEvent, phrases: _Phrases) -> Offer:
     """Return an offer with the words and the day of the change that launched or altered it."""
-    phrase = phrases.get((offer.domain.name, change.phrase_id))
-    if phrase is None or offer.state is OfferState.ENDED:
+    change = event.change
+    new_phrase = phrases.get((offer.domain.name, change.phrase_id))
+    if new_phrase is None or offer.state is OfferState.ENDED:
         return replace(offer, copy_change=change)
-    old_id = change.old_phrase_id if offer.state is OfferState.CHANGED else None
-    old = phrases.get((offer.domain.name, old_id or 0))
-    headline = phrase.excerpt
-    if offer.state is OfferState.NEW and headline not in {offer.headline, *offer.variants}:
-        # The first ad has stopped, and may have been for another product.
+
+    headline = new_phrase.excerpt
+    latest_texts = [offer.headline, *offer.variants]
+    if offer.state is OfferState.NEW and headline not in latest_texts:
+        # The ad that launched the offer has stopped, and may have been for another product. So the
+        # offer takes the day of the launch, but not its words.
         return replace(offer, first_day=event.day, is_doubted=event.is_doubted, copy_change=change)
-    is_in_other_ad = headline != offer.headline and event.creative_id
-    return replace(
+
+    # The example ad has to show the quoted words.
+    creative_id = offer.creative_id
+    if headline != offer.headline and event.creative_id:
+        creative_id = event.creative_id
+    offer = replace(
         offer,
         headline=headline,
-        creative_id=event.creative_id if is_in_other_ad else offer.creative_id,
+        creative_id=creative_id,
         first_day=event.day,
-        was=old.excerpt if old else "",
-        was_since=change.old_first_day if old else None,
         is_doubted=event.is_doubted,
-        phrase=sanitise_text(phrase.text),
-        place=phrase.place,
-        terms=phrase.terms,
-        old_terms=old.terms if old else None,
+        phrase=sanitise_text(new_phrase.text),
+        place=new_phrase.place,
+        terms=new_phrase.terms,
         copy_change=change,
-        variants=[text for text in (offer.headline, *offer.variants) if text != headline],
+        variants=[text for text in latest_texts if text != headline],
+    )
+
+    if offer.state is not OfferState.CHANGED or not change.old_phrase_id:
+        return offer
+    old_phrase = phrases.get((offer.domain.name, change.old_phrase_id))
+    if not old_phrase:
+        return offer
+    return replace(
+        offer, was=old_phrase.excerpt, was_since=change.old_first_day, old_terms=old_phrase.terms
     )
 
 
 def _sort_key(offer: Offer) -> tuple[int, int, str, str]:
-    day = offer.last_day if offer.state is OfferState.ENDED else offer.first_day or date.min
+    day = offer.first_day or date.min
+    if offer.state is OfferState.ENDED:
+        day = offer.last_day
     return list(OfferState).index(offer.state), -day.toordinal(), offer.domain.name, offer.headline

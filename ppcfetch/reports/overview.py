@@ -1,7 +1,10 @@
 """Read the overview page of a domain list with rivals: its news and offers for a period.
 
-`viewer` is the ID of the user who opens the page; callers must already have checked their access to
-the list. A topic is an offer's ID.
+Ada has a list with her client and ten rivals, and opens its overview for the last 30 days. She sees
+the biggest news, such as "Elm cut $80 to $60", then what each domain offers, and pages of updates.
+
+`viewer` is the ID of the user who opens the page. Callers must already have checked their access to
+the list.
 """
 
 from collections import Counter
@@ -10,11 +13,12 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from math import ceil
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.brand_alerts.news import read_brand_events
 from ppcfetch.catalogue.extent import read_extents
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Roles, read_roles
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import is_minor, is_warning, split_biggest, with_clients
@@ -44,10 +48,6 @@ _MAX_DOMAIN_UPDATES = 20
 _PAGE_SIZE = 20
 _MAX_PAGE = 1_000_000
 
-_HAS_PENDING_OFFERS = text("""
-SELECT EXISTS (SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[])))
-""")
-
 
 @dataclass(frozen=True, slots=True)
 class ListOffers:
@@ -59,6 +59,8 @@ class ListOffers:
     """How many domains were skipped because the list has more than `MAX_COMPARED`."""
     shops: Sequence[Shop] = ()
     """The domains' offers at the period's end, clients first; up to `_MAX_CHARTS` in overviews."""
+
+    # How complete the offers are. These fields are set only if all offers were loaded.
     is_incomplete: bool = False
     """Whether a worker is still storing offers of these domains, as after an upgrade."""
     partial_domains: int = 0
@@ -68,7 +70,7 @@ class ListOffers:
     """The stored `ads` of the period whose words were read. Only those can show offers."""
     known_days: KnownDays = KnownDays()  # noqa: RUF009 - frozen
 
-    # The remaining fields are set only if `read_overview` limits the number of offers.
+    # Totals and charts. These fields are set only if just the top offers were loaded.
     count: int = 0
     """The total number of offers in the period, which is the row count of the export."""
     more: int = 0
@@ -76,7 +78,7 @@ class ListOffers:
     of_rivals: Mapping[OfferState, int] = field(default_factory=dict)
     """How many of the rivals' offers had a major change, by state."""
     steps: Mapping[tuple[str, int], OfferSteps] = field(default_factory=dict)
-    """The charts of prices and discounts, by domain and topic."""
+    """The charts of prices and discounts, by domain and offer ID."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -85,6 +87,7 @@ class ListOverview:
 
     period: ReportPeriod
     listed: ListOffers
+    """The list's domains and their offers."""
     max_active_ads: int
     """The most active ads that any of the charted domains has at the end of the period."""
     events: Sequence[DetailedRow]
@@ -101,29 +104,71 @@ class ListOverview:
     """For each domain with any change, the number of updates that no page lists; descending."""
 
 
+def compared_domains(roles: Roles) -> Sequence[DomainName]:
+    """Return the first domains of a list, clients before rivals. Only their offers are shown."""
+    return [*roles.clients, *roles.rivals][:MAX_COMPARED]
+
+
+def _count_left_out(roles: Roles) -> int:
+    return len(roles.clients) + len(roles.rivals) - len(compared_domains(roles))
+
+
 def read_list_offers(
     connection: Connection, list_id: int, period: ReportPeriod, viewer: int
 ) -> ListOffers:
     """Return all offers of a list in a period."""
     roles = read_roles(connection, list_id)
     domains = compared_domains(roles)
-    left_out = len(roles.clients) + len(roles.rivals) - len(domains)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
-    current = selection.current(domains, None)
+    current = selection.current(domains, limit=None)
     offers = read_all_offers(selection, current)
     shops = fill_shops(connection, domains, period, current=current, offers=offers)
+
     coverages = read_offer_coverage(connection, domains, period).values()
     extents = read_extents(connection, domains).values()
+    names = [domain.name for domain in domains]
+    has_queued_offers = t"""
+        SELECT EXISTS (SELECT FROM offer_queue WHERE domain = ANY(CAST({names} AS text[])))
+    """
     return ListOffers(
         roles,
         offers,
-        left_out,
+        _count_left_out(roles),
         shops,
-        is_incomplete=connection.scalar(_HAS_PENDING_OFFERS, {"domains": list(map(str, domains))}),
+        is_incomplete=run_sql(connection, has_queued_offers).scalar_one(),
         partial_domains=sum(extent.is_lower_bound for extent in extents),
         ads=sum(coverage.ads for coverage in coverages),
         read_ads=sum(coverage.read_ads for coverage in coverages),
-        known_days=read_known_days(connection, list(map(str, domains)), period.first, period.last),
+        known_days=read_known_days(connection, names, period.first, period.last),
+    )
+
+
+def _read_top_offers(
+    connection: Connection, list_id: int, period: ReportPeriod, viewer: int, *, limit: int
+) -> ListOffers:
+    """Return the most newsworthy offers with their price charts, and counts of the other offers."""
+    roles = read_roles(connection, list_id)
+    domains = compared_domains(roles)
+    selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
+    shops = read_main_offers(selection, domains[:_MAX_CHARTS], MAIN_OFFERS_PER_BENEFIT)
+    rows = selection.most_newsworthy(limit, roles.rivals)
+    if not rows:
+        return ListOffers(roles, (), _count_left_out(roles), shops)
+
+    offers = offers_from_rows(selection, [row for row in rows if row.is_listable])
+    first_days = {OfferInAd(*offer.ad_key, offer.topic): offer.first_day for offer in offers}
+    charts = read_steps(connection, first_days, period.charted)
+    totals = rows[0]  # Every row carries the same totals.
+    changes_of_rivals = totals.of_rivals or {}
+    return ListOffers(
+        roles,
+        offers,
+        _count_left_out(roles),
+        shops,
+        count=totals.total_offers,
+        more=totals.total_listable - len(offers),
+        of_rivals={OfferState(state): count for state, count in changes_of_rivals.items()},
+        steps={(offer.domain, offer.topic): chart for offer, chart in charts.items()},
     )
 
 
@@ -139,7 +184,7 @@ def read_overview(
 ) -> ListOverview:
     """Return a list's overview, with one page of its news.
 
-    `offers` limits how many offers are loaded, the biggest changes first; the others are counted.
+    `offers` is how many offers to load, the biggest changes first, or None for all of them.
     `is_over` says that the period has ended in the viewer's time zone.
     """
     if offers is None:
@@ -148,40 +193,30 @@ def read_overview(
     else:
         list_offers = _read_top_offers(connection, list_id, period, viewer, limit=offers)
     roles = list_offers.roles
-    domains = {*roles.clients, *roles.rivals}
-    compared = compared_domains(roles)
-    rivals = set(roles.rivals)
-    # Rank the domains' news together with the findings of the viewer's brand alerts (`beside`).
-    span = EventFilter(first_day=period.first, last_day=period.last)
-    news = read_ranked_news(
-        connection,
-        BiggestEvents(dict.fromkeys(domains, _MAX_DOMAIN_UPDATES), period.first, period.last),
-        viewer,
-        beside=[
-            event
-            for event in read_brand_events(connection, viewer, span)
-            if event.domain in domains
-        ],
-        adapt=partial(with_clients, rivals=rivals),
-    )
-    listed, unlisted = split_biggest(news.rows, _MAX_DOMAIN_UPDATES)
-    ranked = _in_fair_order(listed)
-    pages = max(1, ceil(len(ranked) / _PAGE_SIZE))
+
+    news = _read_news(connection, roles, period, viewer)
+    biggest_updates, omitted_updates = split_biggest(news.rows, _MAX_DOMAIN_UPDATES)
+    updates = _in_fair_order(biggest_updates)
+    pages = max(1, ceil(len(updates) / _PAGE_SIZE))
     page = min(max(1, page), _MAX_PAGE, pages)
-    [events] = news.detailed(ranked[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE])
+    [page_rows] = news.detailed(updates[(page - 1) * _PAGE_SIZE : page * _PAGE_SIZE])
+
+    compared = compared_domains(roles)
     active_ads = count_active_ads(connection, compared[:_MAX_CHARTS], period)
-    opening = _choose_opening(news, ranked, rivals)
+    opening = _choose_opening(news, updates, set(roles.rivals))
+    if opening:
+        opening = in_tense_of(period, opening, is_over=is_over)
     return ListOverview(
         period=period,
         listed=list_offers,
         max_active_ads=max(active_ads.values(), default=0),
-        events=[in_tense_of(period, row, is_over=is_over) for row in events],
-        warnings=sum(map(is_warning, ranked)),
+        events=[in_tense_of(period, row, is_over=is_over) for row in page_rows],
+        warnings=sum(is_warning(row) for row in updates),
         page=page,
         pages=pages,
         is_unfinished=is_unfinished(connection, compared),
-        opening=opening and in_tense_of(period, opening, is_over=is_over),
-        further=_count_unlisted(news, unlisted),
+        opening=opening,
+        further=_count_omitted(news, omitted_updates),
     )
 
 
@@ -190,13 +225,31 @@ def is_list_unfinished(connection: Connection, list_id: int) -> bool:
     return is_unfinished(connection, compared_domains(read_roles(connection, list_id)))
 
 
+def _read_news(
+    connection: Connection, roles: Roles, period: ReportPeriod, viewer: int
+) -> RankedNews:
+    """Rank the news of all the list's domains together with the viewer's brand alerts for them."""
+    domains = {*roles.clients, *roles.rivals}
+    span = EventFilter(first_day=period.first, last_day=period.last)
+    brand_events = read_brand_events(connection, viewer, span)
+    limits = dict.fromkeys(domains, _MAX_DOMAIN_UPDATES)
+    return read_ranked_news(
+        connection,
+        BiggestEvents(limits, period.first, period.last),
+        viewer,
+        beside=[event for event in brand_events if event.domain in domains],
+        adapt=partial(with_clients, rivals=set(roles.rivals)),
+    )
+
+
 def _choose_opening(
     news: RankedNews, ranked: Sequence[NewsRow], rivals: Collection[DomainName]
 ) -> DetailedRow | None:
-    """Return the top story, preferably a rival's. A row that `is_only_listed` is not eligible."""
+    """Return the row that opens the page: a rival's biggest change, or else the first row."""
     opening = news.opening(row for row in ranked if row.domain in rivals)
     if opening is not None:
         return opening
+    # A row that `is_only_listed` belongs to another period too, and must not open this one.
     eligible = [row for row in ranked if not row.is_only_listed]
     if not eligible:
         return None
@@ -204,9 +257,10 @@ def _choose_opening(
     return detailed[0]
 
 
-def _count_unlisted(news: RankedNews, unlisted: Sequence[Event]) -> dict[DomainName, int]:
-    """Count each changed domain's `unlisted` rows and the updates that were not even loaded."""
-    counts = Counter(row.domain.name for row in unlisted)
+def _count_omitted(news: RankedNews, omitted_updates: Sequence[Event]) -> dict[DomainName, int]:
+    """Count the updates that no page lists, for each domain with any change; the most first."""
+    counts = Counter(row.domain.name for row in omitted_updates)
+    # `news.further` counts the smaller changes that were not even loaded.
     counts.update(name for name, _kind in news.further.elements())
     with_minor_changes = {row.domain.name for row in news.rows if is_minor(row)}
     changed = {*counts, *with_minor_changes, *news.changed}
@@ -219,34 +273,3 @@ def _in_fair_order(ranked: Sequence[NewsRow]) -> list[NewsRow]:
     biggest, smaller = split_biggest(ranked)
     counts = Counter(row.domain for row in smaller)
     return [*biggest, *sorted(smaller, key=lambda row: counts[row.domain])]
-
-
-def _read_top_offers(
-    connection: Connection, list_id: int, period: ReportPeriod, viewer: int, *, limit: int
-) -> ListOffers:
-    """Return the top-ranked offers with their price charts, and counts of the other offers."""
-    roles = read_roles(connection, list_id)
-    domains = compared_domains(roles)
-    selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
-    shops = read_main_offers(selection, domains[:_MAX_CHARTS], MAIN_OFFERS_PER_BENEFIT)
-    left_out = len(roles.clients) + len(roles.rivals) - len(domains)
-    list_offers = ListOffers(roles, (), left_out, shops)
-    rows = selection.stories(limit, roles.rivals)
-    if not rows:
-        return list_offers
-    offers = offers_from_rows(selection, [row for row in rows if row.is_story])
-    first_days = {OfferInAd(*offer.ad_key, offer.topic): offer.first_day for offer in offers}
-    steps = read_steps(connection, first_days, period.charted)
-    return replace(
-        list_offers,
-        offers=offers,
-        count=rows[0].offers,
-        more=rows[0].stories - len(offers),
-        of_rivals={OfferState(state): count for state, count in (rows[0].of_rivals or {}).items()},
-        steps={(key.domain, key.topic): chart for key, chart in steps.items()},
-    )
-
-
-def compared_domains(roles: Roles) -> Sequence[DomainName]:
-    """Return the first domains of a list, clients before rivals. Only their offers are shown."""
-    return [*roles.clients, *roles.rivals][:MAX_COMPARED]

@@ -45,8 +45,9 @@ class ReportPeriod:
     @classmethod
     def parse_end(cls, last: str, today: date) -> ReportPeriod:
         """Return the 30 days up to an ISO date, or today at the latest. Raises: NotAllowedNow."""
-        end = str(min(_parse_date(last, today), today))
-        return cls.until(cls.parse(end, end, today).last)
+        last_day = min(_parse_date(last, today), today)
+        _require_exact_dates(last_day)
+        return cls.until(last_day)
 
     @classmethod
     def parse(cls, first: str, last: str, today: date) -> ReportPeriod:
@@ -56,29 +57,30 @@ class ReportPeriod:
         which is already today for readers further east.
         """
         period = cls(_parse_date(first, today), _parse_date(last, today))
-        earliest = archive_day(RECORDS_BEGIN) + DAY
         if period.first > period.last:
             raise NotAllowedNow(_("The period ends before it begins."))
         if period.first > today + DAY:
             sentence = _("The period must begin by {}, which is today in Pacific time.")
             raise NotAllowedNow(sentence.format(day(today)))
         period = cls(min(period.first, today), min(period.last, today))
-        if period.first < earliest:
-            sentence = _("The archive has no exact dates before {}.")
-            raise NotAllowedNow(sentence.format(day(earliest)))
+        _require_exact_dates(period.first)
         if period.days > MAX_DAYS:
             raise NotAllowedNow(_("A period can have at most {} days.").format(MAX_DAYS))
         return period
 
     def is_over(self, reader_today: date, archive_today: date) -> bool:
-        """Return whether the reader's own date has passed the period.
+        """Return whether the period is in the past for a reader, whose date may be a day ahead.
 
-        East of the archive, the last 30 days and the month so far may end on the reader's
-        yesterday. Those periods are still about today, unless they make a whole month.
+        On the morning of 10 March in Berlin, it is still 9 March in the archive. "The last 30 days"
+        and "this month" then end on the 9th, but the reader means them to be about today.
         """
-        is_current = self in {self.until(archive_today), self.month_until(archive_today)}
-        is_month = self == self.month_before(self.after)
-        return self.last < reader_today and (is_month or not is_current)
+        if self.last >= reader_today:
+            return False
+        is_whole_month = self == self.month_before(self.after)
+        if is_whole_month:
+            return True
+        current_periods = {self.until(archive_today), self.month_until(archive_today)}
+        return self not in current_periods
 
     @property
     def days(self) -> int:
@@ -113,10 +115,19 @@ class ReportPeriod:
     @property
     def counts_sql(self) -> Template:
         """Columns over `ad_days` that count the ads that ran (`active`) or began (`new`) in it."""
+        # An ad is active if it ended after `quiet`, and new if it began after `recent`. Here all
+        # such cut-offs are the same day.
         before = self.day_before
         return recent_counts_sql(
             Cutoffs(until=self.last, recent=before, quiet=before, quieter=before)
         )
+
+
+def _require_exact_dates(first: date) -> None:
+    earliest = archive_day(RECORDS_BEGIN) + DAY
+    if first < earliest:
+        sentence = _("The archive has no exact dates before {}.")
+        raise NotAllowedNow(sentence.format(day(earliest)))
 
 
 def _parse_date(text: str, example: date) -> date:

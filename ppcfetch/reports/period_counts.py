@@ -44,13 +44,17 @@ def read_period_counts(
         end = min(period.last, activity.known_until or period.last)
         at_start, is_start_minimum = _count_on(activity, period.day_before)
         at_end, is_end_minimum = _count_on(activity, end)
-        remark = explain_high_count(activity, end, today) if at_end else ""
+        remark = ""
+        if at_end:
+            remark = explain_high_count(activity, end, today)
         if at_start and not remark:
             remark = explain_high_count(activity, period.day_before, today)
-        before = _average(activity, *earlier) if activity.completeness.covers(*earlier) else None
+        average_before = None
+        if activity.completeness.covers(*earlier):
+            average_before = _average(activity, *earlier)
         counts[domain] = PeriodCounts(
             average_running_ads=_average(activity, period.first, period.last),
-            average_running_ads_before=before,
+            average_running_ads_before=average_before,
             running_ads_at_start=at_start,
             is_start_minimum=is_start_minimum,
             running_ads_at_end=at_end,
@@ -71,8 +75,10 @@ def _count_on(activity: Activity, day: date) -> tuple[int | None, bool | None]:
 
 
 def _average(activity: Activity, first: date, last: date) -> int | None:
-    """Return a rounded average. It is None if it lacks many rare ads, since no column says so."""
+    """Return a rounded average, or None if it lacks many rare ads, which a row cannot show."""
     if activity.is_undercounted(first, last):
         return None
     ads = activity.average(first, last)
-    return None if ads is None else rounded(ads)
+    if ads is None:
+        return None
+    return rounded(ads)

@@ -1,7 +1,8 @@
-"""Write the main offers and the changes that the rows of a list have for a period, as plain text.
+"""Write the two text columns of a list's export: each domain's main offers, and its changes.
 
-An analyst loads last week's rows every Monday. If Oak's sale began on the 14th but Google listed it
-only on the 22nd, it belongs to the week of the 22nd: the table of the week before is already sent.
+An analyst downloads last week's rows every Monday. A change is reported in the week in which we
+found it. If Oak's sale began on the 14th but Google listed it only on the 22nd, it belongs to the
+week of the 22nd, because the analyst has already sent the table of the week before.
 """
 
 from collections import Counter
@@ -20,15 +21,14 @@ from ppcfetch.news.grouping.ranking import split_biggest, with_clients
 from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
 from ppcfetch.news.queries.selection import PeriodRule
 from ppcfetch.news.sentences.sentences import describe_row
-from ppcfetch.reports.current_offers import MAIN_OFFERS_PER_BENEFIT, Shop, fill_shops
+from ppcfetch.reports.current_offers import MAIN_OFFERS_PER_BENEFIT, Shop, load_shops
 from ppcfetch.reports.offer_selection import OfferSelection
-from ppcfetch.reports.offers import offers_from_rows
 from ppcfetch.reports.overview import compared_domains
 from ppcfetch.reports.period import DAY, ReportPeriod
 from ppcfetch.reports.tense import in_tense_of
 
 MAX_CHANGES = 50
-"""This many changes of a domain get a sentence, which fit into one cell. The others are counted."""
+"""The sentences for this many changes fit into a spreadsheet's cell. Any more are only counted."""
 
 
 def read_main_offer_texts(
@@ -38,15 +38,17 @@ def read_main_offer_texts(
     domains = compared_domains(roles)
     selection = OfferSelection(connection, domains, period, viewer, clients=roles.clients)
     rows = selection.current(domains, MAIN_OFFERS_PER_BENEFIT)
-    offers = offers_from_rows(selection, [row for row in rows if not row.is_doubted], rows)
     texts = {}
-    for shop in fill_shops(connection, domains, period, current=rows, offers=offers):
-        if shop.offers or (shop.is_read and shop.known_until and shop.known_until >= period.first):
+    for shop in load_shops(selection, domains, rows):
+        # We may say that a shop offers nothing only if its ads were read for some of the period.
+        is_known_in_period = shop.known_until is not None and shop.known_until >= period.first
+        if shop.offers or (shop.is_read and is_known_in_period):
             texts[shop.domain.name] = _describe_main_offers(shop, period.last)
     return texts
 
 
 def _describe_main_offers(shop: Shop, last: date) -> str:
+    """Return a text such as "Tents From $60; 20% Off", for a period that ends on `last`."""
     phrases = []
     for current in shop.main_offers:
         phrase = current.offer.phrase or current.offer.headline
@@ -54,6 +56,7 @@ def _describe_main_offers(shop: Shop, last: date) -> str:
             phrase += _(" (last seen on {})").format(day_in_words(current.last_seen, last))
         phrases.append(phrase)
     text = "; ".join(dict.fromkeys(phrases))
+    # Say so if the offers are not known up to the last day of the period, or the day before.
     if text and shop.known_until and shop.known_until < last - DAY:
         text += _(" (as of {})").format(day_in_words(shop.known_until, last))
     return text
@@ -68,27 +71,33 @@ def read_found_changes(
     its changes then. An empty sequence would say that it had none.
     """
     domains = compared_domains(roles)
-    wanted = BiggestEvents(
-        dict.fromkeys(domains, MAX_CHANGES), period.first, period.last, rule=PeriodRule.FOUND
+    limits = dict.fromkeys(domains, MAX_CHANGES)
+    news = read_ranked_news(
+        connection,
+        BiggestEvents(limits, period.first, period.last, rule=PeriodRule.FOUND),
+        viewer,
+        # Every domain that is not a rival is a client, whose warnings rank first.
+        adapt=partial(with_clients, rivals=set(roles.rivals)),
     )
-    adapt = partial(with_clients, rivals=set(roles.rivals))
-    news = read_ranked_news(connection, wanted, viewer, adapt=adapt)
-    listed, unlisted = split_biggest(news.rows, MAX_CHANGES)
-    [rows] = news.detailed(listed, ads=0)
+    biggest_rows, omitted_rows = split_biggest(news.rows, MAX_CHANGES)
+    [rows_with_text] = news.detailed(biggest_rows, ads=0)  # A sentence needs no example ads.
 
     sentences: dict[str, list[str]] = {domain.name: [] for domain in domains}
-    for row in rows:
+    for row in rows_with_text:
         row_in_tense = in_tense_of(period, row, is_over=is_over)
         sentences[row.domain.name].append(_describe_change(row_in_tense, period.last))
-    more = Counter(row.domain.name for row in unlisted)
+
+    omitted_counts = Counter(row.domain.name for row in omitted_rows)
+    # `news.further` counts the smaller changes that were not even loaded.
     for (name, _kind), count in news.further.items():
-        more[name] += count
-    for name, count in more.items():
+        omitted_counts[name] += count
+    for name, count in omitted_counts.items():
         sentences[name].append(
             plural(
                 count, "{} more update is in its History.", "{} more updates are in its History."
             )
         )
+
     for name in _read_later_domains(connection, list(sentences), period):
         if not sentences[name]:
             del sentences[name]
@@ -107,11 +116,11 @@ def _read_later_domains(
 
 
 def _describe_change(row: DetailedRow, last: date) -> str:
-    """Return a row as one sentence, with what a page shows beside it or folds beneath it."""
+    """Return a row as one sentence, including its day."""
     line = describe_row(row)
     sentence = str(line)
     if not line.has_days:
         sentence += f" ({day_in_words(row.day, last)})"
-    if line.folded:
+    if line.folded:  # The items that a page shows only when the row is expanded.
         sentence += _("; {}, including {}").format(line.folded_label, ", ".join(line.folded))
     return with_one_full_stop(f"{sentence}.")

@@ -140,9 +140,9 @@ def test_steady_runs_are_counted_and_ranked_as_if_they_were_worked_out(shop):
                 period = ReportPeriod(shop.at(last - 9).date(), shop.at(last).date())
                 selection = OfferSelection(connection, domains, period, None)
                 first, every = (selection.current(domains, most) for most in (2, None))
-                ranks = {(one.topic, one.rank, one.alike) for one in every}
-                assert {(one.topic, one.rank, one.alike) for one in first} <= ranks
-                yield first, every, selection.stories(8, domains)
+                ranks = {(one.topic, one.rank, one.offers_with_benefit) for one in every}
+                assert {(one.topic, one.rank, one.offers_with_benefit) for one in first} <= ranks
+                yield first, every, selection.most_newsworthy(8, domains)
 
     quick = list(selected())
     assert rows(shop.engine, "SELECT FROM offer_runs WHERE isfinite(steady_from)")[5:]

@@ -41,7 +41,11 @@ def counted(shop):
     """Return what a list's summary counts of the shop."""
     with shop.engine.connect() as connection:
         domains, period = [DomainName(SHOES)], ReportPeriod(shop.at(-29).date(), shop.at(0).date())
-        return OfferSelection(connection, domains, period, None).stories(9, domains)[0].of_rivals
+        return (
+            OfferSelection(connection, domains, period, None)
+            .most_newsworthy(9, domains)[0]
+            .of_rivals
+        )
 
 
 @pytest.mark.parametrize("words", [SALE, "Are Your Feet Wet?"])
