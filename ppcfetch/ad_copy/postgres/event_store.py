@@ -16,9 +16,8 @@ from sqlalchemy import Connection, Row
 from ppcfetch.ad_copy.copy_changes import ENDINGS, CopyChange
 from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.phrase import Phrase
-from ppcfetch.ad_copy.postgres.many_rows import run_for_each_row
 from ppcfetch.events.kinds import MAX_AD_IDS
-from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.infrastructure.database.sql import run_for_each_row, run_sql
 from ppcfetch.news_kinds import CopyChangeKind, Kind
 
 _COPY_CHANGE_DECODER = msgspec.json.Decoder(CopyChange)

@@ -26,11 +26,10 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.phrase import HIDDEN_MARKER, Phrase, search_keys
 from ppcfetch.ad_copy.phrasebook import MAX_PHRASES_PER_KEY, Phrasebook
-from ppcfetch.ad_copy.postgres.many_rows import run_for_each_row
 from ppcfetch.ad_copy.splitting import Piece, Place, split_ad
 from ppcfetch.archive.content import TextOrigin
 from ppcfetch.days import archive_day
-from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.infrastructure.database.sql import run_for_each_row, run_sql
 from ppcfetch.text.prices.terms import Terms
 
 _TERMS_DECODER = msgspec.json.Decoder(Terms)

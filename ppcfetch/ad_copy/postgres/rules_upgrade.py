@@ -27,7 +27,6 @@ from ppcfetch.ad_copy.history import AdVersion
 from ppcfetch.ad_copy.outdated_events import OutdatedEvent
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.ad_copy.postgres.event_store import EVENT_COLUMNS, event_from_row, update_events
-from ppcfetch.ad_copy.postgres.many_rows import run_for_each_row
 from ppcfetch.ad_copy.postgres.phrase_store import (
     correct_versions,
     extend_idle_timeout,
@@ -42,7 +41,7 @@ from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.events.day_queue import Progress
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
-from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.infrastructure.database.sql import run_for_each_row, run_sql
 from ppcfetch.text.languages import vocab_checksum
 
 REVISION = 8

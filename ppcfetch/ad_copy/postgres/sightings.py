@@ -24,13 +24,12 @@ from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, index_keys, last_seen
 from ppcfetch.ad_copy.launches import day_of_end
-from ppcfetch.ad_copy.postgres.many_rows import run_for_each_row
 from ppcfetch.ad_copy.postgres.older_ads import FAR_FUTURE
 from ppcfetch.ad_copy.postgres.phrase_store import phrase_columns
 from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, archive_day, archive_day_sql, start_of
 from ppcfetch.events.checks import PHRASE_END_AGE
-from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.infrastructure.database.sql import run_for_each_row, run_sql
 
 _LARGE_DOMAIN_ADS = 50_000
 """With more active ads than this, few have versions, so scanning the versions is quicker."""

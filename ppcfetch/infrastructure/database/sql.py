@@ -54,6 +54,20 @@ def run_sql(
     return connection.exec_driver_sql(sql, values)
 
 
+def run_for_each_row(connection: Connection, statements: Iterable[Template]) -> None:
+    """Execute statements in order, as one `executemany`.
+
+    Raises: ValueError if they differ in anything but their parameters.
+    """
+    rendered = [render_sql(statement) for statement in statements]
+    if not rendered:
+        return
+    texts = {sql for sql, _values in rendered}
+    if len(texts) > 1:
+        raise ValueError("the statements differ in more than their parameters")
+    connection.exec_driver_sql(texts.pop(), [values for _sql, values in rendered])
+
+
 def join_sql(separator: Template, items: Iterable[object]) -> Template:
     """Join fragments or values into one fragment: `join_sql(t" AND ", conditions)`."""
     parts: list[Interpolation[object]] = []
