@@ -5,7 +5,7 @@ opens the inbox. The news passes through three stages, and each has a type that 
 
 1. `selection.read_events` loads 42 `Event`s. They have IDs and numbers, which is enough to rank.
 2. `ranking.merge` merges them into one `NewsRow`, because the user should read of the cut once.
-3. If the row is on the requested page, `selection.with_details` loads its names, phrases and ads.
+3. If the row is on the requested page, `details.with_details` loads its names, phrases and ads.
    The result is a `DetailedRow`, from which "Oak cut a price from $80 to $60" can be written.
 
 A *copy change* is a change to a phrase or offer, like that cut. A *volume change* is a launch, a
@@ -139,6 +139,11 @@ class Event:
         return NEWS[self.kind]
 
     @property
+    def is_backfilled(self) -> bool:
+        """Whether it was worked out from the domain's past, and so never announced as news."""
+        return self.position is None
+
+    @property
     def changed_on(self) -> date:
         """The first day with the new ad text or, for an ending, without the old text."""
         if self.away_since:
@@ -148,7 +153,9 @@ class Event:
     @property
     def new_ads(self) -> int:
         """How many new ads it reports. Summed over any events, no ad counts twice."""
-        return self.ads if self.kind is Kind.NEW_ADS else 0
+        if self.kind is Kind.NEW_ADS:
+            return self.ads
+        return 0
 
     @property
     def ends_takedown(self) -> bool:
@@ -296,7 +303,7 @@ class DetailedRow(NewsRow):
 
     @classmethod
     def blank(cls, row: NewsRow) -> Self:
-        """Return a row with empty details, for `selection.with_details` to fill in."""
+        """Return a row with empty details, for `details.with_details` to fill in."""
         values = {field.name: getattr(row, field.name) for field in fields(NewsRow)}
         values["steps"] = tuple(cls.blank(step) for step in row.steps)
         return cls(**values)

@@ -1,14 +1,18 @@
 """Fold similar copy changes into one news row. These are steps of `ranking.merge`.
 
-One price cut may appear in 42 *wordings* ("Tents in Leeds $60", "Tents in York $60"), and a product
-feed changes many prices a day. Each case should be one row: a `NewsRow` with the merged events as
-its `parts`.
+A user does not want to read 42 rows that say almost the same. In three cases, several events become
+the `parts` of one row:
+
+- `fold_wordings`: one change in many *wordings*, such as "Tents in Leeds $60", "Tents in York $60".
+- `fold_price_feeds`: the many small price changes of a shop whose ads come from a product feed.
+- `fold_earlier_phrases`: the minor phrases that are found in a domain's past.
+
+The last two make a *summary*: a row whose `copy_change` has a kind that no stored event has.
 """
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
-from datetime import date
 
 from ppcfetch.ad_copy.copy_changes import MANY, CopyChange
 from ppcfetch.days import RECENT_PERIOD
@@ -37,60 +41,69 @@ def _same_change_key(event: NewsRow, change: CopyChange, change_ids: Mapping[int
     for step in event.steps or (event,):
         if step.id in change_ids:  # An amount has changed.
             return change_ids[step.id]
-    if event.away_since:  # Endings belong together if they have the same last day.
+    if event.away_since:  # Offers that have ended belong together if they have the same last day.
         return change.kind, event.away_since
-    return change.family or change.topic, change.old_topic, event.latest.away_since
+    # Otherwise the phrases must be similar or have the same terms, and must not have ended apart.
+    similar_phrases = change.family or change.topic
+    return similar_phrases, change.old_topic, event.latest.away_since
 
 
 def fold_price_feeds(rows: Iterable[NewsRow]) -> Iterator[NewsRow]:
     """Yield the rows, summarising a domain's price changes of little impact if there are many."""
     feeds = defaultdict[tuple[str, bool], list[NewsRow]](list)
     for row in rows:
-        if row.copy_change and row.copy_change.changes_price and has_little_impact(row):
+        if _changes_price(row) and has_little_impact(row):
             feeds[row.domain.name, row.is_owners].append(row)
         else:
             yield row
-    for group in feeds.values():
-        members = (event for row in group for event in row.members)
-        changes = biggest_first(
-            event for event in members if event.copy_change and event.copy_change.changes_price
-        )
-        biggest = changes[0].copy_change
-        # `unread` counts further changes that were not loaded, which only a summary can report.
-        needs_summary = len(group) >= MANY or any(event.unread for event in changes)
-        if biggest and needs_summary:
-            summary = replace(biggest, kind=CopyChangeKind.SMALL_CHANGES, old_phrase_id=None)
-            yield replace(_as_one_row(changes), copy_change=summary)
-        else:
-            yield from group
+
+    for feed_rows in feeds.values():
+        price_changes = []
+        for row in feed_rows:
+            price_changes += [event for event in row.members if _changes_price(event)]
+        # Only a summary can report the further changes that were counted, but not loaded.
+        has_unloaded_changes = any(event.unread for event in price_changes)
+        if len(feed_rows) < MANY and not has_unloaded_changes:
+            yield from feed_rows
+            continue
+        row = _as_one_row(price_changes)
+        example = row.copy_change
+        if example:
+            summary = replace(example, kind=CopyChangeKind.SMALL_CHANGES, old_phrase_id=None)
+            yield replace(row, copy_change=summary)
+
+
+def _changes_price(event: Event) -> bool:
+    return event.copy_change is not None and event.copy_change.changes_price
 
 
 def fold_earlier_phrases(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
-    """Yield the events, summarising a domain's minor backfilled phrases (not offers) if many."""
-    backfilled = defaultdict[tuple[str, bool], list[NewsRow]](list)
+    """Yield the events, summarising a domain's minor backfilled phrases if it has three or more."""
+    phrases_by_domain = defaultdict[tuple[str, bool], list[NewsRow]](list)
     for event in events:
-        if (
-            event.copy_change
-            and event.copy_change.is_minor
-            and not event.is_offer
-            and event.position is None
-        ):
-            backfilled[event.domain.name, event.is_owners].append(event)
+        is_minor_change = event.copy_change and event.copy_change.is_minor
+        if is_minor_change and not event.is_offer and event.is_backfilled:
+            phrases_by_domain[event.domain.name, event.is_owners].append(event)
         else:
             yield event
-    for group in backfilled.values():
-        if len(group) < MANY:
-            yield from group
+
+    for phrases in phrases_by_domain.values():
+        parts = biggest_first(phrases)
+        example = parts[0].copy_change
+        if example is None or len(phrases) < MANY:
+            yield from phrases
             continue
-        parts = biggest_first(group)
-        first, example = parts[0], parts[0].copy_change
-        summary = example and CopyChange(
-            CopyChangeKind.EARLIER_PHRASES, example.phrase_id, example.topic
-        )
         # An ending is dated a week after its last showing, when no ad may have been running.
-        day = max(event.away_since or event.day for event in group)
+        last_day = max(event.away_since or event.day for event in phrases)
         yield replace(
-            first, kind=Kind.WORDING_NEW, parts=parts, copy_change=summary, day=day, away_since=None
+            parts[0],
+            kind=Kind.WORDING_NEW,
+            parts=parts,
+            copy_change=CopyChange(
+                CopyChangeKind.EARLIER_PHRASES, example.phrase_id, example.topic
+            ),
+            day=last_day,
+            away_since=None,
         )
 
 
@@ -114,37 +127,41 @@ def biggest_first[E: Event](events: Iterable[E]) -> list[E]:
 
 def _without_redundant_spreads(events: Sequence[NewsRow]) -> Sequence[NewsRow]:
     """Drop "offer is in more ads" events within a week of the offer's row, which has those ads."""
-    if not any(
-        event.copy_change and event.copy_change.kind is CopyChangeKind.OFFER_SPREAD
-        for event in events
-    ):
+    if not any(_is_spread(event) for event in events):
         return events
-    # When each offer (`topic`) began or changed. Endings and non-offers have no `level`.
-    start_days = {
-        (event.domain, event.copy_change.topic): event.day
-        for event in events
-        if event.copy_change
-        and event.copy_change.level
-        and event.copy_change.kind is not CopyChangeKind.OFFER_SPREAD
-        if not has_little_impact(event)
-    }
 
-    def is_redundant(event: NewsRow) -> bool:
-        if event.copy_change is None or event.copy_change.kind is not CopyChangeKind.OFFER_SPREAD:
-            return False
-        start_day = start_days.get((event.domain, event.copy_change.topic), date.min)
-        return abs(event.day - start_day) <= RECENT_PERIOD
+    # The day on which each offer (`topic`) began or changed.
+    start_days = {}
+    for event in events:
+        change = event.copy_change
+        # Endings and phrases without an amount have no `level` of evidence.
+        if change and change.level and not _is_spread(event) and not has_little_impact(event):
+            start_days[event.domain, change.topic] = event.day
 
-    return [event for event in events if not is_redundant(event)]
+    remaining = []
+    for event in events:
+        if event.copy_change and _is_spread(event):
+            start_day = start_days.get((event.domain, event.copy_change.topic))
+            if start_day and abs(event.day - start_day) <= RECENT_PERIOD:
+                continue
+        remaining.append(event)
+    return remaining
+
+
+def _is_spread(event: Event) -> bool:
+    return event.copy_change is not None and event.copy_change.kind is CopyChangeKind.OFFER_SPREAD
 
 
 def _as_one_row(members: Sequence[NewsRow]) -> NewsRow:
     """Merge copy changes into a row that is led by the biggest, counting each ad once."""
     parts = biggest_first(members)
-    ad_keys = {key for part in parts for key in part.ad_keys}
+    named_ads = {key for part in parts for key in part.ad_keys}
     # An event stores only its first ad IDs. Assume that events with equal IDs share the others too.
-    ads_without_id = {
-        tuple(part.creative_ids) or part.id: part.ads - len(part.creative_ids) for part in parts
-    }
-    ads = len(ad_keys) + sum(ads_without_id.values())
+    unnamed_ads: dict[Hashable, int] = {}
+    for part in parts:
+        if part.creative_ids:
+            unnamed_ads[tuple(part.creative_ids)] = part.ads - len(part.creative_ids)
+        else:
+            unnamed_ads[part.id] = part.ads
+    ads = len(named_ads) + sum(unnamed_ads.values())
     return replace(parts[0], parts=parts, ads=ads, known_at=max(part.known_at for part in parts))

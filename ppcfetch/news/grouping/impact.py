@@ -43,10 +43,13 @@ def has_little_impact(row: Event) -> bool:
 def _volume_change_impact(event: NewsRow, change: VolumeChange) -> float:
     fraction = min(1, event.ads / max(change.before, change.after, MIN_LAUNCH_ADS))
     size = event.news_kind.size * 2 * event.ads / (event.ads + _TYPICAL_CHANGE_ADS)
-    return size * fraction * (_ENDED_STOP_FACTOR if event.resumed_on else 1)
+    if event.resumed_on:
+        return size * fraction * _ENDED_STOP_FACTOR
+    return size * fraction
 
 
 def _signed_impact(change: Event) -> float:
     """Return the impact, negated for a price rise, so that a product feed's changes cancel out."""
-    sign = 1 if change.copy_change and change.copy_change.is_lower else -1
-    return sign * impact_of(change) + change.unloaded_net_impact
+    if change.copy_change and change.copy_change.is_lower:
+        return change.unloaded_net_impact + impact_of(change)
+    return change.unloaded_net_impact - impact_of(change)

@@ -1,7 +1,12 @@
-"""Join the successive changes of one offer into a *story*, such as $80, $60, $80.
+"""Join the successive changes of one offer into a *story*, which becomes one news row.
 
-A story becomes one news row. Stories are built when events are read, so that they fit any period. A
-copy change's `topic` identifies the offer's terms, and its `wording` the text around the amount.
+Oak cuts "Tents $80" to "Tents $60" on Friday, and goes back on Tuesday. The user should read once
+that Oak cut a price for four days. The two events are the *steps* of that story. Stories are built
+when events are read, so that they fit any period.
+
+Each copy change has two numeric keys. Its `topic` stands for the offer's terms ($60), and its
+`wording` for the text around the amount ("Tents …"). If an amount has changed, `old_topic` stands
+for the previous terms ($80). An event with `away_since` is an *ending*: the offer is gone.
 """
 
 from collections import defaultdict
@@ -18,22 +23,20 @@ CUTS = frozenset({CopyChangeKind.PRICE_CUT, CopyChangeKind.LOWER_PRICE})
 
 
 def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
-    """Map the ID of each event that changes an amount to a change ID.
+    """Give the events that make the same change of amount a common ID, and return it by event ID.
 
-    Events between the same two amounts share a change ID if each is within a week of the last.
+    A cut from $80 to $60 in the ads for 42 towns is 42 events, but one change, provided that each
+    event is within a week of the last. The change's ID is that of its first event.
     """
-    change_ids, latest_by_amounts = dict[int, int](), dict[Hashable, Event]()
+    change_ids: dict[int, int] = {}
+    latest_by_amounts: dict[Hashable, Event] = {}
     copy_changes = [event for event in events if event.copy_change]
     for event in sorted(copy_changes, key=lambda event: (event.day, event.id)):
-        # Only a copy change that says something about an amount has a `level`.
-        if not (event.copy_change and event.copy_change.old_topic and event.copy_change.level):
+        change = event.copy_change
+        # Only a copy change that says something about an amount has a `level` of evidence.
+        if change is None or not change.old_topic or not change.level:
             continue
-        key = (
-            event.domain.name,
-            event.is_owners,
-            event.copy_change.old_topic,
-            event.copy_change.topic,
-        )
+        key = event.domain.name, event.is_owners, change.old_topic, change.topic
         previous = latest_by_amounts.get(key)
         if previous and event.day - previous.day <= RECENT_PERIOD:
             change_ids[event.id] = change_ids[previous.id]
@@ -44,10 +47,7 @@ def assign_change_ids(events: Iterable[Event]) -> dict[int, int]:
 
 
 def join_steps(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
-    """Yield the events, with the copy changes that continue each other as the `steps` of one.
-
-    A cut in 42 towns that is undone in five is two stories, so that the cut stays one row.
-    """
+    """Yield the events, with the copy changes that continue each other as the `steps` of one."""
     steps = []
     for event in events:
         if event.copy_change and _may_be_step(event, event.copy_change):
@@ -55,27 +55,40 @@ def join_steps(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
         else:
             yield event
     for story in _split_into_stories(steps):
-        yield _build_story(story) if len(story) > 1 else story[0]
+        yield _build_story(story)
+
+
+def _may_be_step(event: Event, change: CopyChange) -> bool:
+    """Return False for minor copy changes, possible misreadings, and offers that only spread."""
+    may_be_misread = event.is_doubted and change.kind is CopyChangeKind.OFFER_CHANGED
+    return not (change.is_minor or may_be_misread or change.kind is CopyChangeKind.OFFER_SPREAD)
 
 
 def _split_into_stories(steps: list[NewsRow]) -> list[list[NewsRow]]:
-    """Chain the steps, cutting between two changes that affect different sets of wordings."""
+    """Chain the steps, but start a new story where a change affects a different set of wordings.
+
+    Suppose that a price is cut in the ads for 42 towns, and later raised again for five of them.
+    The rise gets its own story. Otherwise the cut would be split between two rows.
+    """
     change_ids = assign_change_ids(steps)
     wordings_by_change = defaultdict[int, set[int]](set)
     for step in steps:
         if step.copy_change and step.id in change_ids:
             wordings_by_change[change_ids[step.id]].add(step.copy_change.wording)
-    wordings = {step_id: wordings_by_change[change] for step_id, change in change_ids.items()}
+
+    def affect_different_wordings(first: NewsRow, second: NewsRow) -> bool:
+        if first.id not in change_ids or second.id not in change_ids:
+            return False
+        return wordings_by_change[change_ids[first.id]] != wordings_by_change[change_ids[second.id]]
 
     stories = []
     for chain in chain_copy_changes(steps):
         stories.append([chain[0]])
-        for earlier, later in pairwise(chain):
-            both_change_amounts = earlier.id in wordings and later.id in wordings
-            if both_change_amounts and wordings[earlier.id] != wordings[later.id]:
-                stories.append([later])
+        for previous, step in pairwise(chain):
+            if affect_different_wordings(previous, step):
+                stories.append([step])
             else:
-                stories[-1].append(later)
+                stories[-1].append(step)
     return stories
 
 
@@ -85,42 +98,50 @@ def chain_copy_changes[E: Event](events: Iterable[E]) -> list[list[E]]:
     "Tents $80" to "Tents $60" is continued by "Tents $60" to "Tents $80", but not by "Maps $60".
     """
     chains: list[list[E]] = []
-    open_chains: dict[tuple[str, str | None, int, int | None], list[E]] = {}
+    # The chains that can be continued, by domain, advertiser, wording and current topic.
+    open_chains: dict[Hashable, list[E]] = {}
     for event in sorted(events, key=lambda event: (event.day, event.id)):
         change = event.copy_change
         if change is None:
             continue
+        if event.away_since:  # An ending continues the chain of the offer that ends.
+            previous_topic: int | None = change.topic
+        elif change.kind in REPLACING_KINDS:
+            previous_topic = change.old_topic
+        else:
+            previous_topic = None
+
         wording_key = event.domain.name, event.advertiser_id, change.wording
-        replaced_topic = change.old_topic if change.kind in REPLACING_KINDS else None
-        # An ending (`away_since`) continues its own offer's chain, a change the replaced offer's.
-        continued_topic = change.topic if event.away_since else replaced_topic
-        chain = open_chains.pop((*wording_key, continued_topic), [])
-        if not chain:
+        if (wording_key, previous_topic) in open_chains:
+            chain = open_chains.pop((wording_key, previous_topic))
+            chain.append(event)
+        else:
+            chain = [event]
             chains.append(chain)
-        chain.append(event)
         if not event.away_since:
-            open_chains[*wording_key, change.topic] = chain
+            open_chains[wording_key, change.topic] = chain
     return chains
-
-
-def _may_be_step(event: Event, change: CopyChange) -> bool:
-    """Return False for minor copy changes, possible misreadings, and offers that only spread."""
-    is_unclear = event.is_doubted and change.kind is CopyChangeKind.OFFER_CHANGED
-    return not (change.is_minor or is_unclear or change.kind is CopyChangeKind.OFFER_SPREAD)
 
 
 def _build_story(steps: list[NewsRow]) -> NewsRow:
     """Return a story's row, led by its first step, or by the change that follows a new offer."""
-    first, second, *_later = steps
-    is_new_offer = first.copy_change and not (
-        first.copy_change.old_topic or first.copy_change.kind in REPLACING_KINDS
-    )
+    if len(steps) == 1:
+        return steps[0]
+    first, second, last = steps[0], steps[1], steps[-1]
+    leading_step = first
+    if _is_new_offer(first) and not second.away_since:
+        leading_step = second
     return replace(
-        second if is_new_offer and not second.away_since else first,
+        leading_step,
         steps=steps,
         known_at=max(step.known_at for step in steps),
         is_doubted=any(step.is_doubted for step in steps),
-        # A story lies before a period only if its last step does.
-        found_on=steps[-1].found_on,
-        is_only_listed=steps[-1].is_only_listed,
+        # A story is marked as older than a report's period only if its last step is.
+        found_on=last.found_on,
+        is_only_listed=last.is_only_listed,
     )
+
+
+def _is_new_offer(step: Event) -> bool:
+    change = step.copy_change
+    return change is not None and not change.old_topic and change.kind not in REPLACING_KINDS

@@ -2,9 +2,12 @@
 
 When a shop launches 25 ads, we detect a launch, a new advertiser and three new offers. Users should
 see one row, the launch, with the offers listed beneath it. Each function that `ranking.merge` calls
-applies one such rule. `news.event` explains rows, and their `parts` and `under`.
+applies one such rule. Events that share a row's sentence become its `parts`, and those that are
+listed beneath it go into `under`.
 
-A *takedown* is the removal of almost all of a domain's ads from Google's archive.
+A *stop* is the end of all of a domain's ads, and a *return* is their resumption. A *takedown* is
+the removal of almost all of them from Google's archive. An *arrival* is an advertiser becoming
+active. An offer that has ended, or an advertiser that was away, has its last day in `away_since`.
 """
 
 from collections import defaultdict
@@ -15,6 +18,7 @@ from datetime import date, timedelta
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS, volume_change_dates
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.event import Event, NewsRow
 from ppcfetch.news.grouping.copy_rows import biggest_first
 from ppcfetch.news_kinds import CopyChangeKind, Kind
@@ -60,16 +64,16 @@ def is_third_party_volume_change(event: Event) -> bool:
 
 def nesting_window(event: Event) -> NestingWindow | None:
     """Return the window of a takedown, a stop or a volume change of the owner; otherwise None."""
+    change = event.volume_change
     if event.kind in {Kind.TAKEN_DOWN, Kind.ADS_STOPPED}:
-        lookback = ARCHIVE_LAG if event.volume_change else _TAKEDOWN_LOOKBACK
+        lookback = ARCHIVE_LAG if change else _TAKEDOWN_LOOKBACK
         return NestingWindow(event.id, event.day - lookback, event.day, of_endings=True)
-    if event.volume_change is None or not event.is_owners:
+    if change is None or not event.is_owners:
         return None
-    first, last = volume_change_dates(event.kind, event.day, event.volume_change)
-    lacks_text_ads = (
-        event.volume_change.started and AdFormat.TEXT not in event.volume_change.started
-    )
-    only_ads = event.creative_ids if lacks_text_ads else None
+    first, last = volume_change_dates(event.kind, event.day, change)
+    only_ads = None
+    if change.started and AdFormat.TEXT not in change.started:
+        only_ads = event.creative_ids
     return NestingWindow(
         event.id, first, last, of_endings=event.kind in FALL_KINDS, only_ads=only_ads
     )
@@ -77,41 +81,49 @@ def nesting_window(event: Event) -> NestingWindow | None:
 
 def without_launching_accounts(events: list[NewsRow]) -> list[NewsRow]:
     """Drop the "new advertiser" event of an account that launched a rival's first ads."""
-    launchers = {
-        (event.domain, event.advertiser_id)
-        for event in events
-        if event.volume_change and event.is_owners and not event.volume_change.before
-    }
+    launchers = set()
+    for event in events:
+        if event.volume_change and event.is_owners and not event.volume_change.before:
+            launchers.add((event.domain, event.advertiser_id))
+    if not launchers:
+        return events
 
     def has_launched(event: NewsRow) -> bool:
         is_unreviewed = event.kind is Kind.ADVERTISER_ACTIVE and event.verdict is None
         is_launcher = (event.domain, event.advertiser_id) in launchers
         return is_unreviewed and event.is_at_rival and is_launcher
 
-    return [event for event in events if not has_launched(event)] if launchers else events
+    return [event for event in events if not has_launched(event)]
 
 
 def fold_third_party_launches(rows: Sequence[NewsRow]) -> list[NewsRow]:
     """Merge a third party's earliest launch or return with the row of its arrival or warning."""
-    launch_indexes = {}
-    for index, row in sorted(enumerate(rows), key=lambda pair: pair[1].day, reverse=True):
-        if is_third_party_volume_change(row) and row.kind not in FALL_KINDS:
-            launch_indexes[row.domain, row.advertiser_id] = index  # An earlier launch overwrites.
-
-    merged = dict(enumerate(rows))
+    # Rows are identified by their index, because a merged row keeps the place of its leading row.
+    earliest_launches: dict[tuple[DomainName, str | None], int] = {}
     for index, row in enumerate(rows):
-        launch_index = launch_indexes.get((row.domain, row.advertiser_id))
+        if is_third_party_volume_change(row) and row.kind not in FALL_KINDS:
+            key = row.domain, row.advertiser_id
+            if key not in earliest_launches or row.day <= rows[earliest_launches[key]].day:
+                earliest_launches[key] = index
+
+    remaining = dict(enumerate(rows))
+    for index, row in enumerate(rows):
+        launch_index = earliest_launches.get((row.domain, row.advertiser_id))
         if launch_index is None or not _reports_same_ads(rows[launch_index], row):
             continue
-        del launch_indexes[row.domain, row.advertiser_id]
+        launch = rows[launch_index]
+        del earliest_launches[row.domain, row.advertiser_id]
         # At a rival, the launch is the news. Elsewhere, the viewer must review the new advertiser.
         if row.is_at_rival and not _is_warning(row):
-            lead_index, absorbed_index = launch_index, index
+            remaining[launch_index] = _absorb(launch, remaining.pop(index))
         else:
-            lead_index, absorbed_index = index, launch_index
-        lead, absorbed = rows[lead_index], merged.pop(absorbed_index)
-        merged[lead_index] = replace(lead, parts=[*(lead.parts or [lead]), *absorbed.members])
-    return list(merged.values())
+            remaining[index] = _absorb(row, remaining.pop(launch_index))
+    return list(remaining.values())
+
+
+def _absorb(leading_row: NewsRow, other_row: NewsRow) -> NewsRow:
+    own_parts = leading_row.parts or [leading_row]
+    return replace(leading_row, parts=[*own_parts, *other_row.members])
 
 
 def _is_warning(row: Event) -> bool:
@@ -132,7 +144,7 @@ def fold_stops(rows: Sequence[NewsRow]) -> list[NewsRow]:
     merged, absorbed_ids = [], set()
     for row in rows:
         stop = stops.get(row.domain) if row.kind is Kind.TAKEN_DOWN else None
-        if stop and stop.day <= row.day <= stop.day + ACTIVE_PERIOD:
+        if stop and timedelta(0) <= row.day - stop.day <= ACTIVE_PERIOD:
             merged.append(replace(row, parts=[row, stop]))
             absorbed_ids.add(stop.id)
         else:
@@ -144,8 +156,11 @@ def nest_copy_changes(rows: Sequence[NewsRow]) -> list[NewsRow]:
     """List new offers and phrases beneath their launch, and ended ones beneath their stop."""
     windows = defaultdict[str, list[NestingWindow]](list)
     for row in rows:
-        if row.copy_change is None:
-            for window in filter(None, map(nesting_window, row.parts or (row,))):
+        if row.copy_change:
+            continue
+        for part in row.parts or [row]:
+            window = nesting_window(part)
+            if window:
                 windows[row.domain.name].append(replace(window, parent_id=row.id))
 
     top_level, children = [], defaultdict[int, list[NewsRow]](list)
@@ -169,37 +184,44 @@ def _find_parent_id(row: NewsRow, windows: Sequence[NestingWindow]) -> int | Non
     """Return the ID of the row to list a row of copy changes beneath, or None."""
     if not windows or row.copy_change is None or row.copy_change.is_minor or not row.is_owners:
         return None
-    major = [event for event in row.members if event.copy_change and not event.copy_change.is_minor]
+    events = [
+        event for event in row.members if event.copy_change and not event.copy_change.is_minor
+    ]
     # An offer that both began and ended is placed by its beginning.
-    deciding = [event for event in major if not event.away_since] or major
-    parent_ids = [window.parent_id for window in windows if all(map(window.includes, deciding))]
+    beginnings = [event for event in events if not event.away_since]
+    if beginnings:
+        events = beginnings
+
+    parent_ids = []
+    for window in windows:
+        if all(window.includes(event) for event in events):
+            parent_ids.append(window.parent_id)
+    # If several parents fit, choose the one that was stored last.
     return max(parent_ids, default=None)
 
 
 def fold_corrections(events: list[NewsRow]) -> list[NewsRow]:
     """If one check finds that a reported stop was really a cutback, keep only the cutback's row."""
-    corrected = {(event.domain, event.check_id) for event in events if event.is_correction}
-    if not corrected:
+    correcting_checks = {(event.domain, event.check_id) for event in events if event.is_correction}
+    if not correcting_checks:
         return events
-    rows, replaced = [], set()
+    cutback_checks = {
+        (event.domain, event.check_id) for event in events if event.kind is Kind.ADS_CUT_BACK
+    }
+    rows = []
     for event in events:
         check = event.domain, event.check_id
-        if event.kind is Kind.ADS_CUT_BACK and check in corrected:
+        if event.is_correction and check in cutback_checks:
+            continue
+        if event.kind is Kind.ADS_CUT_BACK and check in correcting_checks:
             rows.append(replace(event, replaces_stop=True))
-            replaced.add(check)
         else:
             rows.append(event)
-    return [
-        row for row in rows if not (row.is_correction and (row.domain, row.check_id) in replaced)
-    ]
+    return rows
 
 
 def fold_returns(events: list[NewsRow]) -> list[NewsRow]:
-    """Merge the events around a domain's return to advertising.
-
-    The return replaces the events of own accounts that came back with it. A launch in its first
-    week absorbs the return. The preceding stop gets `resumed_on`, which lowers its rank.
-    """
+    """Merge the events around a domain's return to advertising."""
     returns = [event for event in events if event.kind is Kind.ADS_RESUMED]
     if not returns:
         return events
@@ -210,20 +232,27 @@ def fold_returns(events: list[NewsRow]) -> list[NewsRow]:
     rows, absorbed_ids = [], set()
     for event in events:
         domain_returns = returns_by_domain[event.domain.name]
-        comeback = _return_in_week_up_to(event.day, domain_returns)
+        recent_return = _return_in_week_up_to(event.day, domain_returns)
         if event.kind is Kind.ADS_STOPPED:
-            later_days = (later.day for later in domain_returns if later.day > event.day)
-            rows.append(replace(event, resumed_on=min(later_days, default=None)))
-        elif comeback and event.kind is Kind.ADS_LAUNCHED and not comeback.is_correction:
-            rows.append(replace(event, parts=[event, comeback]))
-            absorbed_ids.add(comeback.id)
-        elif not (comeback and _is_own_account_back(event)):
+            # A stop ranks lower once it has ended.
+            return_days = [later.day for later in domain_returns if later.day > event.day]
+            rows.append(replace(event, resumed_on=min(return_days, default=None)))
+        elif recent_return and event.kind is Kind.ADS_LAUNCHED and not recent_return.is_correction:
+            # "Oak came back and launched 25 ads" is one row.
+            rows.append(replace(event, parts=[event, recent_return]))
+            absorbed_ids.add(recent_return.id)
+        elif recent_return and _is_own_account_back(event):
+            continue  # The return implies that the domain's own accounts are back.
+        else:
             rows.append(event)
     return [row for row in rows if row.id not in absorbed_ids]
 
 
 def _return_in_week_up_to(day: date, returns: Sequence[NewsRow]) -> NewsRow | None:
-    return next((event for event in returns if event.day <= day < event.day + RECENT_PERIOD), None)
+    for event in returns:
+        if event.day <= day < event.day + RECENT_PERIOD:
+            return event
+    return None
 
 
 def _is_own_account_back(event: Event) -> bool:
