@@ -45,7 +45,14 @@ def dependencies_of(*events: Event) -> tuple[str, ...]:
 
 def claim(event: Event, *parts: str | Clause) -> Clause:
     """Return a clause that depends on an event. An empty clause has no dependencies."""
-    return Clause(parts, dependencies_of(event)) if any(map(str, parts)) else Clause()
+    if not any(str(part) for part in parts):
+        return Clause()
+    return Clause(parts, dependencies_of(event))
+
+
+def shared_claim(events: Sequence[Event], words: str) -> Clause:
+    """Return a clause that stays valid until all the events are withdrawn."""
+    return Clause((words,), dependencies_of(*events), is_shared=True)
 
 
 def quote_claim(event: Event, phrase: str) -> Clause:

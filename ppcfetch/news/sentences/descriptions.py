@@ -1,12 +1,14 @@
-"""Turn a news event into text and a link, for pages, feeds, notifications, exports and the API.
+"""Turn a news row into text and a link, for pages, feeds, notifications, exports and the API.
 
-`describe` is the entry point. It delegates volume changes to `volume_changes`, and copy changes to
-`copy_changes`. The other kinds are described here, as a prefix, a linked subject and a suffix: "New
-advertiser:", "Summit", ", 14 ads since Thursday". In an `EventText` (a `line`), these three are
-`event`, `subject` and `rest`. `event.news_kind` supplies each kind's default template and label.
+A user reads "New advertiser: Summit, 14 ads since Thursday", and can click on "Summit". `describe`
+returns that as an `EventText`, which has the words before the link (`event`), the link's text
+(`subject`) and the words after it (`rest`). Volume changes and copy changes have longer sentences,
+which are written by `volume_changes` and `copy_changes`.
+
+Throughout, `today` is None if the text is to be read at an unknown later time, as in a feed. Days
+are then written as dates, never as "Thursday".
 """
 
-from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import date, datetime, timedelta
 
@@ -16,10 +18,10 @@ from ppcfetch.ad_copy.keys import ocr_key
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.days import RECENT_PERIOD, archive_day, archive_today
-from ppcfetch.formatting import LOCALE, _, day, number, plural, sanitise_text
+from ppcfetch.formatting import LOCALE, _, day, day_in_words, number, plural, sanitise_text
 from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import is_price_feed, is_summary, is_warning
-from ppcfetch.news.sentences.copy_changes import describe_copy_change, with_folded
+from ppcfetch.news.sentences.copy_changes import describe_copy_change, with_expandable_list
 from ppcfetch.news.sentences.line import EventText, fill_template
 from ppcfetch.news.sentences.volume_changes import describe_volume_change
 from ppcfetch.news_kinds import Kind
@@ -30,26 +32,37 @@ MAX_WEEKDAY_AGE = timedelta(days=6)
 """A day up to this long ago is named by its weekday."""
 
 
-def describe(event: DetailedRow, now: datetime | None = None) -> EventText:
+def describe(row: DetailedRow, now: datetime | None = None) -> EventText:
     """Return the text of a news row.
 
     Without `now`, the text stays true at any later time, and the caller shows the event's date.
     """
     today = archive_day(now) if now else None
-    if event.volume_change:
+    if row.volume_change:
         line = describe_volume_change(
-            event, event.volume_change, today or archive_today(), path_of(event)
+            row, row.volume_change, today or archive_today(), path_of(row)
         )
-        return with_folded(line, event)
-    build_line = (
-        _copy_change_line if event.copy_change else _LINE_BUILDERS.get(event.kind, _ad_count_line)
-    )
-    line = build_line(event, today)
+        return with_expandable_list(line, row)
+
+    if row.copy_change:
+        line = _copy_change_line(row, today)
+    elif row.kind is Kind.ADVERTISER_ACTIVE:
+        line = _arrival_line(row, today)
+    elif row.kind is Kind.ADVERTISER_QUIET:
+        line = _gone_quiet_line(row)
+    elif row.kind is Kind.NEW_ADS:
+        line = _new_ads_line(row, today)
+    elif row.kind in {Kind.WORDING_NEW, Kind.WORDING_CHANGED, Kind.WORDING_ENDED}:
+        line = _headline_line(row, today)
+    elif row.kind is Kind.BRAND:
+        line = _brand_finding_line(row)
+    else:
+        line = _ad_count_line(row)
     return replace(
         line,
-        is_warning=is_warning(event),
+        is_warning=is_warning(row),
         label=line.label or line.event.removesuffix(":"),
-        path=line.path or path_of(event),
+        path=line.path or path_of(row),
     )
 
 
@@ -61,7 +74,7 @@ def name_day(when: date, today: date | None) -> str:
         return _("today")
     if timedelta(0) < today - when <= MAX_WEEKDAY_AGE:
         return format_date(when, "EEEE", locale=LOCALE)
-    return format_date(when, "d MMMM" if when.year == today.year else "d MMMM y", locale=LOCALE)
+    return day_in_words(when, today)
 
 
 def since_tracking_began(began: date, today: date | None) -> str:
@@ -76,7 +89,9 @@ def with_period(line: EventText, period: timedelta, last: date) -> EventText:
 
 def quote(ad: StoredAd | None) -> str:
     """Return an ad's headline or description; "" if the ad or its text is unknown."""
-    return quote_words(ad.content.words.headline, ad.content.words.description) if ad else ""
+    if ad is None:
+        return ""
+    return quote_words(ad.content.words.headline, ad.content.words.description)
 
 
 def quote_words(headline: str | None, description: str | None) -> str:
@@ -93,133 +108,146 @@ def still_shows(event: DetailedRow, ad: StoredAd) -> bool:
 
 def path_of(event: Event) -> str:
     """Return the URL path of the page of an event's domain, or of its followed advertiser."""
-    section = "advertisers" if event.domain.advertiser_id else "domains"
-    return f"/{section}/{event.domain.name}"
-
-
-def _advertiser_line(event: DetailedRow, prefix: str, suffix: str, label: str = "") -> EventText:
-    query = "" if event.domain.advertiser_id else f"?advertiser={event.advertiser_id}"
-    return EventText(
-        prefix,
-        event.advertiser,
-        suffix,
-        advertiser_id=event.advertiser_id,
-        label=label,
-        path=f"{path_of(event)}{query}#ads",
-    )
-
-
-def _arrival_line(event: DetailedRow, today: date | None) -> EventText:
-    ads = count_ads(event.ads)
-    is_other = event.verdict is Verdict.OTHER
-    if event.away_since:
-        prefix = _("Somebody else pays again:") if is_other else _("Advertiser is back:")
-        suffix = _(", {} after a pause since {}").format(ads, name_day(event.away_since, today))
-    else:
-        prefix = _("Somebody else pays:") if is_other else _default_prefix(event)
-        suffix = _(", {} since {}").format(ads, name_day(event.day, today)) if today else f", {ads}"
-    suffix += describe_later_ads(event)
-    if is_other:
-        return _advertiser_line(event, prefix, suffix, VERDICT_LABELS[Verdict.OTHER])
-    return _advertiser_line(event, prefix, _verdict_suffix(event) + suffix)
+    if event.domain.advertiser_id:
+        return f"/advertisers/{event.domain.name}"
+    return f"/domains/{event.domain.name}"
 
 
 def describe_later_ads(arrival: DetailedRow) -> str:
     """Return a suffix such as "; 3 more ads followed" for a new advertiser's row, or ""."""
-    more = plural(arrival.later_ads, "; {} more ad followed", "; {} more ads followed")
-    return more if arrival.later_ads else ""
-
-
-def _gone_quiet_line(event: DetailedRow, _today: date | None) -> EventText:
-    others = _(", while other accounts run ads") if event.running_ads else ""
-    line = _advertiser_line(event, _default_prefix(event), _verdict_suffix(event) + others)
-    # A quiet advertiser has no active ads, so link to all of its ads.
-    return replace(line, path=line.path.replace("?", "?shown=all&"))
-
-
-def _verdict_suffix(event: Event) -> str:
-    return f" ({VERDICT_LABELS[event.verdict].lower()})" if event.verdict else ""
-
-
-def _new_ads_line(event: DetailedRow, today: date | None) -> EventText:
-    ads = plural(event.ads, "{} new ad", "{} new ads")
-    if event.verdict is Verdict.OTHER:
-        suffix = _(" has {}").format(ads) + date_if_late(event, today)
-        return _advertiser_line(event, _("Somebody else:"), suffix)
-    return EventText(
-        "",
-        ads,
-        date_if_late(event, today),
-        label=event.news_kind.label,
-        path=f"{path_of(event)}?sort=newest#ads",
-    )
+    if not arrival.later_ads:
+        return ""
+    return plural(arrival.later_ads, "; {} more ad followed", "; {} more ads followed")
 
 
 def date_if_late(event: Event, today: date | None) -> str:
     """Return a suffix that dates new ads if all were over a week old when found; otherwise ""."""
-    if event.position is None or archive_day(event.known_at) - event.day <= RECENT_PERIOD:
+    if event.is_backfilled or archive_day(event.known_at) - event.day <= RECENT_PERIOD:
         return ""
-    template = _(", first shown on {}") if event.ads == 1 else _(", the latest first shown on {}")
-    return template.format(name_day(event.day, today))
+    first_shown = name_day(event.day, today)
+    if event.ads == 1:
+        return _(", first shown on {}").format(first_shown)
+    return _(", the latest first shown on {}").format(first_shown)
 
 
-def _wording_line(event: DetailedRow, prefix: str, suffix: str) -> EventText:
-    """Describe a stored event that is about an ad's whole headline, and has no `copy_change`."""
-    suffix += f" ({_coverage_caveat(event)})" if event.read_ads is not None else ""
-    quotation = quote(next(iter(event.shown), None)) or _("(its words are not stored)")
-    return EventText(prefix, quotation, suffix, path=_path_of_ad(event))
-
-
-def _coverage_caveat(event: Event) -> str:
-    return _("only about {} of the recent ads are read").format(number(event.read_ads))
-
-
-def _path_of_ad(event: DetailedRow) -> str:
-    ad = next((stored.ad for stored in event.shown), None)
-    return f"/ads/{ad.advertiser_id}/{ad.creative_id}" if ad else ""
-
-
-def _copy_change_line(event: DetailedRow, today: date | None) -> EventText:
-    line = describe_copy_change(event, today or archive_today())
+def _copy_change_line(row: DetailedRow, today: date | None) -> EventText:
+    line = describe_copy_change(row, today or archive_today())
     # If only some ads were read, a seemingly new phrase may have run unnoticed in the others.
-    if event.read_ads is not None and not event.old_phrase:
-        line = replace(line, rest=f"{line.rest} ({_coverage_caveat(event)})")
-    path = _path_of_ad(event)
-    if is_summary(event):
-        path = path_of(event) + ("/history" if is_price_feed(event) else "?shown=active#ads")
-    elif path and event.old and event.old.ad.creative_id != event.shown[0].ad.creative_id:
-        path += f"?before={event.old.ad.creative_id}"
+    if not row.old_phrase:
+        line = replace(line, rest=line.rest + _coverage_caveat(row))
+
+    if is_price_feed(row):
+        return replace(line, path=f"{path_of(row)}/history")
+    if is_summary(row):
+        return replace(line, path=f"{path_of(row)}?shown=active#ads")
+    path = _path_of_example_ad(row)
+    if path and row.old and row.old.ad.creative_id != row.shown[0].ad.creative_id:
+        path += f"?before={row.old.ad.creative_id}"
     return replace(line, path=path)
 
 
-def _new_wording_line(event: DetailedRow, _today: date | None) -> EventText:
-    prefix = _("Now advertises:") if event.is_offer else _default_prefix(event)
-    if event.old:
-        prefix = _("Reworded:")
-    return replace(_wording_line(event, prefix, f", {count_ads(event.ads)}"), was=quote(event.old))
+def _arrival_line(row: DetailedRow, today: date | None) -> EventText:
+    """Describe an advertiser that is new, or is back after a pause that began on `away_since`."""
+    ads = count_ads(row.ads)
+    if row.away_since:
+        suffix = _(", {} after a pause since {}").format(ads, name_day(row.away_since, today))
+    elif today:
+        suffix = _(", {} since {}").format(ads, name_day(row.day, today))
+    else:
+        suffix = f", {ads}"
+    suffix += describe_later_ads(row)
+
+    if row.verdict is Verdict.OTHER:
+        prefix = _("Somebody else pays:")
+        if row.away_since:
+            prefix = _("Somebody else pays again:")
+        return replace(_advertiser_line(row, prefix, suffix), label=VERDICT_LABELS[Verdict.OTHER])
+    prefix = _default_prefix(row)
+    if row.away_since:
+        prefix = _("Advertiser is back:")
+    return _advertiser_line(row, prefix, _verdict_suffix(row) + suffix)
 
 
-def _changed_wording_line(event: DetailedRow, _today: date | None) -> EventText:
-    prefix, suffix = _default_prefix(event), f", {count_ads(event.ads)}"
-    if event.is_doubted:
-        prefix = _("Perhaps changed:")
-        suffix += _(" (a number was read from just one picture, and may be wrong)")
-    return replace(_wording_line(event, prefix, suffix), was=quote(event.old))
+def _gone_quiet_line(row: DetailedRow) -> EventText:
+    suffix = _verdict_suffix(row)
+    if row.running_ads:
+        suffix += _(", while other accounts run ads")
+    # A quiet advertiser has no active ads, so link to all of its ads.
+    return _advertiser_line(row, _default_prefix(row), suffix, ad_filter="shown=all&")
 
 
-def _ended_wording_line(event: DetailedRow, today: date | None) -> EventText:
-    last = event.away_since
-    suffix = _(", last shown {}").format(name_day(last, today)) if last else ""
-    prefix = _("No longer advertises:") if event.is_offer else _default_prefix(event)
-    return _wording_line(event, prefix, suffix)
+def _new_ads_line(row: DetailedRow, today: date | None) -> EventText:
+    ads = plural(row.ads, "{} new ad", "{} new ads")
+    when = date_if_late(row, today)
+    if row.verdict is Verdict.OTHER:
+        return _advertiser_line(row, _("Somebody else:"), _(" has {}").format(ads) + when)
+    path = f"{path_of(row)}?sort=newest#ads"
+    return EventText(event="", subject=ads, rest=when, label=row.news_kind.label, path=path)
 
 
-def _ad_count_line(event: DetailedRow, _today: date | None) -> EventText:
-    line = fill_template(
-        event.news_kind.sentence, count_ads(event.ads), who=event.brand or event.title
+def _headline_line(row: DetailedRow, today: date | None) -> EventText:
+    """Describe a stored event that is about an ad's whole headline, and has no `copy_change`."""
+    prefix = _default_prefix(row)
+    suffix = f", {count_ads(row.ads)}"
+    old_headline = quote(row.old)
+    if row.kind is Kind.WORDING_NEW:
+        if row.old:
+            prefix = _("Reworded:")
+        elif row.is_offer:
+            prefix = _("Now advertises:")
+    elif row.kind is Kind.WORDING_CHANGED:
+        if row.is_doubted:
+            prefix = _("Perhaps changed:")
+            suffix += _(" (a number was read from just one picture, and may be wrong)")
+    else:  # The headline has ended.
+        suffix = old_headline = ""
+        if row.away_since:
+            suffix = _(", last shown {}").format(name_day(row.away_since, today))
+        if row.is_offer:
+            prefix = _("No longer advertises:")
+
+    headline = quote(row.shown[0]) if row.shown else ""
+    return EventText(
+        event=prefix,
+        subject=headline or _("(its words are not stored)"),
+        rest=suffix + _coverage_caveat(row),
+        was=old_headline,
+        path=_path_of_example_ad(row),
     )
-    names_brand = "{who}" in event.news_kind.sentence
-    return replace(with_folded(line, event), label=event.news_kind.label, is_sentence=names_brand)
+
+
+def _brand_finding_line(row: DetailedRow) -> EventText:
+    prefix, finding = _default_prefix(row), row.finding
+    if finding is None:
+        return EventText(event=prefix, subject=row.title, path=f"/brands/{row.domain.name}")
+    suffix = f" {finding.claim}"
+    if finding.quotation:
+        suffix += f": “{finding.quotation}”"
+    return EventText(event=prefix, subject=finding.label, rest=suffix, path=finding.path)
+
+
+def _ad_count_line(row: DetailedRow) -> EventText:
+    """Describe an event whose link is a number of ads, such as a takedown."""
+    template = row.news_kind.sentence
+    line = fill_template(template, count_ads(row.ads), who=row.brand or row.title)
+    line = with_expandable_list(line, row)
+    return replace(line, label=row.news_kind.label, is_sentence="{who}" in template)
+
+
+def _advertiser_line(
+    row: DetailedRow, prefix: str, suffix: str, *, ad_filter: str = ""
+) -> EventText:
+    """Return a text that links to an advertiser's ads. `ad_filter` begins the link's query."""
+    path = path_of(row)
+    if not row.domain.advertiser_id:
+        path += f"?{ad_filter}advertiser={row.advertiser_id}"
+    return EventText(
+        event=prefix,
+        subject=row.advertiser,
+        rest=suffix,
+        advertiser_id=row.advertiser_id,
+        path=f"{path}#ads",
+    )
 
 
 def _default_prefix(event: Event) -> str:
@@ -227,23 +255,22 @@ def _default_prefix(event: Event) -> str:
     return fill_template(event.news_kind.sentence, "").event
 
 
-def _brand_finding_line(event: DetailedRow, _today: date | None) -> EventText:
-    finding, path = event.finding, f"/brands/{event.domain.name}"
-    if finding is None:
-        return EventText(_default_prefix(event), event.title, path=path)
-    quotation = f": “{finding.quotation}”" if finding.quotation else ""
-    return EventText(
-        _default_prefix(event), finding.label, f" {finding.claim}{quotation}", path=finding.path
-    )
+def _verdict_suffix(event: Event) -> str:
+    if not event.verdict:
+        return ""
+    return f" ({VERDICT_LABELS[event.verdict].lower()})"
 
 
-_LINE_BUILDERS: Mapping[Kind, Callable[[DetailedRow, date | None], EventText]] = {
-    Kind.ADVERTISER_ACTIVE: _arrival_line,
-    Kind.ADVERTISER_QUIET: _gone_quiet_line,
-    Kind.NEW_ADS: _new_ads_line,
-    Kind.WORDING_NEW: _new_wording_line,
-    Kind.WORDING_CHANGED: _changed_wording_line,
-    Kind.WORDING_ENDED: _ended_wording_line,
-    Kind.BRAND: _brand_finding_line,
-}
-"""Builders for the kinds whose subject is not an ad count, or whose text depends on a verdict."""
+def _coverage_caveat(event: Event) -> str:
+    """Return a suffix which says that only some ads had their text read; "" if all did."""
+    if event.read_ads is None:
+        return ""
+    caveat = _("only about {} of the recent ads are read").format(number(event.read_ads))
+    return f" ({caveat})"
+
+
+def _path_of_example_ad(row: DetailedRow) -> str:
+    if not row.shown:
+        return ""
+    ad = row.shown[0].ad
+    return f"/ads/{ad.advertiser_id}/{ad.creative_id}"

@@ -57,18 +57,29 @@ class EventText:
         `frame` has the dependencies (event keys) of the sentence, `subject` those of the subject.
         """
         what = Clause((self.subject,), subject, role="subject")
-        parts = (self.event and f"{self.event} ", what, self.rest, *rest)
+        prefix = f"{self.event} " if self.event else ""
+        parts = (prefix, what, self.rest, *rest)
         return replace(self, rest=self.rest + str(Clause(rest)), clause=replace(frame, parts=parts))
 
     @property
     def sentence(self) -> str:
         """The full text without "(unconfirmed)", for callers that show `DOUBT_MARK` instead."""
-        was = _(" (was: {})").format(self.was) if self.was else ""
-        subject = isolate_bidi(self.subject) if self.is_sentence else self.subject
-        return f"{self.event} {subject}{was}{self.rest}".strip()
+        subject = self.subject
+        if self.is_sentence:
+            subject = isolate_bidi(subject)
+        if self.was:
+            subject += _(" (was: {})").format(self.was)
+        return f"{self.event} {subject}{self.rest}".strip()
 
     def __str__(self) -> str:
-        return self.sentence + (_(" (unconfirmed)") if self.is_doubted else "")
+        if self.is_doubted:
+            return self.sentence + _(" (unconfirmed)")
+        return self.sentence
+
+
+def in_quotes(ad_text: str) -> str:
+    """Put ad text into quotation marks, so that its writing direction cannot affect a sentence."""
+    return f"“{isolate_bidi(ad_text)}”"
 
 
 def fill_template(sentence: str, what: str, **values: str) -> EventText:

@@ -1,17 +1,17 @@
 """Write the news sentence for a *volume change*: a launch, new format, cutback, stop or return.
 
 `descriptions.describe` calls this to get, for example, "Oak launched 25 video ads on 15 May, and
-now runs 53 ads instead of 28". In templates, `{who}` is the brand and `{what}` the link text.
+now runs 53 ads instead of 28". Each kind has a function that returns a `_Draft` of its sentence.
 
 Sentences count ads, and never imply spending. A cutback or stop claims only what Google's archive
 shows, because the archive hides some ads, such as age-restricted ones. A third party's volume
-change names that advertiser (`{payer}`), and the domain instead of the brand.
+change names that advertiser, and the domain instead of the brand.
 """
 
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from datetime import date
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
 from babel.lists import format_list
@@ -40,47 +40,69 @@ _FORMAT_NAMES = {AdFormat.TEXT: _("text"), AdFormat.IMAGE: _("image"), AdFormat.
 _DAYS_PER_MONTH = 30
 
 
+class _Draft(NamedTuple):
+    """An unfinished sentence, such as ("{who} launched {what}", "25 ads", " on 15 May")."""
+
+    template: str
+    """May name the brand `{who}`, the `{domain}` and the advertiser `{payer}`."""
+    link_text: str
+    """The text for `{what}`, which links to the ads."""
+    suffix: str
+
+
 def describe_volume_change(
-    event: DetailedRow, change: VolumeChange, today: date, page: str = ""
+    row: DetailedRow, change: VolumeChange, today: date, page: str = ""
 ) -> EventText:
     """Describe a volume change whose details are loaded. `page` is the domain page's URL path."""
-    template, link_text, suffix = _DESCRIBERS[event.kind](event, change, today)
-    site = event.title if event.domain.advertiser_id else event.domain.unicode
-    who = event.brand or event.title
-    line = fill_template(template, link_text, who=who, domain=site, payer=event.advertiser)
-    frame = Clause((), dependencies_of(*event.members))
+    draft = _DESCRIBERS[row.kind](row, change, today)
+    domain = row.title if row.domain.advertiser_id else row.domain.unicode
+    line = fill_template(
+        draft.template,
+        draft.link_text,
+        who=row.brand or row.title,
+        domain=domain,
+        payer=row.advertiser,
+    )
+    # Record the events on which the words depend, so that a stored report can drop the sentence,
+    # or only the offer's clause, if an event is withdrawn.
+    whole_sentence = Clause(dependencies=dependencies_of(*row.members))
     return replace(
-        line.with_clauses(frame, (), suffix, _new_offer_clause(event)),
-        label=event.news_kind.label,
-        path=_path_of_ads(event, change, page),
+        line.with_clauses(whole_sentence, (), draft.suffix, _new_offer_clause(row)),
+        label=row.news_kind.label,
+        path=f"{page}/ads?{urlencode(filters_for_volume_change(row, change))}",
         is_sentence=True,
         has_days=True,
-        evidence=_quote_examples(event),
-        ads=event.shown,
+        evidence=_quote_examples(row),
+        ads=row.shown,
     )
 
 
-def change_quoted_in_launch(event: DetailedRow) -> DetailedRow | None:
+def change_quoted_in_launch(row: DetailedRow) -> DetailedRow | None:
     """Return the launch's biggest new offer or phrase, if it is reliable enough to quote."""
-    # `opened` lists the launch's offers, the biggest first. `away_since` marks an offer's end.
-    first = next(iter(event.opened), None) if event.volume_change else None
-    if first is None or first.away_since or first.is_doubted or first.is_single_day:
+    # `opened` has the copy changes that are listed beneath the row, the biggest first.
+    if not row.volume_change or not row.opened:
         return None
-    return first
+    biggest = row.opened[0]
+    is_ending = biggest.away_since is not None
+    if is_ending or biggest.is_doubted or biggest.is_single_day:
+        return None
+    return biggest
 
 
-def _new_offer_clause(event: DetailedRow) -> Clause:
-    biggest = change_quoted_in_launch(event)
-    if biggest is None:
+def _new_offer_clause(row: DetailedRow) -> Clause:
+    """Return "; the new ads include “20% off”", or an empty clause if there is nothing to quote."""
+    offer = change_quoted_in_launch(row)
+    if offer is None:
         return Clause()
-    has_spread = (
-        biggest.copy_change is not None and biggest.copy_change.kind is CopyChangeKind.OFFER_SPREAD
-    )
-    template = _("; more ads now say {}") if has_spread else _("; the new ads include {}")
-    last_day = biggest.latest.away_since
-    end = _(", last seen on {}").format(day_in_words(last_day, event.day)) if last_day else ""
-    quoted = wrap_clause(template, quote_claim(biggest, biggest.phrase))
-    return claim(biggest, *quoted.parts, claim(biggest.latest, end))
+    template = _("; the new ads include {}")
+    if offer.copy_change and offer.copy_change.kind is CopyChangeKind.OFFER_SPREAD:
+        template = _("; more ads now say {}")
+    quotation = wrap_clause(template, quote_claim(offer, offer.phrase))
+
+    last_seen = ""
+    if offer.latest.away_since:
+        last_seen = _(", last seen on {}").format(day_in_words(offer.latest.away_since, row.day))
+    return claim(offer, *quotation.parts, claim(offer.latest, last_seen))
 
 
 def volume_change_data(event: DetailedRow, change: VolumeChange) -> dict[str, Any]:
@@ -93,104 +115,122 @@ def volume_change_data(event: DetailedRow, change: VolumeChange) -> dict[str, An
     }
 
 
-def _describe_launch(event: DetailedRow, change: VolumeChange, today: date) -> tuple[str, str, str]:
-    """Return (template, link text, suffix): "{who} launched {what}", "25 ads", " on 15 May"."""
-    suffix = _format_days(event, change, today) + _describe_growth(event, change, today)
-    if not event.is_owners:
-        return _third_party_template(event, change, _(" started ")), count_ads(event.ads), suffix
+def _describe_launch(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
+    suffix = _format_days(row, change, today) + _describe_growth(row, change, today)
+    if not row.is_owners:
+        template = _third_party_template(row, change, _(" started "))
+        return _Draft(template, count_ads(row.ads), suffix)
+    template = row.news_kind.sentence
     # An owner's launch has `parts` only if it was merged with a return after a pause.
-    template = _("{who} came back and launched {what}") if event.parts else event.news_kind.sentence
-    return template, _format_started(change), suffix
+    if row.parts:
+        template = _("{who} came back and launched {what}")
+    return _Draft(template, _format_started(change), suffix)
 
 
-def _third_party_template(event: DetailedRow, change: VolumeChange, verb: str) -> str:
-    """Return a template like "A new advertiser, {payer}, started 40 of {what} for {domain}"."""
-    arrivals = (part for part in event.parts if part.kind is Kind.ADVERTISER_ACTIVE)
-    is_new = any(arrival.away_since is None for arrival in arrivals)
-    who = _("A new advertiser, {payer},") if is_new else "{payer}"
-    ad_count = _advertiser_ads(event, change)
-    ads = "{what}" if ad_count >= event.ads else _("{} of {{what}}").format(number(ad_count))
-    where = "" if event.domain.advertiser_id else _(" for {domain}")
-    return who + verb + ads + where
-
-
-def _advertiser_ads(event: Event, change: VolumeChange) -> int:
-    return sum(share.ads for share in change.shares if share.advertiser_id == event.advertiser_id)
-
-
-def _describe_new_format(
-    event: DetailedRow, change: VolumeChange, today: date
-) -> tuple[str, str, str]:
-    template, link_text, suffix = _describe_launch(event, change, today)
+def _describe_new_format(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
+    launch = _describe_launch(row, change, today)
     format_names = [_FORMAT_NAMES[name] for name in change.new_formats or change.started]
     formats = format_list(format_names, locale=LOCALE)
-    if not event.is_owners:
+    if not row.is_owners:
         remark = _("; the site had no {} ads for at least {} months")
     elif change.new_formats:
         remark = _("; they include its first {} ads in at least {} months")
     else:
         remark = _("; they are its first {} ads in at least {} months")
     months = change.absent_days // _DAYS_PER_MONTH
-    return template, link_text, suffix + remark.format(formats, months)
+    return launch._replace(suffix=launch.suffix + remark.format(formats, months))
 
 
-def _describe_cutback(
-    event: DetailedRow, change: VolumeChange, today: date
-) -> tuple[str, str, str]:
+def _describe_cutback(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
+    if row.is_owners and row.replaces_stop:
+        template = _("{who} had not stopped, but cut back {what}")
+    elif row.is_owners:
+        template = row.news_kind.sentence
+    elif row.replaces_stop:
+        template = _("The ads for {domain} had not stopped, but fell {what}")
+    else:
+        template = _("The ads for {domain} fell {what}")
+
     if change.after < change.before:
         link_text = _("from {} to {}").format(number(change.before), _format_running(change.after))
     else:  # Short-lived ads inflate the later count, so omit it.
         link_text = _("from {}").format(_format_running(change.before))
-    day = day_in_words(event.day, today)
+
+    day = day_in_words(row.day, today)
     suffix = _(" after {}, as far as Google’s public archive shows").format(day)
-    if event.is_owners:
-        corrected = _("{who} had not stopped, but cut back {what}")
-        return corrected if event.replaces_stop else event.news_kind.sentence, link_text, suffix
-    advertiser, ads = isolate_bidi(event.advertiser), number(_advertiser_ads(event, change))
-    suffix += _("; {} had paid for {} of the ads that ended").format(advertiser, ads)
-    if event.replaces_stop:
-        return _("The ads for {domain} had not stopped, but fell {what}"), link_text, suffix
-    return _("The ads for {domain} fell {what}"), link_text, suffix
+    if not row.is_owners:
+        advertiser, ads = isolate_bidi(row.advertiser), number(_advertiser_ads(row, change))
+        suffix += _("; {} had paid for {} of the ads that ended").format(advertiser, ads)
+    return _Draft(template, link_text, suffix)
 
 
-def _describe_stop(event: DetailedRow, change: VolumeChange, today: date) -> tuple[str, str, str]:
-    day = day_in_words(event.day, today)
-    template, link_text = event.news_kind.sentence, _("no ad since {}").format(day)
-    if event.resumed_on:
-        # Both days have their year, or neither has.
-        until = day_in_words(event.resumed_on, today if event.day.year == today.year else date.min)
-        link_text = _("no ad between {} and {}").format(day, until)
+def _describe_stop(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
+    stop_day = day_in_words(row.day, today)
+    if row.resumed_on:
+        # A day is written with its year unless that is the year of the second argument. If the
+        # stop's day has its year, `date.min` gives the day of the return its year too.
+        reference_day = today if row.day.year == today.year else date.min
+        return_day = day_in_words(row.resumed_on, reference_day)
         template = _("{who} appears to have paused its ads: Google’s public archive shows {what}")
+        link_text = _("no ad between {} and {}").format(stop_day, return_day)
+    else:
+        template = row.news_kind.sentence
+        link_text = _("no ad since {}").format(stop_day)
+
+    suffix = ""
     # Rarely shown ads do not count once they have ended, so `before` can be 0.
-    suffix = _("; {} had been running").format(number(change.before)) if change.before else ""
-    if event.advertiser and not event.is_owners and _advertiser_ads(event, change) <= change.before:
-        advertiser, ads = isolate_bidi(event.advertiser), number(_advertiser_ads(event, change))
-        suffix += _(", and {} had paid for {} of those").format(advertiser, ads)
-    return template, link_text, suffix
+    if change.before:
+        suffix = _("; {} had been running").format(number(change.before))
+    advertiser_ads = _advertiser_ads(row, change)
+    if row.advertiser and not row.is_owners and advertiser_ads <= change.before:
+        advertiser = isolate_bidi(row.advertiser)
+        suffix += _(", and {} had paid for {} of those").format(advertiser, number(advertiser_ads))
+    return _Draft(template, link_text, suffix)
 
 
-def _describe_return(event: DetailedRow, change: VolumeChange, today: date) -> tuple[str, str, str]:
-    ads, when = count_ads(event.ads), _format_days(event, change, today)
-    if event.is_correction:
-        return _("{who} had not stopped: the archive was late in listing {what}"), ads, ""
-    if event.is_owners:
-        template = event.news_kind.sentence
-    elif event.advertiser:
-        template = _third_party_template(event, change, _(" began to run "))
+def _describe_return(row: DetailedRow, change: VolumeChange, today: date) -> _Draft:
+    ads = count_ads(row.ads)
+    if row.is_correction:
+        return _Draft(_("{who} had not stopped: the archive was late in listing {what}"), ads, "")
+    if row.is_owners:
+        template = row.news_kind.sentence
+    elif row.advertiser:
+        template = _third_party_template(row, change, _(" began to run "))
     else:
         template = _("For {who}, another account began to run {what}")
     pause = _(", after {} days without any in Google’s public archive")
-    return template, ads, when + pause.format(number(change.absent_days))
+    suffix = _format_days(row, change, today) + pause.format(number(change.absent_days))
+    return _Draft(template, ads, suffix)
 
 
-_DESCRIBERS: Mapping[Kind, Callable[[DetailedRow, VolumeChange, date], tuple[str, str, str]]] = {
+_DESCRIBERS: Mapping[Kind, Callable[[DetailedRow, VolumeChange, date], _Draft]] = {
     Kind.ADS_LAUNCHED: _describe_launch,
     Kind.FORMAT_NEW: _describe_new_format,
     Kind.ADS_CUT_BACK: _describe_cutback,
     Kind.ADS_STOPPED: _describe_stop,
     Kind.ADS_RESUMED: _describe_return,
 }
-"""Each function returns (sentence template, link text for `{what}`, suffix)."""
+
+
+def _third_party_template(row: DetailedRow, change: VolumeChange, verb: str) -> str:
+    """Return a template like "A new advertiser, {payer}, started 40 of {what} for {domain}"."""
+    template = "{payer}"
+    if any(part.kind is Kind.ADVERTISER_ACTIVE and part.away_since is None for part in row.parts):
+        template = _("A new advertiser, {payer},")
+    template += verb
+    advertiser_ads = _advertiser_ads(row, change)
+    if advertiser_ads >= row.ads:
+        template += "{what}"
+    else:
+        template += _("{} of {{what}}").format(number(advertiser_ads))
+    if not row.domain.advertiser_id:
+        template += _(" for {domain}")
+    return template
+
+
+def _advertiser_ads(event: Event, change: VolumeChange) -> int:
+    """Return how many of a volume change's ads belong to the event's advertiser."""
+    return sum(share.ads for share in change.shares if share.advertiser_id == event.advertiser_id)
 
 
 def _format_started(change: VolumeChange) -> str:
@@ -212,18 +252,19 @@ def _format_running(ads: int) -> str:
     return plural(ads, "{} running ad", "{} running ads")
 
 
-def _describe_growth(event: DetailedRow, change: VolumeChange, today: date) -> str:
+def _describe_growth(row: DetailedRow, change: VolumeChange, today: date) -> str:
     """Describe the counts before and after a launch, unless as many other ads ended meanwhile."""
-    if change.after <= change.before or event.is_lower_bound:  # Minimums make a poor comparison.
+    if change.after <= change.before or row.is_lower_bound:  # Minimums make a poor comparison.
         return ""
-    is_current = not event.is_past and (today - event.day).days <= LOOKBACK_DAYS
-    if event.is_owners and event.running_ads == change.after and is_current:
+    is_current = not row.is_past and (today - row.day).days <= LOOKBACK_DAYS
+    if row.is_owners and row.running_ads == change.after and is_current:
         before = number(change.before) if change.before else _("none")
         return _(", and now runs {} instead of {}").format(count_ads(change.after), before)
-    template = (
-        _(", and went from {} to {}") if event.is_owners else _(", taking the site from {} to {}")
-    )
-    if event.running_ads is not None and is_big_difference(change.after, event.running_ads):
+    if row.is_owners:
+        template = _(", and went from {} to {}")
+    else:
+        template = _(", taking the site from {} to {}")
+    if row.running_ads is not None and is_big_difference(change.after, row.running_ads):
         template += _(" at the time")
     return template.format(number(change.before), _format_running(change.after))
 
@@ -232,21 +273,26 @@ def _format_days(event: Event, change: VolumeChange, today: date) -> str:
     return " " + days_in_words(*volume_change_dates(event.kind, event.day, change), today)
 
 
-def _quote_examples(event: DetailedRow) -> str:
+def _quote_examples(row: DetailedRow) -> str:
     """Quote the text that most ads share, or else example headlines, avoiding repetition."""
-    phrases = [member.phrase for member in event.opened] if change_quoted_in_launch(event) else []
-    is_already_quoted = any(event.shared_words.strip("…") in phrase for phrase in phrases)
-    shared = "" if is_already_quoted else event.shared_words
-    if shared:
-        return _("Most say “{}”").format(isolate_bidi(shared))
-    headlines = dict.fromkeys(sanitise_text(ad.content.words.headline) for ad in event.shown)
-    quoted = [
-        f"“{isolate_bidi(headline)}”"
-        for headline in headlines
-        if headline not in {"", event.brand}
-        and not any(headline in phrase or phrase in headline for phrase in phrases)
-    ]
-    return _("Among them: {}").format(", ".join(quoted)) if quoted else ""
+    listed_phrases = []
+    if change_quoted_in_launch(row):
+        listed_phrases = [offer.phrase for offer in row.opened]
+
+    is_already_listed = any(row.shared_words.strip("…") in phrase for phrase in listed_phrases)
+    if row.shared_words and not is_already_listed:
+        return _("Most say “{}”").format(isolate_bidi(row.shared_words))
+
+    quotations = []
+    for headline in dict.fromkeys(sanitise_text(ad.content.words.headline) for ad in row.shown):
+        if not headline or headline == row.brand:
+            continue
+        if any(headline in phrase or phrase in headline for phrase in listed_phrases):
+            continue
+        quotations.append(f"“{isolate_bidi(headline)}”")
+    if not quotations:
+        return ""
+    return _("Among them: {}").format(", ".join(quotations))
 
 
 def filters_for_volume_change(event: DetailedRow, change: VolumeChange) -> dict[str, str]:
@@ -261,7 +307,3 @@ def filters_for_volume_change(event: DetailedRow, change: VolumeChange) -> dict[
     else:  # Ads that have resumed keep no date of their pause.
         query = {"from": str(first), "to": str(last)}
     return query
-
-
-def _path_of_ads(event: DetailedRow, change: VolumeChange, page: str) -> str:
-    return f"{page}/ads?{urlencode(filters_for_volume_change(event, change))}"
