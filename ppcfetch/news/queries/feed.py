@@ -7,21 +7,18 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import group_events, is_warning, merge, rank, weigh
-from ppcfetch.news.queries.selection import with_details
+from ppcfetch.news.queries.details import with_details
 from ppcfetch.news_kinds import Weight
 
 FEED_PAGE_SIZE = 50
 """The number of entries on a page of a feed."""
 _MAX_ROWS = 20
 """The maximum number of news rows in an entry."""
-
-_SELECT_URL_ID_CUTOFF = text("""
-SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,8 +49,10 @@ def into_entries(events: Iterable[Event]) -> list[list[Event]]:
     latest_first = sorted(entries.values(), key=lambda entry: entry[0].known_at, reverse=True)
 
     def urgency(event: Event) -> tuple[bool, Weight]:
-        is_urgent = event.concerns_client or is_warning(event)
-        return not event.concerns_client, weigh(event) if is_urgent else Weight.ROUTINE
+        weight = Weight.ROUTINE
+        if event.concerns_client or is_warning(event):
+            weight = weigh(event)
+        return not event.concerns_client, weight
 
     return sorted(latest_first, key=lambda entry: urgency(entry[0]))
 
@@ -77,5 +76,6 @@ def read_feed_page(
 
 def read_url_id_cutoff(connection: Connection) -> datetime | None:
     """Return the time of the last entry that a release up to 0.3 sent with its URL as ID."""
-    until: datetime | None = connection.scalar(_SELECT_URL_ID_CUTOFF)
+    statement = t"SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'feed addresses until'"
+    until: datetime | None = run_sql(connection, statement).scalar()
     return until

@@ -10,51 +10,22 @@ from dataclasses import dataclass
 from datetime import date, timedelta
 
 from babel.dates import format_interval
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.days import ACTIVE_PERIOD, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import LOCALE, _, day, number
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event, NewsRow, as_row
 from ppcfetch.news.grouping.ranking import is_warning, merge, weigh
-from ppcfetch.news.queries.selection import with_details
+from ppcfetch.news.queries.details import with_details
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news.sentences.line import EventText
 from ppcfetch.news_kinds import Kind, Weight
 
 MAX_HEADLINE_AGE = timedelta(days=14)
 """How long an event can be a domain's headline. A takedown stays until the ads are back."""
-
-# Whether any background work that produces events is pending for the domains. Texts are ignored if
-# they wait for a check that may never come: one that a user agrees to complete (`partly_read_at`),
-# or one that reads all running ads (`gap_after`). `watches.known_days` describes that wait.
-_HAS_PENDING_WORK = text("""
-SELECT EXISTS (
-    SELECT FROM event_queue
-    WHERE domain = ANY(CAST(:domains AS text[])) AND task IN ('past', 'activity')
-) OR EXISTS (
-    SELECT FROM preview_backlog WHERE domain = ANY(CAST(:domains AS text[])) AND ads > 0
-) OR EXISTS (
-    SELECT FROM wording_queue JOIN domains USING (domain)
-    WHERE domain = ANY(CAST(:domains AS text[])) AND partly_read_at IS NULL AND gap_after IS NULL
-) OR EXISTS (
-    SELECT FROM ad_versions JOIN domains USING (domain)
-    WHERE domain = ANY(CAST(:domains AS text[])) AND pending IS NOT NULL AND gap_after IS NULL
-) OR EXISTS (
-    SELECT FROM offer_queue WHERE domain = ANY(CAST(:domains AS text[]))
-) OR EXISTS (
-    SELECT FROM phrase_rules WHERE domain = ANY(CAST(:domains AS text[])) AND is_upgrading
-)
-""")
-
-_SELECT_NEAREST_DAYS = text("""
-SELECT
-    (SELECT max(day) FROM events WHERE domain = :domain AND day < :first AND NOT is_superseded)
-        AS earlier,
-    (SELECT min(day) FROM events WHERE domain = :domain AND day > :last AND NOT is_superseded)
-        AS later
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,34 +38,46 @@ class HistoryRow:
 
 def start_of_30_days(last: date) -> date:
     """Return the first of the 30 days that end with `last`, but no earlier than `date.min`."""
-    return last - min(ACTIVE_PERIOD - timedelta(days=1), last - date.min)
+    days_before = ACTIVE_PERIOD - timedelta(days=1)
+    if last < date.min + days_before:
+        return date.min
+    return last - days_before
 
 
 def headline_among(events: Iterable[Event], takedowns: Sequence[Event], on: date) -> NewsRow | None:
-    """Return a domain's ongoing takedown, or else its top important event as of the day `on`.
-
-    Once a takedown has ended, events that were found before its end qualify only as warnings.
-    """
+    """Return a domain's ongoing takedown, or else its top important event as of the day `on`."""
     if takedowns:
         return as_row(takedowns[0])
-    recent = _recent_events(list(events), on)
-    major = [event for event in recent if not (event.copy_change and event.copy_change.is_minor)]
-    # Merge related events, the most important first, and drop unconfirmed amounts.
-    ranked = merge(event for event in major if event.kind is not Kind.TAKEN_DOWN)
-    ranked = [event for event in ranked if not event.is_doubted]
-    # The ID of the check that found the ads to be back. Later checks have higher IDs.
-    return_check_id = max((event.check_id for event in ranked if event.ends_takedown), default=0)
-    eligible = (row for row in ranked if row.check_id >= return_check_id or is_warning(row))
-    # Lower weights are more important. A headline must matter at least as much as a price change.
-    return next((event for event in eligible if weigh(event) <= Weight.CHANGED), None)
+    candidates = []
+    for event in _recent_events(list(events), on):
+        is_minor_change = event.copy_change and event.copy_change.is_minor
+        if not is_minor_change and event.kind is not Kind.TAKEN_DOWN:
+            candidates.append(event)
+    confirmed_rows = [row for row in merge(candidates) if not row.is_doubted]
+
+    # Once a takedown has ended, what was found before its end qualifies only as a warning.
+    # Later checks have higher IDs.
+    ads_back_check_id = max(
+        (row.check_id for row in confirmed_rows if row.ends_takedown), default=0
+    )
+    for row in confirmed_rows:
+        if row.check_id < ads_back_check_id and not is_warning(row):
+            continue
+        # A headline must matter at least as much as a price change. Lower weights matter more.
+        if weigh(row) <= Weight.CHANGED:
+            return row
+    return None
 
 
 def sort_for_history(ranked: Iterable[NewsRow]) -> list[NewsRow]:
     """Sort ranked events: warnings first, in their given order, then the others newest first."""
-    # The sort is stable. The distance to `date.max` is smallest for the newest event.
-    return sorted(
-        ranked, key=lambda event: 0 if is_warning(event) else 1 + (date.max - event.day).days
-    )
+    warnings, others = [], []
+    for row in ranked:
+        if is_warning(row):
+            warnings.append(row)
+        else:
+            others.append(row)
+    return warnings + sorted(others, key=lambda row: row.day, reverse=True)
 
 
 def first_day_of(event: NewsRow) -> date:
@@ -116,14 +99,40 @@ def read_neighbours(
     connection: Connection, domain: DomainName, first: date, last: date
 ) -> tuple[date | None, date | None]:
     """Return the nearest days with events before and after a period."""
-    values = {"domain": domain.name, "first": first, "last": last}
-    earlier, later = connection.execute(_SELECT_NEAREST_DAYS, values).one()
+    is_listed = t"domain = {domain.name} AND NOT is_superseded"
+    statement = t"""
+        SELECT (SELECT max(day) FROM events WHERE {is_listed} AND day < {first}),
+            (SELECT min(day) FROM events WHERE {is_listed} AND day > {last})
+    """
+    earlier, later = run_sql(connection, statement).one()
     return earlier, later
 
 
 def is_unfinished(connection: Connection, domains: Iterable[DomainName | str]) -> bool:
     """Return whether any of the domains is still being backfilled or having its ads analysed."""
-    return bool(connection.scalar(_HAS_PENDING_WORK, {"domains": list(map(str, domains))}))
+    names = list(map(str, domains))
+    of_domains = t"domain = ANY(CAST({names} AS text[]))"
+    # Texts are ignored if they wait for a check that may never come; see `watches.known_days`.
+    statement = t"""
+        SELECT EXISTS (
+            SELECT FROM event_queue WHERE {of_domains} AND task IN ('past', 'activity')
+        ) OR EXISTS (
+            SELECT FROM preview_backlog WHERE {of_domains} AND ads > 0
+        ) OR EXISTS (
+            SELECT FROM wording_queue JOIN domains USING (domain)
+            WHERE {of_domains}
+                AND partly_read_at IS NULL  -- Not waiting for a user to agree to a complete check.
+                AND gap_after IS NULL  -- Not waiting for a check that reads all running ads.
+        ) OR EXISTS (
+            SELECT FROM ad_versions JOIN domains USING (domain)
+            WHERE {of_domains} AND pending IS NOT NULL AND gap_after IS NULL
+        ) OR EXISTS (
+            SELECT FROM offer_queue WHERE {of_domains}
+        ) OR EXISTS (
+            SELECT FROM phrase_rules WHERE {of_domains} AND is_upgrading
+        )
+    """
+    return bool(run_sql(connection, statement).scalar())
 
 
 def describe_wording_limit(previews: int, active: int) -> str:
@@ -149,9 +158,9 @@ def _recent_events(events: Sequence[Event], on: date) -> Iterable[Event]:
 
 def _news_day(event: Event) -> date:
     """Return the day from which a headline ages: for a warning, the day on which it was found."""
-    # Only events that were reported as news have a `position`; backfilled events do not.
-    is_reported_warning = event.position is not None and is_warning(event)
-    return archive_day(event.known_at) if is_reported_warning else event.day
+    if not event.is_backfilled and is_warning(event):
+        return archive_day(event.known_at)
+    return event.day
 
 
 def _format_days(event: NewsRow) -> str:

@@ -57,6 +57,8 @@ def _excerpts(phrase: str, brand_words: Sequence[str]) -> Iterator[str]:
     for start, end in combinations(range(min(len(words), _MAX_WORDS) + 1), 2):
         if end - start < len(words) and sum(is_significant[start:end]) >= _MIN_WORDS:
             excerpt = " ".join(words[start:end]).rstrip(",:;")
-            opening = "…" if start > 0 else ""
-            closing = "…" if end < len(words) else ""
-            yield opening + excerpt + closing
+            if start > 0:
+                excerpt = "…" + excerpt
+            if end < len(words):
+                excerpt += "…"
+            yield excerpt

@@ -1,64 +1,42 @@
 """Find the advertiser accounts whose ads and offers news and reports present as a domain's own.
 
-Anybody can run ads for a domain: its owner, an agency, a reseller. `advertises_for_owner` decides
-by the account's verdict (own, partner or somebody else) or, for an *unreviewed* account without
-one, by its fraction of the domain's ads. This module loads the data for that rule.
-
-The fraction is measured over both the last 30 days and the last four days, so that an agency that
-has just taken over need not wait a month. An `AdvertiserKey` is a (domain, advertiser ID) pair.
+Anybody can run ads for oak.example: its owner, an agency, a reseller. News should say "Oak cut a
+price" if the agency did so, but not if a small reseller did. `advertises_for_owner` decides by the
+account's verdict (own, partner or somebody else) or, for an *unreviewed* account without one, by
+its fraction of the domain's ads. This module loads the data for that rule, with the help of
+`ad_fractions`. An `AdvertiserKey` is a (domain, advertiser ID) pair.
 """
 
-from bisect import bisect_left, bisect_right
-from collections.abc import Collection, Iterator, Mapping, Sequence
-from datetime import date, timedelta
-from typing import Any, NamedTuple
+from collections.abc import Collection, Mapping
+from datetime import date
+from typing import NamedTuple
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
-from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG
+from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.followed import client_domains_sql, listed_domains_sql, rival_domains_sql
 from ppcfetch.formatting import sanitise_text
-from ppcfetch.infrastructure.database.rows import as_named_tuples
 from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.news.queries.ad_fractions import (
+    MAX_UNFILTERED_ACCOUNTS,
+    MONTH_SPAN,
+    FractionsByDay,
+    read_fractions,
+    read_large_fractions,
+)
 from ppcfetch.verdicts.accounts import read_records, read_verdicts_and_owners
 from ppcfetch.verdicts.names import Likeness, likeness
 from ppcfetch.verdicts.rule import (
-    LARGE_FRACTION,
     AccountRecord,
-    AdFraction,
     AdvertiserAccount,
     Verdict,
     advertises_for_owner,
 )
 from ppcfetch.verdicts.store import AdvertiserKey
 
-_MONTH = ACTIVE_PERIOD - timedelta(days=1)
-"""The distance between the first and the last day of a 30-day period."""
-_MAX_UNFILTERED_ACCOUNTS = 50
-"""With more accounts than this, small accounts are filtered out before counting."""
 _BEST_CASE_RECORD = AccountRecord(share=1)
 """The record of a domain's only advertiser, which needs the smallest fraction to qualify."""
-
-
-class _DateRange(NamedTuple):
-    first: date
-    last: date
-
-
-type _Fractions = Mapping[AdvertiserKey, Mapping[date, Sequence[AdFraction]]]
-"""By account and day: the account's fraction of the ads in each date range ending on that day."""
-type _Totals = Mapping[str, Mapping[date, Mapping[_DateRange, int]]]
-"""By domain, day and date range ending on that day: the number of ads shown."""
-
-
-class _Threshold(NamedTuple):
-    """The minimum ads that an account must have shown in a date range to be significant."""
-
-    domain: str
-    min_ads: int
-    first: date
-    last: date
 
 
 class OwnerAdvertiser(NamedTuple):
@@ -93,10 +71,13 @@ def read_period_advertisers(
     followed = {(domain, advertiser) for domain, advertiser in keys if domain == advertiser}
     verdicts, _main = read_verdicts_and_owners(connection, {*keys} - followed, viewer)
     # Cover the period with 30-day ranges, counting back from its end, and evaluate each range.
-    months = range((last - first) // ACTIVE_PERIOD + 1)
-    month_ends = {max(last - month * ACTIVE_PERIOD, min(first + _MONTH, last)) for month in months}
-    days = {domain: month_ends for domain, _advertiser in verdicts}
-    fractions = _read_large_fractions(connection, days, [key for key in verdicts if verdicts[key]])
+    # The earliest range overlaps the next, so that it need not begin before the period.
+    earliest_end = min(first + MONTH_SPAN, last)
+    range_count = (last - first) // ACTIVE_PERIOD + 1
+    range_ends = {max(last - index * ACTIVE_PERIOD, earliest_end) for index in range(range_count)}
+    days = {domain: range_ends for domain, _advertiser in verdicts}
+    reviewed = [key for key, verdict in verdicts.items() if verdict]
+    fractions = read_large_fractions(connection, days, reviewed)
     owners = _select_accounts(connection, verdicts, fractions, viewer, clients=clients)
     return dict.fromkeys(followed, "") | {key: account.name for key, account in owners.items()}
 
@@ -117,10 +98,10 @@ def read_change_advertisers(
     for (domain, advertiser), day in change_days:
         if (domain, advertiser) in unreviewed:
             days.setdefault(domain, set()).add(day)
-    if len(unreviewed) <= _MAX_UNFILTERED_ACCOUNTS:
-        fractions = _read_fractions(connection, days, unreviewed)
+    if len(unreviewed) <= MAX_UNFILTERED_ACCOUNTS:
+        fractions = read_fractions(connection, days, unreviewed)
     else:
-        fractions = _read_large_fractions(connection, days, relevant.keys() - unreviewed)
+        fractions = read_large_fractions(connection, days, relevant.keys() - unreviewed)
     fractions = {key: fractions[key] for key in unreviewed.intersection(fractions)}
     return _select_accounts(connection, relevant, fractions, viewer, clients=None)
 
@@ -128,7 +109,7 @@ def read_change_advertisers(
 def _select_accounts(
     connection: Connection,
     verdicts: Mapping[AdvertiserKey, Verdict | None],
-    fractions: _Fractions,
+    fractions: Mapping[AdvertiserKey, FractionsByDay],
     viewer: int | None,
     *,
     clients: Collection[DomainName] | None,
@@ -138,48 +119,51 @@ def _select_accounts(
     The rule is stricter for unfamiliar accounts at `clients`, by default the viewer's clients.
     """
     # Load records only for the accounts that could qualify in the best case.
-    candidates = {
-        key
-        for key, by_day in fractions.items()
-        if any(advertises_for_owner(None, _BEST_CASE_RECORD, on_day) for on_day in by_day.values())
-    }
+    candidates = set()
+    for key, fractions_by_day in fractions.items():
+        if _days_as_owner(_BEST_CASE_RECORD, fractions_by_day, at_client=False):
+            candidates.add(key)
     records = read_records(connection, candidates)
-    reviewed = {key: verdict for key, verdict in verdicts.items() if verdict}
+
+    known_verdicts = {key: verdict for key, verdict in verdicts.items() if verdict}
     for key, record in records.items():
         inferred_verdict = AdvertiserAccount(record).verdict
         if inferred_verdict:
-            reviewed[key] = inferred_verdict
+            known_verdicts[key] = inferred_verdict
     if clients is None:
         client_names = _read_clients_with_unfamiliar_accounts(connection, records, viewer)
     else:
         client_names = set(map(str, clients))
-    # A verdict, given or inferred, applies on all days (None). Otherwise the fractions decide.
-    selected: dict[AdvertiserKey, Collection[date] | None] = {
-        key: None
-        for key, verdict in reviewed.items()
-        if advertises_for_owner(verdict, AccountRecord())
-    }
-    for key in candidates - reviewed.keys():
+
+    # A verdict, given or inferred, applies on all days.
+    owners = {}
+    for key, verdict in known_verdicts.items():
+        if advertises_for_owner(verdict, AccountRecord()):
+            owners[key] = OwnerAdvertiser(name="", days=None)
+
+    # Without a verdict, the fractions decide day by day.
+    for key in candidates - known_verdicts.keys():
         domain, _advertiser = key
-        at_client = domain in client_names
-        owner_days = {
-            day
-            for day, on_day in fractions[key].items()
-            if advertises_for_owner(None, records[key], on_day, at_client=at_client)
-        }
-        if owner_days:
-            selected[key] = owner_days
-    named_keys = [key for key in selected if reviewed.get(key) is not Verdict.OWN]
-    names = _read_names(connection, named_keys)
+        record = records[key]
+        days = _days_as_owner(record, fractions[key], at_client=domain in client_names)
+        if days:
+            may_be_reseller = record.is_unfamiliar or not record.has_most_ads
+            owners[key] = OwnerAdvertiser(name="", days=days, may_be_reseller=may_be_reseller)
 
-    def may_be_reseller(key: AdvertiserKey) -> bool:
-        if key in reviewed:
-            return False
-        return records[key].is_unfamiliar or not records[key].has_most_ads
+    keys_to_name = [key for key in owners if known_verdicts.get(key) is not Verdict.OWN]
+    for key, name in _read_names(connection, keys_to_name).items():
+        owners[key] = owners[key]._replace(name=name)
+    return owners
 
+
+def _days_as_owner(
+    record: AccountRecord, fractions: FractionsByDay, *, at_client: bool
+) -> set[date]:
+    """Return the days on which an unreviewed account had enough ads to count as the owner's."""
     return {
-        key: OwnerAdvertiser(names.get(key, ""), days, may_be_reseller(key))
-        for key, days in selected.items()
+        day
+        for day, day_fractions in fractions.items()
+        if advertises_for_owner(None, record, day_fractions, at_client=at_client)
     }
 
 
@@ -189,166 +173,18 @@ def _read_clients_with_unfamiliar_accounts(
     domains = list({domain for (domain, _id), record in records.items() if record.is_unfamiliar})
     if viewer is None or not domains:
         return set()
-    # The viewer's clients: domains followed as a client, or listed as one and not followed as a
-    # rival.
     query = t"""
-        SELECT domain FROM (
+        SELECT domain
+        FROM (
+            -- A domain is a client if a list has it as one, unless it is followed as a rival,
             SELECT domain FROM ({listed_domains_sql(viewer)}) listed WHERE NOT is_rival
-            EXCEPT {rival_domains_sql(viewer)} UNION {client_domains_sql(viewer)}
+            EXCEPT {rival_domains_sql(viewer)}
+            -- or if it is followed as a client.
+            UNION {client_domains_sql(viewer)}
         ) clients
         WHERE domain = ANY(CAST({domains} AS text[]))
     """
     return set(run_sql(connection, query, plan_once=True).scalars())
-
-
-def _read_fractions(
-    connection: Connection, days: Mapping[str, Collection[date]], keys: Collection[AdvertiserKey]
-) -> _Fractions:
-    """Return the given accounts' fractions on the `days` of their domains, in one query."""
-    total_keys = [(domain, "") for domain in days]
-    rows = _read_counters(connection, [*total_keys, *keys], _first_days(days))
-    totals = _domain_totals([counters for counters in rows if not counters.id], days)
-    return _account_fractions([counters for counters in rows if counters.id], totals)
-
-
-def _read_large_fractions(
-    connection: Connection,
-    days: Mapping[str, Collection[date]],
-    reviewed: Collection[AdvertiserKey],
-) -> _Fractions:
-    """Find the domains' large unreviewed accounts, and return their fractions on `days`."""
-    if not days:
-        return {}
-    since = _first_days(days)
-    total_keys = [(domain, "") for domain in days]
-    totals = _domain_totals(_read_counters(connection, total_keys, since), days)
-    thresholds = [
-        threshold for domain in since for threshold in _thresholds(domain, totals[domain])
-    ]
-    large = _read_large_accounts(connection, list(since), thresholds).difference(reviewed)
-    return _account_fractions(_read_counters(connection, large, since), totals)
-
-
-def _read_large_accounts(
-    connection: Connection, names: list[str], thresholds: Sequence[_Threshold]
-) -> set[AdvertiserKey]:
-    domains = [threshold.domain for threshold in thresholds]
-    min_ads = [threshold.min_ads for threshold in thresholds]
-    firsts = [threshold.first for threshold in thresholds]
-    lasts = [threshold.last for threshold in thresholds]
-    # One row per account that meets a `_Threshold`, or is among its domain's three largest. Of a
-    # marketplace's thousands of advertisers, few have enough stored ads. If a domain has many
-    # advertisers, enough of the ads must also have been shown within the date range.
-    query = t"""
-        SELECT asked.domain, advertiser_id
-        FROM unnest(
-            CAST({domains} AS text[]), CAST({min_ads} AS bigint[]), CAST({firsts} AS date[]),
-            CAST({lasts} AS date[])
-        ) AS asked (domain, min_ads, first_day, last_day)
-        CROSS JOIN LATERAL (
-            SELECT advertisers FROM domains WHERE domain = asked.domain OFFSET 0
-        ) whole
-        CROSS JOIN LATERAL (
-            SELECT advertiser_id FROM domain_advertisers account
-            WHERE domain = asked.domain AND ads >= min_ads AND last_shown >= first_day - 1
-                AND (whole.advertisers <= {_MAX_UNFILTERED_ACCOUNTS} OR min_ads <= (
-                    SELECT sum(ended - CASE WHEN day > last_day THEN started ELSE 0 END)
-                    FROM ad_days
-                    WHERE domain = account.domain AND advertiser_id = account.advertiser_id
-                        AND day >= first_day
-                ))
-            OFFSET 0
-        ) large_enough
-        UNION
-        SELECT name, advertiser_id FROM unnest(CAST({names} AS text[])) AS name
-        CROSS JOIN LATERAL (
-            SELECT advertiser_id FROM domain_advertisers WHERE domain = name ORDER BY ads DESC
-            LIMIT 3
-        ) largest
-    """
-    return {(row.domain, row.advertiser_id) for row in run_sql(connection, query, plan_once=True)}
-
-
-def _thresholds(
-    domain: str, totals: Mapping[date, Mapping[_DateRange, int]]
-) -> Iterator[_Threshold]:
-    """Yield one threshold for the 30-day ranges, and one for the short ranges with fewer ads."""
-    months, short_ranges = dict[_DateRange, int](), dict[_DateRange, int]()
-    for ads_by_range in totals.values():
-        for span, ads in ads_by_range.items():
-            group = months if span.last - span.first == _MONTH else short_ranges
-            group[span] = ads
-    for group in (months, short_ranges):
-        if group:
-            min_ads = int(LARGE_FRACTION * min(group.values()))
-            first, last = min(span.first for span in group), max(span.last for span in group)
-            yield _Threshold(domain, min_ads, first, last)
-
-
-def _first_days(days: Mapping[str, Collection[date]]) -> Mapping[str, date]:
-    return {domain: min(dates) - _MONTH for domain, dates in days.items()}
-
-
-def _domain_totals(domains: Sequence[Row[Any]], days: Mapping[str, Collection[date]]) -> _Totals:
-    return {
-        counters.domain: {day: _totals_on(counters, day) for day in days[counters.domain]}
-        for counters in domains
-    }
-
-
-def _account_fractions(accounts: Sequence[Row[Any]], totals: _Totals) -> _Fractions:
-    return {
-        (counters.domain, counters.id): {
-            day: [AdFraction(_count_shown(counters, span), ads) for span, ads in by_span.items()]
-            for day, by_span in totals[counters.domain].items()
-        }
-        for counters in accounts
-    }
-
-
-def _read_counters(
-    connection: Connection, keys: Collection[AdvertiserKey], since: Mapping[str, date]
-) -> Sequence[Row[Any]]:
-    if not keys:
-        return ()
-    domains, ids = map(list, zip(*keys, strict=True))
-    first_days = [since[domain] for domain in domains]
-    # One row of *counters* per account, as parallel arrays: the days, and how many ads started and
-    # ended on or after each day, followed by a 0. An empty ID selects the domain's total.
-    query = t"""
-        SELECT asked.domain, asked.id, counted.*
-        FROM unnest(CAST({domains} AS text[]), CAST({ids} AS text[]), CAST({first_days} AS date[]))
-            AS asked (domain, id, since)
-        CROSS JOIN LATERAL (
-            SELECT coalesce(array_agg(day ORDER BY day), '{{}}') AS days,
-                array_agg(started ORDER BY day) || 0 AS started,
-                array_agg(ended ORDER BY day) || 0 AS ended
-            FROM (
-                SELECT day, CAST(sum(sum(started)) OVER later AS integer) AS started,
-                    CAST(sum(sum(ended)) OVER later AS integer) AS ended
-                FROM ad_days WHERE domain = asked.domain AND advertiser_id = asked.id
-                    AND day >= since
-                GROUP BY day WINDOW later AS (ORDER BY day DESC)
-            ) daily
-        ) counted
-    """
-    return as_named_tuples(run_sql(connection, query, plan_once=True).all())
-
-
-def _totals_on(counters: Row[Any], day: date) -> Mapping[_DateRange, int]:
-    """Return a domain's ads in the 30 days and in the last few days up to `day`, omitting zeros."""
-    last_data_day = min(day, counters.days[-1]) if counters.days else day
-    month = _DateRange(day - _MONTH, day)
-    last_days = _DateRange(max(last_data_day - ARCHIVE_LAG, month.first), day)
-    counts = {span: _count_shown(counters, span) for span in (month, last_days)}
-    return {span: ads for span, ads in counts.items() if ads > 0}
-
-
-def _count_shown(counters: Row[Any], span: _DateRange) -> int:
-    """Count the ads that had not ended before the first day, and had begun by the last."""
-    ended_since_first = counters.ended[bisect_left(counters.days, span.first)]
-    started_after_last = counters.started[bisect_right(counters.days, span.last)]
-    return int(ended_since_first - started_after_last)
 
 
 def _read_names(

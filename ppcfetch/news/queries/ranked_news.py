@@ -1,14 +1,17 @@
-"""`read_ranked_news`, the source of news for the inbox, notifications, domain lists and reports.
+"""Read ranked news for the inbox, notifications, domain lists and reports.
 
-It selects events, folds related events into rows, and ranks the rows. Folding needs every event of
-a row, so callers paginate afterwards, and then load details only for the rows that they show.
+An inbox wants everything since the user's last visit, and asks `read_ranked_news` for `AllEvents`.
+A monthly report wants each rival's three biggest changes, and asks for `BiggestEvents`. Either way,
+related events are folded into rows, such as one row for a price cut in 42 towns, and then ranked.
+
+Folding needs every event of a row. So callers paginate afterwards, and then call
+`RankedNews.detailed` only for the rows that they show.
 """
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import date, datetime, timedelta
-from functools import partial
 from itertools import chain, islice
 
 from sqlalchemy import Connection
@@ -20,15 +23,10 @@ from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import biggest_change, merge
 from ppcfetch.news.queries.biggest_changes import read_biggest_changes
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter, PeriodRule
 from ppcfetch.news.queries.follow_ups import with_follow_ups
-from ppcfetch.news.queries.selection import (
-    REPORTED_KINDS,
-    EventFilter,
-    PeriodRule,
-    read_events,
-    read_volume_changes,
-    with_details,
-)
+from ppcfetch.news.queries.selection import REPORTED_KINDS, read_events, read_volume_changes
 from ppcfetch.news.queries.volume_details import without_third_parties
 from ppcfetch.news_kinds import Kind
 
@@ -67,10 +65,11 @@ class BiggestEvents:
 
 @dataclass(frozen=True, slots=True)
 class _Selected:
-    """The `events` to fold: those `stored`, plus additions. Other fields match `RankedNews`."""
+    """The events of a request, before folding. `RankedNews` describes the other fields."""
 
     stored: Sequence[Event]
     events: Sequence[Event]
+    """All events to fold: `stored`, the caller's own, and any that were loaded in addition."""
     further: Counter[tuple[str, str]] = field(default_factory=Counter)
     changed: frozenset[str] = frozenset()
 
@@ -115,6 +114,7 @@ def read_ranked_news(
 
     `beside` adds events from elsewhere, such as the findings of brand alerts. Before folding,
     `adapt` may filter the events or mark them, say as a rival's. The default only copies them.
+    `adapt` is also called for earlier news, to tell what the viewer has already been shown.
     """
     if isinstance(wanted, AllEvents):
         selected = _select_all(connection, wanted, viewer, beside, adapt=adapt)
@@ -148,7 +148,7 @@ def _select_all(
         skipped_until = wanted.skipped_until.get(event.domain.name)
         if skipped_until is None or event.known_at > skipped_until:
             stored.append(event)
-    # Demote events that only continue earlier news. Here `adapt` is applied to that earlier news.
+    # Demote events that only continue earlier news.
     events = with_follow_ups(connection, [*stored, *extra_events], span.after, viewer, adapt=adapt)
     return _Selected(stored, events)
 
@@ -157,20 +157,21 @@ def _select_biggest(
     connection: Connection, wanted: BiggestEvents, viewer: int, extra_events: Sequence[Event]
 ) -> _Selected:
     """Select copy changes last, because those listed beneath a volume change need no rows."""
-    row_limits, first, last = wanted.max_copy_rows, wanted.first_day, wanted.last_day
     stored = _read_all_but_copy_changes(connection, wanted, viewer)
-    # A report brings along the takedowns from before its period, which may have been found in it.
+    # Avoid duplicates: a report passes older takedowns, which may have been found in its period.
     extra_keys = {(event.kind, event.id) for event in extra_events}
     stored = [event for event in stored if (event.kind, event.id) not in extra_keys]
+
     events = [*stored, *extra_events]
-    unloaded, changed = Counter[tuple[str, str]](), frozenset[str]()
-    # Domains with the same limit are loaded together. Each call returns the events passed as
-    # `beside` plus the copy changes that it loaded, so `events` grows with every pass.
-    for row_limit in set(row_limits.values()):
+    unloaded_rows = Counter[tuple[str, str]]()
+    changed_domains = frozenset[str]()
+    # Domains with the same limit are loaded together.
+    for row_limit in set(wanted.max_copy_rows.values()):
+        domains = [domain for domain, limit in wanted.max_copy_rows.items() if limit == row_limit]
         biggest = read_biggest_changes(
             connection,
-            {domain: first for domain in row_limits if row_limits[domain] == row_limit},
-            last,
+            dict.fromkeys(domains, wanted.first_day),
+            wanted.last_day,
             viewer,
             of_each=row_limit,
             with_explained=not wanted.with_volume_changes,
@@ -178,36 +179,46 @@ def _select_biggest(
             of_any_impact=wanted.of_any_impact,
             rule=wanted.rule,
         )
-        events = biggest.events
-        unloaded += biggest.further
-        changed |= biggest.changed
-    # Stops are not shown, so the endings that a stop would explain need their own rows.
+        events = biggest.events  # The previous events, and these domains' copy changes.
+        unloaded_rows += biggest.further
+        changed_domains |= biggest.changed
+
+    # An offer that ended because all ads stopped is normally listed beneath the stop. Without
+    # volume changes there is no row for the stop, so the ending needs a row of its own.
     if not wanted.with_volume_changes:
-        events = [
-            replace(event, is_explained=False) if event.is_explained else event for event in events
-        ]
+        events = [replace(event, is_explained=False) for event in events]
     if wanted.rule is not PeriodRule.HAPPENED:
-        events = [_mark_if_found_late(event, first, last) for event in events]
-    return _Selected(stored, events, unloaded, changed)
+        events = [_mark_if_found_late(event, wanted.first_day, wanted.last_day) for event in events]
+    return _Selected(stored, events, unloaded_rows, changed_domains)
 
 
 def _read_all_but_copy_changes(
     connection: Connection, wanted: BiggestEvents, viewer: int
 ) -> list[Event]:
     """Return the period's volume changes, and its other events of the wanted kinds."""
-    domains, first, last = wanted.max_copy_rows, wanted.first_day, wanted.last_day
-    kinds = set(wanted.kinds) - VOLUME_CHANGE_KINDS
-    read = partial(read_events, connection, domains, viewer=viewer, summed=True, routine=False)
-    found = EventFilter(found_in=(first, last), with_copy_change=False)
-    if wanted.rule is PeriodRule.FOUND:
-        return read(found, kinds=kinds | VOLUME_CHANGE_KINDS)
+    domains = list(wanted.max_copy_rows)
+    first, last = wanted.first_day, wanted.last_day
+    other_kinds = set(wanted.kinds) - VOLUME_CHANGE_KINDS
 
-    events = read(EventFilter(first_day=first, last_day=last, with_copy_change=False), kinds=kinds)
+    def read(span: EventFilter, kinds: Collection[Kind]) -> list[Event]:
+        return read_events(
+            connection, domains, span, viewer, kinds=kinds, summed=True, routine=False
+        )
+
+    found_in_period = EventFilter(found_in=(first, last), with_copy_change=False)
+    if wanted.rule is PeriodRule.FOUND:
+        return read(found_in_period, other_kinds | VOLUME_CHANGE_KINDS)
+
+    happened_in_period = EventFilter(first_day=first, last_day=last, with_copy_change=False)
+    events = read(happened_in_period, other_kinds)
     if wanted.rule is PeriodRule.HAPPENED_OR_FOUND:
-        events += read(replace(found, last_day=first - timedelta(days=1)), kinds=kinds)
+        found_late = replace(found_in_period, last_day=first - timedelta(days=1))
+        events += read(found_late, other_kinds)
     if wanted.with_volume_changes:  # These include the ones that were confirmed in the period.
-        changes = read_volume_changes(connection, domains, first, last, viewer=viewer)
-        events += changes if wanted.with_payers else without_third_parties(changes)
+        volume_changes = read_volume_changes(connection, domains, first, last, viewer=viewer)
+        if not wanted.with_payers:
+            volume_changes = without_third_parties(volume_changes)
+        events += volume_changes
     return events
 
 
@@ -216,11 +227,13 @@ def _mark_if_found_late(event: Event, first: date, last: date) -> Event:
     happened_on = effective_date(event.kind, event.day)
     if event.copy_change and event.away_since:
         happened_on = event.away_since
-    if happened_on >= first or event.position is None:
+    if happened_on >= first or event.is_backfilled:
         return event
     found_on = archive_day(event.known_at)
     if not first <= found_on <= last:
         return event
-    # As an opening sentence, it would pass for the period's own. A volume change names its day.
-    is_only_listed = event.is_only_listed or event.volume_change is None
-    return replace(event, found_on=found_on, is_only_listed=is_only_listed)
+    if event.volume_change:
+        return replace(event, found_on=found_on)
+    # Only a volume change's sentence always names its day. If another event opened a report,
+    # readers would think that it happened in the report's period.
+    return replace(event, found_on=found_on, is_only_listed=True)

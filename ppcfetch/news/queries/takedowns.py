@@ -10,18 +10,9 @@ from datetime import date
 from sqlalchemy import Connection
 
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news_kinds import Kind
-
-_SELECT_TAKEDOWNS = planned_once("""
-SELECT domain, day, known_at, id, position, fetch_id, ads FROM takedowns
-WHERE domain = ANY(CAST(:domains AS text[]))
-""")
-
-_SELECT_REMOVALS = planned_once("""
-SELECT domain, day FROM removals WHERE domain = ANY(CAST(:domains AS text[]))
-""")
 
 
 def read_removal_days(
@@ -31,13 +22,21 @@ def read_removal_days(
 
     The removed ads count again once most of them are back in the archive.
     """
-    rows = connection.execute(_SELECT_REMOVALS, {"domains": list(map(str, domains))})
+    names = list(map(str, domains))
+    statement = t"SELECT domain, day FROM removals WHERE domain = ANY(CAST({names} AS text[]))"
+    rows = run_sql(connection, statement, plan_once=True)
     return {row.domain: row.day for row in rows}
 
 
 def read_takedowns(connection: Connection, domains: Iterable[DomainName | str]) -> list[Event]:
     """Return the events of the domains' ongoing takedowns."""
-    rows = connection.execute(_SELECT_TAKEDOWNS, {"domains": list(map(str, domains))})
+    names = list(map(str, domains))
+    statement = t"""
+        SELECT domain, day, known_at, id, position, fetch_id, ads
+        FROM takedowns
+        WHERE domain = ANY(CAST({names} AS text[]))
+    """
+    rows = run_sql(connection, statement, plan_once=True)
     return [
         Event(
             Kind.TAKEN_DOWN,

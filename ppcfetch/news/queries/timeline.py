@@ -1,10 +1,13 @@
 """Read the events for a domain's page: the short *Latest* section, and the paginated *History*.
 
+Somebody who opens the page of oak.example sees up to three recent rows of news under *Latest*, such
+as "Oak cut a price from $80 to $60". *History* lists all events of a period, 100 to a page.
+
 A *takedown* is the removal of almost all ads from Google's archive. `is_rival` means that the
 viewer follows the domain only as a client's rival, so that changes among its accounts matter less.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
 from datetime import date
 from math import ceil
@@ -28,6 +31,8 @@ from ppcfetch.news.grouping.ranking import (
     with_clients,
 )
 from ppcfetch.news.grouping.volume_rows import nest_copy_changes, nesting_window
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.queries.history import (
     HistoryRow,
     is_unfinished,
@@ -36,12 +41,7 @@ from ppcfetch.news.queries.history import (
     sort_for_history,
     start_of_30_days,
 )
-from ppcfetch.news.queries.selection import (
-    EventFilter,
-    read_events,
-    read_tracking_began,
-    with_details,
-)
+from ppcfetch.news.queries.selection import read_events, read_tracking_began
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news_kinds import Kind
 
@@ -79,38 +79,53 @@ def read_latest(
     marks: Sequence[NewsRow] = (),
     is_rival: bool = False,
 ) -> tuple[Sequence[DetailedRow], int]:
-    """Return the rows for *Latest*, and how many other rows the same 30 days have.
+    """Return the rows for *Latest*, the biggest first, and how many other rows its 30 days have.
 
-    The days end with the last check, or `on` a past day. A takedown stays until its ads are back.
-    The biggest event comes first, and the newest is included. Routine new ads appear only if
-    nothing else happened. `marks` are the events marked on the chart, such as launches; the latest
-    is added if there is space, however old it is.
+    The 30 days end with the last check, or with `on` if the user looks at a past day. `marks` are
+    the events that the page's chart marks, such as launches.
     """
     first_day = start_of_30_days(as_of_page(page, on).day)
-    span = (
-        EventFilter(first_day=first_day, last_day=on) if on else EventFilter(warned_from=first_day)
-    )
-    by_id = _read_events_and_takedowns(connection, page, span, viewer)
-    # The page lists advertisers elsewhere, so rank their events low, as for a rival, and then
-    # restore the viewer's real `is_at_rival`.
-    merged = merge(with_clients(by_id.values(), [page.domain]))
-    rows = [
-        row if row.is_at_rival == is_rival else replace(row, is_at_rival=is_rival) for row in merged
-    ]
-    # Put minor changes and routine new ads last, and choose the top rows.
-    rows.sort(key=lambda row: not is_update(row))
-    row_count = len(rows)
-    rows = [row for row in rows if row.kind is not Kind.NEW_ADS or is_warning(row)] or rows
-    omitted_count = row_count - len(rows[:_LATEST_ROWS])
-    rows = _top_rows_with_newest(rows)
-    # Add the chart's latest marker if it is missing: after the important rows, or last if old.
-    last_marker = max(marks, key=lambda marker: marker.day, default=None)
-    if last_marker and last_marker.id not in by_id and last_marker.day <= (on or date.max):
-        is_old = effective_date(last_marker.kind, last_marker.day) < first_day
-        index = len(rows) if is_old else sum(map(is_update, rows))
-        rows.insert(index, replace(last_marker, is_only_listed=is_old))
-    rows = [*rows[:1], *sort_for_history(rows[1:_LATEST_ROWS])]
-    return with_details(connection, rows, ads=MAX_AD_IDS) if rows else (), omitted_count
+    if on:
+        span = EventFilter(first_day=first_day, last_day=on)
+    else:
+        span = EventFilter(warned_from=first_day)
+    events_by_id = _read_events_and_takedowns(connection, page, span, viewer)
+    ranked = _rank_for_latest(events_by_id.values(), page.domain, is_rival=is_rival)
+
+    # Routine new ads appear only if nothing else has happened.
+    candidates = [row for row in ranked if row.kind is not Kind.NEW_ADS or is_warning(row)]
+    rows = _top_rows_with_newest(candidates or ranked)
+    omitted_count = len(ranked) - len(rows)
+
+    # Offer a place to the chart's latest mark, however old it is.
+    last_mark = max(marks, key=lambda mark: mark.day, default=None)
+    if last_mark and last_mark.id not in events_by_id and last_mark.day <= (on or date.max):
+        if effective_date(last_mark.kind, last_mark.day) < first_day:
+            rows.append(replace(last_mark, is_only_listed=True))
+        else:
+            after_updates = sum(is_update(row) for row in rows)
+            rows.insert(after_updates, replace(last_mark, is_only_listed=False))
+
+    if not rows:
+        return (), omitted_count
+    biggest, *others = rows[:_LATEST_ROWS]
+    shown = [biggest, *sort_for_history(others)]
+    return with_details(connection, shown, ads=MAX_AD_IDS), omitted_count
+
+
+def _rank_for_latest(
+    events: Iterable[Event], domain: DomainName, *, is_rival: bool
+) -> list[NewsRow]:
+    """Merge events into ranked rows, with minor changes and routine new ads last."""
+    # The page lists the advertisers elsewhere, so events about them should rank low. They do at a
+    # rival, so rank the domain as one, and then restore the viewer's real `is_at_rival`.
+    rows = []
+    for row in merge(with_clients(events, rivals=[domain])):
+        if row.is_at_rival == is_rival:
+            rows.append(row)
+        else:
+            rows.append(replace(row, is_at_rival=is_rival))
+    return sorted(rows, key=is_update, reverse=True)
 
 
 def _read_events_and_takedowns(
@@ -119,11 +134,11 @@ def _read_events_and_takedowns(
     """Return a span's events and any ongoing takedown, by ID."""
     events = read_events(connection, [page.domain], span, viewer)
     # Drop the takedowns from before the last check that found the ads to be back.
-    return_check_id = max((event.check_id for event in events if event.ends_takedown), default=0)
+    ads_back_check_id = max((event.check_id for event in events if event.ends_takedown), default=0)
     events = [
         event
         for event in events
-        if event.kind is not Kind.TAKEN_DOWN or event.check_id >= return_check_id
+        if event.kind is not Kind.TAKEN_DOWN or event.check_id >= ads_back_check_id
     ]
     if page.as_of is not None and page.as_of.taken_down_on is not None:
         events += read_takedowns(connection, [page.domain])
@@ -132,12 +147,15 @@ def _read_events_and_takedowns(
 
 def _top_rows_with_newest(ranked: Sequence[NewsRow]) -> list[NewsRow]:
     """Return the top rows. The newest non-minor row replaces the last, unless that is a warning."""
-    top = list(ranked[:_LATEST_ROWS])
-    major = (row for row in ranked if not is_minor(row))
-    newest = max(major, key=lambda row: row.day, default=None)
-    if newest and all(row.day < newest.day for row in top) and not is_warning(top[-1]):
-        top[-1] = newest
-    return top
+    top_rows = list(ranked[:_LATEST_ROWS])
+    major_rows = [row for row in ranked if not is_minor(row)]
+    if not major_rows:
+        return top_rows
+    newest = max(major_rows, key=lambda row: row.day)
+    is_newer_than_top = all(row.day < newest.day for row in top_rows)
+    if is_newer_than_top and not is_warning(top_rows[-1]):
+        top_rows[-1] = newest
+    return top_rows
 
 
 def read_timeline(
@@ -179,18 +197,22 @@ def read_timeline(
 
 def _history_rows(events: Sequence[Event]) -> list[NewsRow]:
     """Give each change its own row, except that the offers that a stop has ended go beneath it."""
-    endings, others = list[NewsRow](), list[Event]()
-    # The stop may be unconfirmed, or lie before the period. Its endings then keep their rows.
-    stops = [nesting_window(event) for event in events if event.kind is Kind.ADS_STOPPED]
+    stop_windows = [nesting_window(event) for event in events if event.kind is Kind.ADS_STOPPED]
+    endings, others = [], []
     for event in events:
-        if event.is_explained and any(stop and stop.includes(event) for stop in stops):
+        # An ending keeps its row if its stop is unconfirmed, or lies before the period.
+        if event.is_explained and any(window and window.includes(event) for window in stop_windows):
             endings.append(as_row(event))
         else:
             others.append(event)
-    rows = [
-        nest_copy_changes([row, *endings])[0] if row.kind is Kind.ADS_STOPPED else row
-        for row in merge(others, folds_changes=False)
-    ]
+
+    rows = []
+    for row in merge(others, folds_changes=False):
+        if row.kind is Kind.ADS_STOPPED:
+            stop_with_endings, *_other_endings = nest_copy_changes([row, *endings])
+            rows.append(stop_with_endings)
+        else:
+            rows.append(row)
     return sort_for_history(rows)
 
 

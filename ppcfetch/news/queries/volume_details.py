@@ -1,17 +1,21 @@
-"""Add what depends on the viewer or on later checks to the volume changes that `selection` reads.
+"""Relate loaded events to their domain's volume changes, such as launches and stops.
 
-Whether a volume change (see `ppcfetch.ad_volume`) is the domain owner's depends on the viewer's
-verdicts on the advertisers. A volume change can also *explain* other events, which then need no
-news row of their own: when all ads stop, every offer ends too.
+`selection` calls these functions for what cannot be stored with an event, because it depends on the
+viewer or on later checks:
+
+- Whose change is it? If a reseller started most of the ads, Oak itself has launched nothing.
+- Does it *explain* another event? When all of Oak's ads stop, its offers end too. Those endings are
+  marked `is_explained`, and get no news rows of their own.
+- What has happened since? A sentence can say how many ads run now, or when a stop ended.
 """
 
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import date
-from typing import Any
+from typing import NamedTuple
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.credit import main_third_party
 from ppcfetch.ad_volume.store import read_activity
@@ -36,6 +40,26 @@ _DOMAIN_WIDE_KINDS = frozenset({Kind.ADS_STOPPED, Kind.ADS_RESUMED})
 """These kinds say whether the domain has any ads at all, whoever the advertiser is."""
 
 
+_MIN_LAUNCH_FRACTION = 1 - 1 / LAUNCH_GROWTH
+"""A launch adds at least half as many ads again, so it has at least a third of the running ads."""
+
+
+class Stop(NamedTuple):
+    """A time when all of a domain's ads ended."""
+
+    domain: str
+    last_day: date
+    was_reported: bool
+
+
+class _DomainStatus(NamedTuple):
+    running_ads: int | None = None
+    is_lower_bound: bool = False
+    """Whether checks have missed ads, so that `running_ads` is a minimum."""
+    return_days: Sequence[date] = ()
+    """The days on which ads ran again after a stop, the earliest first."""
+
+
 def attribute_volume_changes(
     connection: Connection, events: list[Event], viewer: int | None
 ) -> list[Event]:
@@ -49,17 +73,19 @@ def attribute_volume_changes(
         verdicts[domain][advertiser] = verdict
 
     def attribute(event: Event) -> Event:
-        account = event.volume_change and main_third_party(
-            event.volume_change.shares, verdicts[event.domain.name]
-        )
-        if not account:
+        if event.volume_change is None:
             return event
+        domain_verdicts = verdicts[event.domain.name]
+        third_party = main_third_party(event.volume_change.shares, domain_verdicts)
+        if not third_party:
+            return event
+        has_same_advertiser = event.advertiser_id == third_party
         return replace(
             event,
             is_owners=False,
-            advertiser_id=account,
-            verdict=verdicts[event.domain.name].get(account),
-            creative_ids=event.creative_ids if event.advertiser_id == account else (),
+            advertiser_id=third_party,
+            verdict=domain_verdicts.get(third_party),
+            creative_ids=event.creative_ids if has_same_advertiser else (),
         )
 
     return [attribute(event) for event in events]
@@ -79,142 +105,157 @@ def without_third_parties[E: Event](events: Iterable[E]) -> list[E]:
     return remaining
 
 
-def read_stop_days(connection: Connection, domains: Sequence[str]) -> list[tuple[str, date, bool]]:
-    """Return (domain, last day with ads, whether it was reported as news) for each stop.
+def read_stops(connection: Connection, domains: Sequence[str]) -> list[Stop]:
+    """Return the domains' stops, including those that are not confirmed yet.
 
-    Unconfirmed stops are included, since confirming takes two weeks and an offer ends after one.
+    Confirming a stop takes two weeks, but an offer counts as ended after only one.
     """
-    # One row per stored stop, plus a row without a day for each domain whose last ads ended
-    # recently.
-    query = t"""
-        SELECT domain, day, is_news FROM events
-        WHERE domain = ANY(CAST({domains} AS text[])) AND kind = {Kind.ADS_STOPPED}
+    statement = t"""
+        SELECT domain, day, is_news, true AS is_confirmed
+        FROM events
+        WHERE domain = ANY(CAST({domains} AS text[]))
+            AND kind = {Kind.ADS_STOPPED}
             AND NOT is_withdrawn
         UNION ALL
-        SELECT domain, NULL, false FROM domain_activity
-        WHERE domain = ANY(CAST({domains} AS text[])) AND running_ads = 0
+        -- The domains whose last ads have ended recently.
+        SELECT domain, NULL, false, false
+        FROM domain_activity
+        WHERE domain = ANY(CAST({domains} AS text[]))
+            AND running_ads = 0
             AND checked_on - last_shown_on <= {MAX_DELAY_DAYS:literal}
     """
-    rows = run_sql(connection, query, plan_once=True).all()
-    stops = [(domain, day, is_news) for domain, day, is_news in rows if day]
-    idle_domains = [domain for domain, day, _is_news in rows if day is None]
+    stops, idle_domains = [], []
+    for row in run_sql(connection, statement, plan_once=True):
+        if row.is_confirmed:
+            stops.append(Stop(row.domain, row.day, was_reported=row.is_news))
+        else:
+            idle_domains.append(row.domain)
     if not idle_domains:
         return stops
+
     for domain, activity in read_activity(connection, idle_domains).items():
         last_day = activity.last_shown_on
-        if last_day and (activity.running_on(last_day - ARCHIVE_LAG) or 0) >= MIN_CHANGE_ADS:
-            stops.append((domain, last_day, False))
+        if last_day is None:
+            continue
+        ads_before = activity.running_on(last_day - ARCHIVE_LAG) or 0
+        if ads_before >= MIN_CHANGE_ADS:
+            stops.append(Stop(domain, last_day, was_reported=False))
     return stops
 
 
 def with_running_ads(connection: Connection, events: list[Event]) -> list[Event]:
     """Set the domain's `running_ads` on each event about an advertiser that has gone quiet."""
-    domains = list({event.domain.name for event in events if event.kind is Kind.ADVERTISER_QUIET})
+    domains = {event.domain.name for event in events if event.kind is Kind.ADVERTISER_QUIET}
     if not domains:
         return events
-    rows = _read_statuses(connection, domains)
-    running = {row.domain: row.running_ads for row in rows}
-    return [
-        replace(event, running_ads=running.get(event.domain.name))
-        if event.kind is Kind.ADVERTISER_QUIET and not event.domain.advertiser_id
-        else event
-        for event in events
-    ]
+    statuses = _read_statuses(connection, list(domains))
+
+    def add_running_ads(event: Event) -> Event:
+        if event.kind is not Kind.ADVERTISER_QUIET or event.domain.advertiser_id:
+            return event
+        status = statuses.get(event.domain.name, _DomainStatus())
+        return replace(event, running_ads=status.running_ads)
+
+    return [add_running_ads(event) for event in events]
 
 
 def with_explained_endings(connection: Connection, events: list[Event]) -> list[Event]:
     """Set `is_explained` where an advertiser or a phrase ended because all ads stopped."""
-    domains = list({event.domain.name for event in events if event.kind in _ENDING_KINDS})
+    domains = {event.domain.name for event in events if event.kind in _ENDING_KINDS}
     if not domains:
         return events
-    stops = defaultdict[str, list[tuple[date, bool]]](list)
-    for domain, day, is_news in read_stop_days(connection, domains):
-        stops[domain].append((day, is_news))
-    if not stops:
+    stops_by_domain = defaultdict[str, list[Stop]](list)
+    for stop in read_stops(connection, list(domains)):
+        stops_by_domain[stop.domain].append(stop)
+    if not stops_by_domain:
         return events
 
-    def is_explained(event: Event) -> bool:
+    def mark_if_explained(event: Event) -> Event:
         last_shown = event.away_since
         if event.kind not in _ENDING_KINDS or last_shown is None:
-            return False
-        domain_stops = stops[event.domain.name]
+            return event
+        stops = stops_by_domain[event.domain.name]
         # A stop found during an upgrade was never reported, so it must not hide "Gone quiet" news.
-        if event.kind is Kind.ADVERTISER_QUIET and event.position is not None:
-            domain_stops = [(day, is_news) for day, is_news in domain_stops if is_news]
-        return any(day - ARCHIVE_LAG <= last_shown <= day for day, _is_news in domain_stops)
+        if event.kind is Kind.ADVERTISER_QUIET and not event.is_backfilled:
+            stops = [stop for stop in stops if stop.was_reported]
+        if any(stop.last_day - ARCHIVE_LAG <= last_shown <= stop.last_day for stop in stops):
+            return replace(event, is_explained=True)
+        return event
 
-    return [replace(event, is_explained=True) if is_explained(event) else event for event in events]
+    return [mark_if_explained(event) for event in events]
 
 
 def with_explained_messages(connection: Connection, events: list[Event]) -> list[Event]:
     """Set `is_explained` on new phrases that a launch will quote once it is confirmed."""
-    # A phrase qualifies only if its ads would make a launch by themselves. A launch adds at least
-    # half as many ads again, so the phrase's `share` must be at least a third of the running ads.
-    candidates = [
-        event
-        for event in events
-        if event.copy_change
-        and event.copy_change.kind is CopyChangeKind.NEW_PHRASE
-        and event.ads >= MIN_LAUNCH_ADS
-        if event.copy_change.share >= 1 - 1 / LAUNCH_GROWTH
-    ]
+    candidates = [event for event in events if _is_phrase_of_launch_size(event)]
     if not candidates:
         return events
     activities = read_activity(connection, {event.domain for event in candidates})
-    explained = {
-        event.id
-        for event in candidates
-        if (activity := activities.get(event.domain.name)) and activity.may_be_launching(event.day)
-    }
-    return [
-        replace(event, is_explained=True) if event.id in explained else event for event in events
-    ]
+    explained = {}
+    for event in candidates:
+        activity = activities.get(event.domain.name)
+        if activity and activity.may_be_launching(event.day):
+            explained[event.id] = replace(event, is_explained=True)
+    return [explained.get(event.id, event) for event in events]
+
+
+def _is_phrase_of_launch_size(event: Event) -> bool:
+    """Return whether an event is a new phrase whose ads would make a launch by themselves."""
+    change = event.copy_change
+    if change is None or change.kind is not CopyChangeKind.NEW_PHRASE:
+        return False
+    return event.ads >= MIN_LAUNCH_ADS and change.share >= _MIN_LAUNCH_FRACTION
 
 
 def with_volume_change_details(
-    connection: Connection, events: Sequence[DetailedRow]
+    connection: Connection, rows: Sequence[DetailedRow]
 ) -> list[DetailedRow]:
     """Add what the sentence about each volume change needs. The `shown` ads must be loaded."""
-    domains = list({event.domain.name for event in events if event.volume_change})
-    rows = _read_statuses(connection, domains) if domains else ()
-    status_by_domain: dict[str, Sequence[Any]] = {row.domain: row[1:] for row in rows}
+    domains = {row.domain.name for row in rows if row.volume_change}
+    if not domains:
+        return list(rows)
+    statuses = _read_statuses(connection, list(domains))
 
-    def add_details(event: DetailedRow) -> DetailedRow:
-        status = status_by_domain.get(event.domain.name, (None, False, ()))
-        running_ads, is_lower_bound, return_days = status
-        later_returns = (day for day in return_days if day > event.day)
+    def add_details(row: DetailedRow) -> DetailedRow:
+        if row.volume_change is None:
+            return row
+        status = statuses.get(row.domain.name, _DomainStatus())
+        resumed_on = None
+        if row.kind is Kind.ADS_STOPPED:
+            resumed_on = min((day for day in status.return_days if day > row.day), default=None)
+
+        # The example ads come from one advertiser, which may have only some of the change's ads.
+        ads_by_advertiser = {share.advertiser_id: share.ads for share in row.volume_change.shares}
+        advertiser_ads = ads_by_advertiser.get(row.advertiser_id or "", 0)
+        advertiser_fraction = advertiser_ads / max(sum(ads_by_advertiser.values()), 1)
         return replace(
-            event,
-            shown=distinct_ads(event.shown),
-            shared_words=shared_words(event.shown, event.brand, _sampled_fraction(event)),
-            running_ads=running_ads,
-            is_lower_bound=is_lower_bound,
-            resumed_on=next(later_returns, None) if event.kind is Kind.ADS_STOPPED else None,
+            row,
+            shown=distinct_ads(row.shown),
+            shared_words=shared_words(row.shown, row.brand, advertiser_fraction),
+            running_ads=status.running_ads,
+            is_lower_bound=status.is_lower_bound,
+            resumed_on=resumed_on,
         )
 
-    return [add_details(event) if event.volume_change else event for event in events]
+    return [add_details(row) for row in rows]
 
 
-def _read_statuses(connection: Connection, domains: list[str]) -> Sequence[Row[Any]]:
-    # One row per domain: its running ads, whether that is a minimum, and the days on which its ads
-    # returned after a pause.
-    query = t"""
-        SELECT domain, running_ads, {IS_LOWER_BOUND_SQL}, ARRAY(
-            SELECT day FROM events
-            WHERE domain = domain_activity.domain AND kind = {Kind.ADS_RESUMED} AND NOT is_withdrawn
-            ORDER BY day
-        ) AS returns
-        FROM domain_activity JOIN domains USING (domain)
+def _read_statuses(connection: Connection, domains: list[str]) -> dict[str, _DomainStatus]:
+    statement = t"""
+        SELECT domain, running_ads, {IS_LOWER_BOUND_SQL} AS is_lower_bound,
+            ARRAY(
+                SELECT day
+                FROM events
+                WHERE domain = domain_activity.domain
+                    AND kind = {Kind.ADS_RESUMED}
+                    AND NOT is_withdrawn
+                ORDER BY day
+            ) AS return_days
+        FROM domain_activity
+        JOIN domains USING (domain)
         WHERE domain = ANY(CAST({domains} AS text[]))
     """
-    return run_sql(connection, query, plan_once=True).all()
-
-
-def _sampled_fraction(event: Event) -> float:
-    """Return the fraction of a volume change's ads that the advertiser of its examples has."""
-    ads = (
-        {share.advertiser_id: share.ads for share in event.volume_change.shares}
-        if event.volume_change
-        else {}
-    )
-    return ads.get(event.advertiser_id or "", 0) / max(sum(ads.values()), 1)
+    return {
+        row.domain: _DomainStatus(row.running_ads, row.is_lower_bound, row.return_days)
+        for row in run_sql(connection, statement, plan_once=True)
+    }

@@ -1,0 +1,154 @@
+"""Say which events to read, and turn that request into SQL conditions on `events` for `selection`.
+
+An e-mail asks for what is new since the last one: `EventFilter(after=812)`. *News* is the events
+with a *position*, a serial number like that 812. A domain's history asks for days instead, such as
+`EventFilter(first_day=may_1)`. That also selects *backfilled* events, which were worked out from
+the domain's past, and have no position.
+"""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from datetime import date, datetime, timedelta
+from enum import Enum, auto
+from string.templatelib import Template
+
+from ppcfetch.days import start_of, start_of_sql
+from ppcfetch.infrastructure.database.sql import join_sql
+from ppcfetch.news_kinds import Kind
+from ppcfetch.verdicts import Verdict
+from ppcfetch.verdicts.store import MARKED_OTHER, viewer_verdicts_sql
+
+
+@dataclass(frozen=True, slots=True)
+class EventFilter:
+    """A filter for events, also called a *span*. An event must satisfy every limit that is set."""
+
+    # Limits on when an event became news. Backfilled events satisfy none of them.
+    after: int | None = None
+    """The last position already seen (exclusive)."""
+    until: int | None = None
+    """The last position to include."""
+    known_after: datetime | None = None
+    found_in: tuple[date, date] | None = None
+    """The first and last day on which an event may have become news."""
+
+    # Limits on when an event happened.
+    first_day: date | None = None
+    last_day: date | None = None
+    counted_from: date | None = None
+    """Skip new ads before this day, unless their advertiser became active or is somebody else."""
+    warned_from: date | None = None
+    """Like `first_day`, but also selects the older ads of somebody else that were found since."""
+
+    with_copy_change: bool | None = None
+    """False excludes copy changes, for callers that load them through `biggest_changes`."""
+
+
+class PeriodRule(Enum):
+    """Which events belong to a period. An offer may begin in one week and be found in the next."""
+
+    HAPPENED = auto()
+    HAPPENED_OR_FOUND = auto()
+    """Also the earlier events that became news in it, which no earlier report could have had."""
+    FOUND = auto()
+    """Only the events that became news in it, so that consecutive periods have each event once."""
+
+
+def found_between(first: date, last: date) -> tuple[datetime, datetime]:
+    """Return the first moment of some days, and the first moment after them."""
+    return start_of(first), start_of(last + timedelta(days=1))
+
+
+def of_domains_sql(domains: Iterable[str]) -> Template:
+    """Return the condition that a row belongs to one of the domains."""
+    # Domain names are bound as one string and split in a subquery: an array of thousands would take
+    # longer to send and to plan with than to look up.
+    names = " ".join(domains)
+    return t"domain = ANY(CAST((SELECT string_to_array({names}, ' ')) AS text[]))"
+
+
+def in_span_sql(of_domains: Template, span: EventFilter, viewer: int | None) -> Template:
+    """Return the condition that an event is in a span, ignoring the span's `counted_from`."""
+    is_somebody_else = t"(domain, advertiser_id) IN ({_somebody_else_sql(of_domains, viewer)})"
+    conditions = []
+    if span.after is not None:
+        conditions.append(t"position > {span.after}")
+    if span.until is not None:
+        conditions.append(t"position <= {span.until}")
+    if span.known_after is not None:
+        conditions.append(t"is_news AND known_at > {span.known_after}")
+    if span.found_in is not None:
+        found_from, found_until = found_between(*span.found_in)
+        conditions.append(t"is_news AND known_at >= {found_from} AND known_at < {found_until}")
+    if span.first_day is not None:
+        conditions.append(t"day >= {span.first_day}")
+    if span.last_day is not None:
+        conditions.append(t"day <= {span.last_day}")
+    if span.warned_from is not None:
+        first_moment = start_of_sql(t"CAST({span.warned_from} AS date)")
+        is_recent_warning = t"""
+            is_news
+            AND known_at >= {first_moment}
+            AND kind IN ({Kind.NEW_ADS}, {Kind.ADVERTISER_ACTIVE})
+            AND {is_somebody_else}
+        """
+        conditions.append(t"(day >= {span.warned_from} OR ({is_recent_warning}))")
+    if span.with_copy_change is not None:
+        # The column `move` has a copy change as JSON.
+        conditions.append(t"(move IS NOT NULL) = {span.with_copy_change}")
+
+    asks_for_news = span.after is not None or span.known_after is not None or span.found_in
+    if asks_for_news:
+        # Ads that were found too late to be new (`only_warns`) are news only if somebody else's.
+        conditions.append(t"(NOT only_warns OR {is_somebody_else})")
+    else:
+        # Backfilled events supersede the stored events about whole headlines.
+        conditions.append(t"NOT is_superseded")
+    conditions.append(t"NOT is_withdrawn")
+    return join_sql(t" AND ", conditions)
+
+
+def is_skipped_sql(
+    of_domains: Template, span: EventFilter, viewer: int | None, in_span: Template
+) -> Template:
+    """Return the condition that an event reports new ads which `span.counted_from` skips."""
+    return t"""
+        kind = {Kind.NEW_ADS}
+        AND day < {span.counted_from}
+        -- These advertisers are exempt, because their ads are reported by name.
+        AND (domain, advertiser_id) NOT IN (
+            {_somebody_else_sql(of_domains, viewer)}
+            UNION ALL
+            {_arrivals_sql(of_domains, in_span)}
+        )
+    """
+
+
+def not_routine_sql(of_domains: Template, in_span: Template) -> Template:
+    """Return the condition that an event is more than a known advertiser's everyday new ads."""
+    return t"""
+        (kind <> {Kind.NEW_ADS} OR (domain, advertiser_id) IN (
+            -- Any user's verdict counts here. The viewer's own is applied after loading.
+            SELECT domain, advertiser_id FROM ({MARKED_OTHER}) marked WHERE {of_domains}
+            UNION ALL
+            {_arrivals_sql(of_domains, in_span)}
+        ))
+    """
+
+
+def _somebody_else_sql(of_domains: Template, viewer: int | None) -> Template:
+    """Select the advertisers that are "somebody else" for the viewer."""
+    return t"""
+        SELECT domain, advertiser_id
+        FROM ({viewer_verdicts_sql(of_domains, viewer)}) viewer_verdicts
+        WHERE verdict = {Verdict.OTHER}
+    """
+
+
+def _arrivals_sql(of_domains: Template, in_span: Template) -> Template:
+    """Select the advertisers that became active in the span."""
+    return t"""
+        SELECT domain, advertiser_id
+        FROM events
+        WHERE {of_domains} AND kind = {Kind.ADVERTISER_ACTIVE} AND {in_span}
+    """
