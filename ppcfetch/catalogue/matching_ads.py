@@ -1,8 +1,14 @@
-"""Select the ads for a domain's page, and count the matches for each filter (facet) value.
+"""Select the ads for a domain's page, and count the matches beside each of its filters.
 
-A small domain's ads are all loaded and filtered in memory. For a large domain, only the newest few
-hundred are loaded in full. All ads that are *read* (whose content was downloaded) are added as
-outlines, lightweight records for counting and grouping, and totals come from daily counters.
+A user opens oak.example and chooses active video ads. The page shows those ads, and its filters
+say "Germany (12)" or "text (40)": how many ads would match if only that filter were changed.
+
+A small domain's ads are all loaded and filtered in memory. For a large domain, only one *batch* of
+a few hundred ads is loaded in full, and the totals come from daily counters. If ads outside the
+batch may match too, all *read* ads (those whose content was downloaded) are added as *outlines*,
+which are lightweight records for counting and grouping.
+
+A *facet* is one of the filters. A *category* is a value of the time filter, such as "active".
 """
 
 from collections import Counter, defaultdict
@@ -33,6 +39,7 @@ from ppcfetch.catalogue.views import (
     MatchingAds,
     Outline,
     StoredAd,
+    StoredContent,
 )
 from ppcfetch.catalogue.wordings import landing_page
 from ppcfetch.days import archive_day, end_of
@@ -42,16 +49,20 @@ MAX_PAGE_ADVERTISERS = 50
 MAX_HISTORY_ADVERTISERS = 15
 """Replaces `MAX_PAGE_ADVERTISERS` when each advertiser needs the counters of many days."""
 _CURRENT_CATEGORIES = frozenset({Shown.RUNNING, Shown.ACTIVE})
+_ALL_FACETS = tuple(Facet)
 _CONTENT_FACETS = (Facet.COUNTRY, Facet.PLATFORM, Facet.PLACE)
 """The daily counters know nothing of these, so they are counted from the ads' content."""
+
+type _FacetCounts = Mapping[Facet, Mapping[str, int]]
+"""A number of ads for each facet and value."""
 
 
 def read_matching_ads(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int
 ) -> MatchingAds:
     """Return up to `count` of the newest matching ads, with the counts for each filter value."""
-    matches = _select_ads(connection, page, query, count, is_outlined=False)
-    if matches.outlined is None:
+    matches = _select_ads(connection, page, query, count, prefers_outlines=False)
+    if matches.outlined is None:  # Every match is already loaded in full.
         return matches
     grouped = tuple(read_full_ads(connection, page.domain, matches.outlined))
     return replace(matches, grouped=grouped, outlined=None)
@@ -61,19 +72,26 @@ def read_matching_outlines(
     connection: Connection, page: DomainPage, query: DomainQuery, count: int
 ) -> MatchingAds:
     """Like `read_matching_ads`, but leave most ads of a large domain as outlines."""
-    matches = _select_ads(connection, page, query, count, is_outlined=True)
+    matches = _select_ads(connection, page, query, count, prefers_outlines=True)
     return replace(matches, outlined=tuple(matches.outlines))
 
 
 def _select_ads(
-    connection: Connection, page: DomainPage, query: DomainQuery, count: int, *, is_outlined: bool
+    connection: Connection,
+    page: DomainPage,
+    query: DomainQuery,
+    count: int,
+    *,
+    prefers_outlines: bool,
 ) -> MatchingAds:
-    """Load and filter the ads. `is_outlined` means that the caller needs few ads in full."""
+    """Load and filter the ads. With `prefers_outlines`, load as few in full as possible."""
     as_of = page.as_of or AsOf(archive_day(page.now))
     undated = count_undated(connection, query)
     if page.ads > count:
         reader = _NewestAdsReader(connection, query, as_of, count)
-        matches = _select_from_large_domain(connection, page, reader, is_outlined=is_outlined)
+        matches = _select_from_large_domain(
+            connection, page, reader, prefers_outlines=prefers_outlines
+        )
         return replace(matches, undated=undated)
     all_ads = newest_ads(connection, AdQuery(page.domain), count)
     filtered = filter_ads(all_ads, query, as_of)
@@ -87,57 +105,73 @@ def _select_ads(
 
 
 def _select_from_large_domain(
-    connection: Connection, page: DomainPage, reader: _NewestAdsReader, *, is_outlined: bool
+    connection: Connection, page: DomainPage, reader: _NewestAdsReader, *, prefers_outlines: bool
 ) -> MatchingAds:
     """Load one batch of ads in full and the others as outlines, and take totals from counters."""
     query, as_of = reader.query, reader.as_of
     if query.period:
         counters, is_undercounted = _read_period_counts(connection, query, as_of)
     else:
-        counters, is_undercounted = _read_facet_counts(connection, page, query, as_of), False
+        counters = _read_facet_counts(connection, page, query, as_of)
+        is_undercounted = False
     total = counters[Facet.SHOWN][query.shown]
 
-    # Choose the `batch` of ads to load in full; `is_complete` says that it contains every match.
-    # The `recent` ads supply those that fail only the time filter.
-    is_current = query.shown in _CURRENT_CATEGORIES and query.on is None and not query.period
-    if is_outlined and is_current and total >= reader.batch_size:
-        batch = recent = reader.unread_or_new(page)
-        is_complete = False
+    is_about_today = query.shown in _CURRENT_CATEGORIES and query.on is None and not query.period
+    if prefers_outlines and is_about_today and total >= reader.batch_size:
+        batch = reader.unread_or_new(page)
     elif query.period:
-        recent = reader.recent()
-        may_have_matches = total or is_undercounted
-        batch, is_complete = reader.in_period() if may_have_matches else ((), True)
+        batch = reader.in_period(may_have_matches=bool(total) or is_undercounted)
     else:
-        recent = reader.recent()
-        batch, is_complete = reader.matching(recent)
-    filtered_batch = filter_ads(batch, query, as_of)
-    filtered_recent = filtered_batch if batch is recent else filter_ads(recent, query, as_of)
+        batch = reader.in_category()
 
-    counted_ads, filtered = batch, filtered_batch
-    outlines: Sequence[Outline] = ()
-    matching_outlines = None
-    if not is_complete:  # Older ads may match too, so filter the outlines of all read ads.
-        category_size = sum(figures.of(query.shown) for figures in page.figures.values())
-        has_few_matches = category_size < page.previews.read
-        outlines = read_outlines(connection, query, as_of, has_few_matches=has_few_matches)
-        unread = [stored for stored in batch if is_blank(stored.content)]
-        counted_ads = (*_merge_for_filtering(page.domain, outlines), *unread)
-        filtered = filter_ads(counted_ads, query, as_of)
-        all_outlines = [*outlines, *map(Outline.of, unread)]
-        matching_outlines = _outlines_among(all_outlines, filtered.matching)
-
-    content_counts = {facet: filtered.counts[facet] for facet in _CONTENT_FACETS}
-    return MatchingAds(
-        tuple(filtered_batch.matching),
-        is_whole=is_complete,
-        at_other_times=tuple(filtered_recent.at_other_times),
-        counts=content_counts if query.needs_content else {**content_counts, **counters},
-        grouped=None if is_complete else (),
-        outlined=matching_outlines,
-        is_cut=len(outlines) >= MAX_DISTINCT_ADS,
-        known=_count_known_values(counted_ads, filtered, query, as_of, total=total),
+    filtered = filter_ads(batch.ads, query, as_of)
+    at_other_times = filtered.at_other_times
+    if batch.recent is not batch.ads:
+        at_other_times = filter_ads(batch.recent, query, as_of).at_other_times
+    matches = MatchingAds(
+        ads=tuple(filtered.matching),
+        at_other_times=tuple(at_other_times),
         is_undercounted=is_undercounted,
     )
+    if batch.has_every_match:
+        return _with_counts(matches, batch.ads, filtered, counters=counters, reader=reader)
+
+    # Older ads may match too, so filter the outlines of all read ads, and the batch's unread ads.
+    category_size = sum(figures.of(query.shown) for figures in page.figures.values())
+    has_few_matches = category_size < page.previews.read
+    outlines = read_outlines(connection, query, as_of, has_few_matches=has_few_matches)
+    unread_ads = [stored for stored in batch.ads if is_blank(stored.content)]
+    counted_ads = [*_merge_for_filtering(page.domain, outlines), *unread_ads]
+    filtered = filter_ads(counted_ads, query, as_of)
+    matches = replace(
+        matches,
+        is_whole=False,
+        grouped=(),  # `read_matching_ads` loads these from the outlines.
+        outlined=_outlines_among([*outlines, *map(Outline.of, unread_ads)], filtered.matching),
+        is_cut=len(outlines) >= MAX_DISTINCT_ADS,
+    )
+    return _with_counts(matches, counted_ads, filtered, counters=counters, reader=reader)
+
+
+def _with_counts(
+    matches: MatchingAds,
+    ads: Sequence[StoredAd],
+    filtered: FilteredAds,
+    *,
+    counters: _FacetCounts,
+    reader: _NewestAdsReader,
+) -> MatchingAds:
+    """Add a large domain's facet counts, from the daily counters and from filtering `ads`."""
+    query = reader.query
+    counts: dict[Facet, Mapping[str, int]] = {
+        facet: filtered.counts[facet] for facet in _CONTENT_FACETS
+    }
+    # The counters ignore a filter on content, so with such a filter they would be too high.
+    if not query.needs_content:
+        counts.update(counters)
+    total = counters[Facet.SHOWN][query.shown]
+    known = _count_known_values(ads, filtered, query, reader.as_of, total=total)
+    return replace(matches, counts=counts, known=known)
 
 
 def _outlines_among(outlines: Iterable[Outline], ads: Iterable[StoredAd]) -> tuple[Outline, ...]:
@@ -146,7 +180,11 @@ def _outlines_among(outlines: Iterable[Outline], ads: Iterable[StoredAd]) -> tup
 
 
 def _merge_for_filtering(domain: DomainName, outlines: Iterable[Outline]) -> Sequence[StoredAd]:
-    """Return one placeholder ad per combination of landing page, countries and platforms."""
+    """Return one placeholder ad per combination of landing page, countries and platforms.
+
+    `read_outlines` has applied the other filters already, so the ads of a group match or fail
+    together, and need to be tested only once.
+    """
     groups: dict[Hashable, list[Outline]] = defaultdict(list)
     for outline in outlines:
         countries = None if outline.countries is None else tuple(outline.countries)
@@ -176,23 +214,28 @@ def _count_known_values(
     if query.needs_content:
         other_filters = replace(query, country=None, platform=None, place=None)
         candidates = filter_ads(ads, other_filters, as_of).matching
-    placements = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
-    known_counts: Counter[Facet] = Counter()
+    if total is None:
+        total = len(candidates)
+
+    known: Counter[Facet] = Counter()
     for stored in candidates:
         content = stored.content
-        values = {
-            Facet.COUNTRY: content.countries,
-            Facet.PLATFORM: content.platforms,
-            Facet.PLACE: landing_page(stored),
-            **{facet: content.was_shown_in(code) for facet, code in placements.items() if code},
-        }
-        for facet, value in values.items():
-            if value is not None:
-                known_counts[facet] += stored.count
-    total = len(candidates) if total is None else total
-    return {
-        facet: (known_counts[facet], max(total, known_counts[facet])) for facet in _CONTENT_FACETS
-    }
+        if _is_placement_known(content, content.countries, query.country):
+            known[Facet.COUNTRY] += stored.count
+        if _is_placement_known(content, content.platforms, query.platform):
+            known[Facet.PLATFORM] += stored.count
+        if landing_page(stored) is not None:
+            known[Facet.PLACE] += stored.count
+    return {facet: (known[facet], max(total, known[facet])) for facet in _CONTENT_FACETS}
+
+
+def _is_placement_known(
+    content: StoredContent, placements: Sequence[str] | None, selected: str | None
+) -> bool:
+    """`placements` are the ad's countries or its platforms, and `selected` is the filter's."""
+    if selected:
+        return content.was_shown_in(selected) is not None
+    return placements is not None
 
 
 @dataclass(slots=True)
@@ -218,18 +261,25 @@ def filter_ads(ads: Iterable[StoredAd], query: DomainQuery, as_of: AsOf) -> Filt
     for stored in ads:
         values = _facet_values(stored, query, as_of)
         failed = [facet for facet, value in filters if value not in values[facet]]
-        if not failed:
+        if len(failed) > 1:
+            continue  # Changing a single filter cannot make this ad match.
+
+        counted_facets: Collection[Facet]
+        if failed:
+            counted_facets = failed
+            if Facet.SHOWN in failed:
+                result.at_other_times.append(stored)
+        else:
+            counted_facets = _ALL_FACETS
             result.matching.append(stored)
-        elif failed == [Facet.SHOWN]:
-            result.at_other_times.append(stored)
-        # A match counts for every facet. An ad that fails one filter counts only for that facet.
-        if len(failed) <= 1:
-            for facet in failed or Facet:
-                for value in values[facet]:
-                    counts[facet][value] += stored.count
-        if failed in ([], [Facet.PLATFORM]):
-            for value in PLATFORM_NAMES.keys() & stored.content.looked_up:
-                counts[Facet.PLATFORM][value] += 0  # show 0 for a platform that was searched
+
+        for facet in counted_facets:
+            for value in values[facet]:
+                counts[facet][value] += stored.count
+        if Facet.PLATFORM in counted_facets:
+            # A platform that was searched is listed even if it has no ads.
+            for platform in PLATFORM_NAMES.keys() & stored.content.looked_up:
+                counts[Facet.PLATFORM].setdefault(platform, 0)
     return result
 
 
@@ -237,9 +287,12 @@ def _facet_values(
     stored: StoredAd, query: DomainQuery, as_of: AsOf
 ) -> dict[Facet, Collection[str]]:
     """Return the filter values that an ad matches. Outside the period, it is in no category."""
+    categories: Sequence[Shown] = ()
+    if query.period.has(stored.ad):
+        categories = _categories(stored, as_of)
     landing = landing_page(stored)
     return {
-        Facet.SHOWN: _categories(stored, as_of) if query.period.has(stored.ad) else (),
+        Facet.SHOWN: categories,
         Facet.FORMAT: (stored.ad.format,),
         Facet.COUNTRY: stored.content.countries or (),
         Facet.ADVERTISER: (stored.ad.advertiser_id,),
@@ -255,6 +308,17 @@ def _categories(stored: StoredAd, as_of: AsOf) -> Sequence[Shown]:
     return categories
 
 
+@dataclass(frozen=True, slots=True)
+class _Batch:
+    """The ads of a large domain that are loaded in full."""
+
+    ads: tuple[StoredAd, ...]
+    """The matches are taken from these."""
+    recent: tuple[StoredAd, ...]
+    """The ads that fail only the time filter are taken from these. Often the same as `ads`."""
+    has_every_match: bool
+
+
 class _NewestAdsReader:
     """Reads the newest ads of a large domain, at most `batch_size` at once."""
 
@@ -266,38 +330,48 @@ class _NewestAdsReader:
         self.as_of = as_of
         self.batch_size = batch_size
 
-    def recent(self) -> tuple[StoredAd, ...]:
+    def unread_or_new(self, page: DomainPage) -> _Batch:
+        """Read the recent ads that outlines cannot replace: unread, or new in a listed check."""
+        check_ends = [check.finished_at for check in page.checks if check.finished_at]
+        new_since = new_ad_cutoff(min(check_ends, default=page.now))
+        query = self._list_query(AdSort.LAST_SHOWN)
+        ads = tuple(unread_or_young_ads(self._connection, query, self.batch_size, new_since))
+        return _Batch(ads, recent=ads, has_every_match=False)
+
+    def in_category(self) -> _Batch:
+        """Read a batch that begins with the ads of the chosen category."""
+        recent = self._recent()
+        if self.query.on is not None:  # The user looks at a day in the past.
+            return _Batch(recent, recent, has_every_match=len(recent) < self.batch_size)
+
+        category = self.query.shown
+        if category is Shown.NEW:
+            ads = self._newest(AdSort.FIRST_SHOWN)
+        elif category in {Shown.QUIET, Shown.EARLIER}:
+            ads = self._newest(AdSort.LAST_SHOWN, until=self.as_of.quiet)
+        else:
+            ads = recent
+        if len(ads) < self.batch_size:
+            return _Batch(ads, recent, has_every_match=True)
+        # The matches come first, so all are loaded if the batch's last ad is outside the category.
+        return _Batch(ads, recent, has_every_match=category not in _categories(ads[-1], self.as_of))
+
+    def in_period(self, *, may_have_matches: bool) -> _Batch:
+        """Read the ads of the chosen range of dates, with a bounded scan."""
+        recent = self._recent()
+        if not may_have_matches:
+            return _Batch((), recent, has_every_match=True)
+        category, period = self.query.shown, self.query.period
+        query = self._list_query(AdSort.natural(category, period))
+        query = replace(query, bounds=self.as_of.bounds(category), period=period)
+        ad_list = list_ads(self._connection, query, self.batch_size)
+        return _Batch(ad_list.ads, recent, has_every_match=ad_list.older is None)
+
+    def _recent(self) -> tuple[StoredAd, ...]:
         """Return the most recently shown ads; for a past day, those that had just started."""
         if self.query.on is None:
             return self._newest(AdSort.LAST_SHOWN)
         return self._newest(AdSort.FIRST_SHOWN, until=self.as_of.until)
-
-    def unread_or_new(self, page: DomainPage) -> tuple[StoredAd, ...]:
-        """Return the recent ads that outlines cannot replace: unread, or new in a listed check."""
-        check_ends = [check.finished_at for check in page.checks if check.finished_at]
-        new_since = new_ad_cutoff(min(check_ends, default=page.now))
-        query = self._list_query(AdSort.LAST_SHOWN)
-        return tuple(unread_or_young_ads(self._connection, query, self.batch_size, new_since))
-
-    def matching(self, recent: tuple[StoredAd, ...]) -> tuple[tuple[StoredAd, ...], bool]:
-        """Return ads beginning with the matches, and whether all matches are among them."""
-        shown, ads = self.query.shown, recent
-        if self.query.on is None and shown is Shown.NEW:
-            ads = self._newest(AdSort.FIRST_SHOWN)
-        elif self.query.on is None and shown in {Shown.QUIET, Shown.EARLIER}:
-            ads = self._newest(AdSort.LAST_SHOWN, until=self.as_of.quiet)
-        if len(ads) < self.batch_size:
-            return ads, True
-        # The matches come first, so all are loaded if the batch's last ad is outside the category.
-        return ads, self.query.on is None and shown not in _categories(ads[-1], self.as_of)
-
-    def in_period(self) -> tuple[tuple[StoredAd, ...], bool]:
-        """Return the period's ads from a bounded scan, and whether these are all of them."""
-        shown, period = self.query.shown, self.query.period
-        query = self._list_query(AdSort.natural(shown, period))
-        query = replace(query, bounds=self.as_of.bounds(shown), period=period)
-        ad_list = list_ads(self._connection, query, self.batch_size)
-        return ad_list.ads, ad_list.older is None
 
     def _newest(self, sort: AdSort, *, until: date = date.max) -> tuple[StoredAd, ...]:
         query = self._list_query(sort)
@@ -305,13 +379,15 @@ class _NewestAdsReader:
 
     def _list_query(self, sort: AdSort) -> AdQuery:
         filters = self.query
-        bounds = self.as_of.bounds(filters.shown) if filters.shown is Shown.RUNNING else Bounds()
+        bounds = Bounds()
+        if filters.shown is Shown.RUNNING:
+            bounds = self.as_of.bounds(Shown.RUNNING)
         return AdQuery(filters.domain, filters.format, filters.advertiser_id, sort, bounds)
 
 
 def _read_period_counts(
     connection: Connection, query: DomainQuery, as_of: AsOf
-) -> tuple[Mapping[Facet, Mapping[str, int]], bool]:
+) -> tuple[_FacetCounts, bool]:
     """Return a large domain's facet counts for a period, and whether they may be too low."""
     by_format, is_cut = count_by_format(connection, query, as_of)
     ads = sum(count for ad_format, count in by_format.items() if query.format in {None, ad_format})
@@ -320,7 +396,7 @@ def _read_period_counts(
 
 def _read_facet_counts(
     connection: Connection, page: DomainPage, query: DomainQuery, as_of: AsOf
-) -> Mapping[Facet, Mapping[str, int]]:
+) -> _FacetCounts:
     """Return a large domain's counts by time, format and advertiser, from the daily counters."""
     figures = page.figures
     advertisers: Sequence[PayingAdvertiser] = page.payers

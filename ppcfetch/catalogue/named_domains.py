@@ -6,34 +6,14 @@ The advertiser's page needs this because Google's ad archive lists its ads witho
 from dataclasses import dataclass
 from datetime import datetime
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.figures import AsOf, Shown
 from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_NAMED_DOMAINS = 50
-
-# One row per domain that the ads name. Each row also carries the totals over all domains.
-_COUNT_BY_NAMED_DOMAIN = text("""
-SELECT *, count(*) OVER () AS domains, count(*) FILTER (WHERE active > 0) OVER () AS active_domains,
-    CAST(sum(ads) OVER () AS bigint) AS all_ads
-FROM (
-    SELECT named_domain, count(*) AS ads, count(*) FILTER (WHERE last_shown > :quiet) AS active,
-        max(last_shown) AS last_shown, bool_or(source = 'script') IS TRUE AS is_exact,
-        mode() WITHIN GROUP (ORDER BY coalesce(headline, description) COLLATE "C") AS usual
-    FROM ad_content said
-    CROSS JOIN LATERAL (
-        SELECT first_shown, last_shown FROM ads
-        WHERE domain = :target AND advertiser_id = :target AND creative_id = said.creative_id
-        OFFSET 0
-    ) ad
-    WHERE domain = :target AND named_domain IS NOT NULL
-        AND (first_shown > CAST(:until AS timestamptz)) IS NOT TRUE
-    GROUP BY named_domain
-) named
-ORDER BY active DESC, ads DESC, named_domain LIMIT :most
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,13 +45,35 @@ class NamedDomains:
 
 def read_named_domains(connection: Connection, advertiser_id: str, as_of: AsOf) -> NamedDomains:
     """Count the ads that are stored under an advertiser, by the domain that they name."""
-    parameters = {
-        "target": advertiser_id,
-        "quiet": as_of.bounds(Shown.ACTIVE).last_after,
-        "until": end_of(as_of.until),
-        "most": MAX_NAMED_DOMAINS,
-    }
-    rows = connection.execute(_COUNT_BY_NAMED_DOMAIN, parameters).all()
+    active_after = as_of.bounds(Shown.ACTIVE).last_after
+    # One row per domain that the ads name. Each row also carries the totals over all domains.
+    query = t"""
+        SELECT *,
+            count(*) OVER () AS domains,
+            count(*) FILTER (WHERE active > 0) OVER () AS active_domains,
+            CAST(sum(ads) OVER () AS bigint) AS all_ads
+        FROM (
+            SELECT named_domain,
+                count(*) AS ads,
+                count(*) FILTER (WHERE last_shown > {active_after}) AS active,
+                max(last_shown) AS last_shown,
+                bool_or(source = 'script') IS TRUE AS is_exact,
+                mode() WITHIN GROUP (ORDER BY coalesce(headline, description) COLLATE "C") AS usual
+            FROM ad_content
+            CROSS JOIN LATERAL (
+                SELECT first_shown, last_shown FROM ads
+                WHERE domain = {advertiser_id} AND advertiser_id = {advertiser_id}
+                    AND creative_id = ad_content.creative_id
+                OFFSET 0  -- Forces one index look-up per ad.
+            ) ad
+            WHERE domain = {advertiser_id} AND named_domain IS NOT NULL
+                AND (first_shown > CAST({end_of(as_of.until)} AS timestamptz)) IS NOT TRUE
+            GROUP BY named_domain
+        ) named
+        ORDER BY active DESC, ads DESC, named_domain
+        LIMIT {MAX_NAMED_DOMAINS}
+    """
+    rows = run_sql(connection, query).all()
     if not rows:
         return NamedDomains()
     domains = tuple(

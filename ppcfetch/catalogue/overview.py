@@ -1,10 +1,12 @@
 """Summarise many domains in a table with one row each, for the CLI and the API.
 
-`figures` defines active, new and gone quiet.
+An agency asks for the numbers of its 200 clients' domains at once. Each gets a `DomainOverview`:
+say, 120 active ads, of which 4 are new, from 3 advertisers. The module `figures` defines active,
+new and gone quiet.
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, fields
+from dataclasses import dataclass, fields, replace
 from datetime import date, datetime
 from typing import Any
 
@@ -46,8 +48,9 @@ class DomainOverview:
     active_advertisers: int | None = None
     """How many of the advertisers have active ads."""
     running_ads: int | None = None
-    """Until a check is complete, this is the early count."""
+    """The latest count of running ads. It may be known before the first check is complete."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
+    """Whether all of the domain's ads are stored, or only a part."""
 
     @property
     def record(self) -> dict[str, Any]:
@@ -74,33 +77,39 @@ def read_domain_overviews(
 
 def _read_overview_rows(connection: Connection, domains: list[str]) -> Sequence[Row[Any]]:
     """Return one row per domain, in the given order."""
-    # `range` has the domain's dates and active advertisers. The advertiser is taken from the last
-    # check's `summary`, or else is the one with the most ads.
     query = t"""
-        SELECT requested.domain, domains.checked_at, domains.ads,
-            domains.advertisers, {EXTENT_COLUMNS},
-            {archive_day_sql(t"range.first_shown")} AS first_shown,
-            {archive_day_sql(t"range.last_shown")} AS last_shown,
-            range.active,
-            coalesce(advertisers.name, summary.advertiser_id, largest.advertiser) AS advertiser
+        SELECT requested.domain, domains.checked_at, domains.ads, domains.advertisers,
+            {EXTENT_COLUMNS},  -- For `extents_of`.
+            {archive_day_sql(t"totals.first_shown")} AS first_shown,
+            {archive_day_sql(t"totals.last_shown")} AS last_shown,
+            totals.active_advertisers,
+            -- The advertiser in the last check's summary, or else the one with the most ads.
+            coalesce(advertisers.name, domain_summaries.advertiser_id, largest.advertiser)
+                AS advertiser
         FROM unnest(CAST({domains} AS text[])) WITH ORDINALITY
             AS requested (domain, position_in_list)
         LEFT JOIN domains ON domains.domain = requested.domain
-        {JOIN_COUNT_SQL}
-        LEFT JOIN domain_summaries summary
-            ON summary.domain = requested.domain AND summary.fetch_id = domains.complete_fetch_id
-        LEFT JOIN advertisers ON advertisers.advertiser_id = summary.advertiser_id
+        {JOIN_COUNT_SQL}  -- The latest count of running ads, which is part of the extent.
+        LEFT JOIN domain_summaries
+            ON domain_summaries.domain = requested.domain
+            AND domain_summaries.fetch_id = domains.complete_fetch_id
+        LEFT JOIN advertisers ON advertisers.advertiser_id = domain_summaries.advertiser_id
         LEFT JOIN LATERAL (
-            SELECT min(first_shown) AS first_shown, max(last_shown) AS last_shown,
+            SELECT min(first_shown) AS first_shown,
+                max(last_shown) AS last_shown,
                 count(*) FILTER (
                     WHERE {archive_day_sql(t"last_shown")} > {ACTIVE_AFTER}
-                ) AS active
-            FROM domain_advertisers WHERE domain = requested.domain
-        ) range ON true
+                ) AS active_advertisers
+            FROM domain_advertisers
+            WHERE domain = requested.domain
+        ) totals ON true
         LEFT JOIN LATERAL (
             SELECT coalesce(name, advertiser_id) AS advertiser
-            FROM domain_advertisers LEFT JOIN advertisers USING (advertiser_id)
-            WHERE domain = requested.domain AND ads > 0 ORDER BY ads DESC, advertiser_id LIMIT 1
+            FROM domain_advertisers
+            LEFT JOIN advertisers USING (advertiser_id)
+            WHERE domain = requested.domain AND ads > 0
+            ORDER BY ads DESC, advertiser_id
+            LIMIT 1
         ) largest ON true
         ORDER BY requested.position_in_list
     """
@@ -110,22 +119,34 @@ def _read_overview_rows(connection: Connection, domains: list[str]) -> Sequence[
 def _build_overview(
     domain: DomainName, row: Row[Any], counts: Figures, extent: Extent
 ) -> DomainOverview:
-    checked_at = extent.time_of_count(row.checked_at)
-    is_checked = checked_at is not None
-    return DomainOverview(
+    overview = DomainOverview(
         domain=domain.name,
-        checked_at=checked_at and checked_at.replace(microsecond=0),
-        active=counts.active if is_checked else None,
-        new=counts.new if is_checked else None,
-        gone_quiet=extent.gone_quiet(counts.quiet) if is_checked else None,
-        ads=row.ads if is_checked else None,
-        advertisers=row.advertisers if is_checked else None,
+        checked_at=None,
+        active=None,
+        new=None,
+        gone_quiet=None,
+        ads=None,
+        advertisers=None,
         largest_advertiser=row.advertiser,
         first_shown=row.first_shown,
         last_shown=row.last_shown,
-        active_advertisers=row.active if is_checked else None,
         running_ads=extent.running_ads,
         extent=extent,
+    )
+    # The time at which the running ads were counted, or else that of the last complete check.
+    checked_at = extent.time_of_count(row.checked_at)
+    if checked_at is None:
+        return overview
+
+    return replace(
+        overview,
+        checked_at=checked_at.replace(microsecond=0),
+        active=counts.active,
+        new=counts.new,
+        gone_quiet=extent.gone_quiet(counts.quiet),  # 0 if the check may have missed running ads.
+        ads=row.ads,
+        advertisers=row.advertisers,
+        active_advertisers=row.active_advertisers,
     )
 
 

@@ -44,8 +44,10 @@ class Period:
         return self.first is not None or self.last is not None
 
     def __str__(self) -> str:
+        if not self:
+            return ""
         if self.first is None:
-            return _("until {}").format(day(self.last)) if self.last else ""
+            return _("until {}").format(day(self.last))
         if self.last is None:
             return _("from {}").format(day(self.first))
         return _("{} to {}").format(day(self.first), day(self.last))

@@ -1,7 +1,10 @@
 """Read the part of a domain's page that changes during a check of the domain's ads.
 
-The page polls for this *progress*: the counts, the latest checks, and the work that is pending. An
-advertiser's page works the same way, with the advertiser's ID in place of the domain's name.
+A user looks up oak.example and watches the number of ads grow. Meanwhile the page polls for its
+*progress*: the counts, the latest checks, and the work that is pending. The progress is a
+`DomainPage` without the ads and their figures, which `domain_page` adds for a full page.
+
+An advertiser's page works the same way, with the advertiser's ID in place of the domain's name.
 """
 
 from dataclasses import replace
@@ -43,11 +46,15 @@ def read_progress(connection: Connection, domain: DomainName, lease: timedelta) 
         return DomainPage(domain, row.now, known=False, advertiser=advertiser)
 
     checks = _read_latest_checks(connection, domain, row.now)
-    complete = next((check for check in checks if check.id == row.complete_check_id), None)
+    complete = {check.id: check for check in checks}.get(row.complete_check_id)
     if row.complete_check_id and not complete:  # It is older than the listed checks.
         complete = find_check(connection, row.complete_check_id)
-    waiting = read_wait_status(connection, checks[0], row.now, lease) if checks else WaitStatus()
-    previews_pool = Pool(row.previews_pool) if row.previews_pool else None
+    waiting = WaitStatus()
+    if checks:
+        waiting = read_wait_status(connection, checks[0], row.now, lease)
+    previews_pool = None
+    if row.previews_pool:
+        previews_pool = Pool(row.previews_pool)
     return DomainPage(
         domain=domain,
         now=row.now,

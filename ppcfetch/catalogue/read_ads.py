@@ -1,8 +1,13 @@
-"""Load all of a domain's ads whose content has been downloaded ("read"), merging duplicates.
+"""Load all of a domain's *read* ads, whose text or picture has been downloaded.
 
-The domain's page groups and counts these ads, however old they are. The work grows with their
-number, not with all stored ads, so they are loaded as outlines: just the fields needed to count,
-group and sort, at a fifth of the cost. `read_full_ads` then loads the ads to be displayed.
+A domain's page says which texts and landing pages are the most frequent, so it has to group and
+count all read ads, however old they are. There may be thousands, of which the page shows a few.
+
+They are therefore loaded as *outlines*: just the fields needed to count, group and sort, with one
+outline for a whole group of duplicates, at a fifth of the cost. `read_full_ads` then loads the ads
+to be displayed. The work grows with the number of read ads, not with all stored ads.
+
+In these queries, `OFFSET 0` keeps the planner from reordering a join.
 """
 
 from collections.abc import Sequence
@@ -32,10 +37,11 @@ _NO_PREVIEW = Preview(PreviewKind.NONE)
 
 
 def read_since_sql(domain: str) -> Template:
-    """Return SQL for the time after which a domain's ads are read by `ad_content.window`.
+    """Return SQL for the time from which a domain's ads have their content downloaded.
 
-    News of wordings waits for the ads shown since. The time is measured from the domain's newest
-    ad, not from today.
+    `ad_content.window` downloads the ads that were last shown after this time, and news of changed
+    ad texts waits for those downloads. It is 31 days before the domain's newest ad, not before
+    today.
     """
     period = ACTIVE_PERIOD + timedelta(days=1)  # The extra day allows for whole days.
     return t"""(
@@ -55,12 +61,13 @@ def read_outlines(
     bounds = as_of.bounds(query.shown)
     has_lower_bound = bounds.first_after or bounds.last_after
     if has_few_matches and query.on is None and has_lower_bound:
-        source = _from_ads_sql(query, as_of)
+        matching_ads = _from_ads_sql(query, as_of)
     else:
-        source = from_content_sql(query, as_of)
-    # One row per group of duplicate ads, with the fields of `Outline` as its columns. Duplicates
-    # have the same text (`wording`) or, without text, the same picture hash (`look`), and agree on
-    # format, advertiser, landing page, countries and platforms.
+        matching_ads = from_content_sql(query, as_of)
+    # One row per group of duplicate ads. The columns are the fields of `Outline`, in their order.
+    # Duplicates have the same text (`wording`) or, without text, the same picture hash (`look`),
+    # and agree on format, advertiser, landing page, countries and platforms.
+    # COLLATE "C" compares texts byte by byte, which is faster than by the rules of a language.
     statement = t"""
         SELECT content.advertiser_id,
             -- The first ID represents the group. It is the most recently shown, preferably with a
@@ -69,21 +76,32 @@ def read_outlines(
                 content.creative_id, ' '
                 ORDER BY picture IS NULL, last_shown DESC NULLS LAST, content.creative_id
             ) AS ids,
+            format,
             -- The start of the group is NULL if any start is unknown.
-            format, CASE WHEN count(first_shown) = count(*) THEN min(first_shown) END AS first,
-            max(last_shown) AS last, max(days_shown) AS days, state, wording, headline COLLATE "C",
+            CASE WHEN count(first_shown) = count(*) THEN min(first_shown) END AS group_first_shown,
+            max(last_shown) AS group_last_shown,
+            max(days_shown) AS group_days_shown,
+            state,
+            wording,
+            headline COLLATE "C",
             CASE WHEN wording IS NULL THEN look END AS wordless_look,
             count(picture) > 0 AS has_picture,
             -- For an ad that is stored under its advertiser, this is the domain in its URL.
             CASE WHEN content.domain = content.advertiser_id THEN named_domain END AS named,
-            split_part(landing_url, '?', 1) COLLATE "C" AS landing, countries, platforms, looked_up,
-            NULL AS stored, max(first_shown) AS newest_start,
+            split_part(landing_url, '?', 1) COLLATE "C" AS landing_without_query,
+            countries,
+            platforms,
+            looked_up,  -- The countries and platforms in which we have searched for the ad.
+            NULL AS stored,  -- The full ad is not loaded.
+            max(first_shown) AS newest_start,
             CASE WHEN wording IS NULL THEN nullif(picture_text, '') END COLLATE "C" AS in_picture
-        FROM {source}
+        FROM {matching_ads}  -- This fragment ends in a WHERE clause.
+            -- Leave out the ads of which nothing is known yet, as `is_blank` defines them.
             AND (state <> 'waiting' OR num_nonnulls(wording, look, countries, platforms) > 0)
         GROUP BY content.advertiser_id, format, wording, headline COLLATE "C", state, source,
-            countries, wordless_look, landing, named, platforms, looked_up, in_picture
-        ORDER BY last DESC NULLS LAST, content.advertiser_id, ids LIMIT {MAX_DISTINCT_ADS}
+            countries, wordless_look, landing_without_query, named, platforms, looked_up, in_picture
+        ORDER BY group_last_shown DESC NULLS LAST, content.advertiser_id, ids
+        LIMIT {MAX_DISTINCT_ADS}
     """
     rows = run_sql(connection, statement).all()
     return [Outline(advertiser, ids.split(" "), *fields) for advertiser, ids, *fields in rows]
@@ -94,8 +112,29 @@ def read_full_ads(
 ) -> Sequence[StoredAd]:
     """Load the full ad for each outline that lacks it, and return all ads in the same order."""
     missing = [outline for outline in outlines if outline.stored is None]
-    advertiser_ids = [outline.advertiser_id for outline in missing]
-    creative_ids = [outline.ids[0] for outline in missing]
+    ads_by_key = {}
+    for stored in _read_representatives(connection, domain, missing):
+        ads_by_key[stored.ad.advertiser_id, stored.ad.creative_id] = stored
+
+    full_ads = []
+    for outline in outlines:
+        if outline.stored:
+            full_ads.append(outline.stored)
+        else:
+            representative = ads_by_key[outline.advertiser_id, outline.ids[0]]
+            full_ads.append(_with_copies(representative, outline))
+    return full_ads
+
+
+def _read_representatives(
+    connection: Connection, domain: DomainName, outlines: Sequence[Outline]
+) -> Sequence[StoredAd]:
+    """Load the first ad of each outline, in no particular order."""
+    if not outlines:
+        return []
+    advertiser_ids = [outline.advertiser_id for outline in outlines]
+    creative_ids = [outline.ids[0] for outline in outlines]
+    # The imported fragments expect the ads under the name `kept`.
     query = t"""
         SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
         FROM unnest(CAST({advertiser_ids} AS text[]), CAST({creative_ids} AS text[]))
@@ -111,14 +150,7 @@ def read_full_ads(
         ) advertisers ON true
         {JOIN_CONTENT_SQL}
     """
-    rows = run_sql(connection, query, plan_once=True).all() if missing else ()
-    ads_by_key = {
-        (stored.ad.advertiser_id, stored.ad.creative_id): stored for stored in stored_ads(rows)
-    }
-    return [
-        outline.stored or _with_copies(ads_by_key[outline.advertiser_id, outline.ids[0]], outline)
-        for outline in outlines
-    ]
+    return stored_ads(run_sql(connection, query, plan_once=True).all())
 
 
 def placeholder_ad(domain: DomainName, outline: Outline) -> StoredAd:
@@ -142,7 +174,15 @@ def placeholder_ad(domain: DomainName, outline: Outline) -> StoredAd:
         platforms=None if outline.platforms is None else tuple(outline.platforms),
         looked_up=tuple(outline.looked_up),
     )
-    return StoredAd(domain, ad, 0, _MAX_CHECK_ID, None, content, tuple(copies))
+    return StoredAd(
+        domain,
+        ad,
+        first_check_id=0,
+        last_check_id=_MAX_CHECK_ID,
+        changed_check_id=None,
+        content=content,
+        copies=tuple(copies),
+    )
 
 
 def from_content_sql(query: DomainQuery, as_of: AsOf) -> Template:
@@ -150,7 +190,6 @@ def from_content_sql(query: DomainQuery, as_of: AsOf) -> Template:
 
     It ends in a WHERE clause, so that callers can append `AND …`.
     """
-    # OFFSET 0 keeps the planner from reordering the join.
     return t"""
         ad_content content
         CROSS JOIN LATERAL (
@@ -203,7 +242,9 @@ def ad_filter_sql(query: DomainQuery, as_of: AsOf) -> Template:
 
 def format_codes(ad_format: AdFormat | None) -> list[int]:
     """Return a list with the format's database code, or with all codes for None."""
-    return sorted(FORMATS_BY_CODE) if ad_format is None else [FORMAT_CODES[ad_format]]
+    if ad_format is None:
+        return sorted(FORMATS_BY_CODE)
+    return [FORMAT_CODES[ad_format]]
 
 
 def is_blank(content: StoredContent) -> bool:

@@ -1,6 +1,8 @@
 """`Catalogue`, through which the site and the CLI read stored domains, advertisers and ads.
 
-It never writes. The ads are stored by checks.
+For example, the view of a domain's page calls `catalogue.domain_page(query)`. Most methods only
+open a database snapshot and call a function of this package. Nothing here writes; checks store the
+ads.
 """
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -105,9 +107,12 @@ class Catalogue:
                 continue
             gaps = export_gaps(self._engine, selection)
             ads += gaps.ads
-            # Without a platform filter, all ads count as known, so that they cause no warning.
-            known_ads += gaps.known if selection.platform else gaps.ads
-            undated += gaps.undated if selection.period else 0
+            if selection.platform:
+                known_ads += gaps.known
+            else:
+                known_ads += gaps.ads  # Without a platform filter, no ad causes that warning.
+            if selection.period:
+                undated += gaps.undated
         return describe_gaps(undated, platform=(known_ads, ads))
 
     def progress(self, domain: DomainName) -> DomainPage:
@@ -123,11 +128,11 @@ class Catalogue:
         # The checks of domains may have found an advertiser's ads.
         if domain.advertiser_id and self.advertiser(domain.name).ads:
             return
-        _require_known(page)
+        _require_known(page)  # Its message is more helpful if nobody has asked for a check.
         raise NotFound(f"no check of {domain} has had a result yet")
 
     def state(self, domain: DomainName) -> DomainPage:
-        """Return just enough of a domain's page to detect changes, even for unknown domains."""
+        """Like `progress`, but cheaper, as it counts no previews. It accepts unknown domains."""
         return self.read(read_progress, domain, self._lease)
 
     def ad(
@@ -142,7 +147,8 @@ class Catalogue:
     def picture(self, digest: bytes) -> bytes:
         """Return the picture of an ad as WebP. Raises: NotFound."""
         # Only pictures in use are served. Hiding an advertiser's name detaches a picture from its
-        # ads immediately, but the picture itself is deleted later.
+        # ads immediately, but the picture itself is deleted later. OFFSET 0 makes each test a
+        # look-up of this one picture, whatever the planner estimates.
         query = t"""
             SELECT body FROM pictures WHERE hash = {digest} AND (
                 EXISTS (SELECT FROM ad_content WHERE picture = pictures.hash OFFSET 0)
@@ -182,9 +188,9 @@ class Catalogue:
 
 
 def _read_totals(connection: Connection) -> CatalogueTotals:
-    domains = t"domains WHERE {is_domain_sql(t'domain')}"
-    # Small tables are counted. For large ones the planner's estimate is good enough; in a
-    # partitioned table only the partitions have one.
+    # The table `domains` also has rows for advertisers that were checked by themselves.
+    is_domain = is_domain_sql(t"domain")
+    # Small tables are counted. For large ones the planner's estimate, `reltuples`, is good enough.
     query = t"""
         WITH estimated AS MATERIALIZED (
             SELECT
@@ -192,6 +198,7 @@ def _read_totals(connection: Connection) -> CatalogueTotals:
                 (SELECT reltuples FROM pg_class WHERE oid = CAST('advertisers' AS regclass))
                     AS advertisers,
                 (
+                    -- If the table is partitioned, only the partitions have an estimate.
                     SELECT sum(greatest(reltuples, 0)) FROM pg_class
                     WHERE relkind = 'r' AND (oid = CAST('ads' AS regclass) OR oid IN (
                         SELECT inhrelid FROM pg_inherits WHERE inhparent = CAST('ads' AS regclass)
@@ -199,12 +206,19 @@ def _read_totals(connection: Connection) -> CatalogueTotals:
                 ) AS ads
         )
         SELECT
-            CASE WHEN domains < {_EXACT_COUNT_LIMIT}
-                THEN (SELECT count(*) FROM {domains}) ELSE domains END AS domains,
-            CASE WHEN advertisers < {_EXACT_COUNT_LIMIT}
-                THEN (SELECT count(*) FROM advertisers) ELSE advertisers END AS advertisers,
-            CASE WHEN domains < {_EXACT_COUNT_LIMIT}
-                THEN (SELECT coalesce(sum(ads), 0) FROM {domains}) ELSE ads END AS ads
+            CASE WHEN estimated.domains < {_EXACT_COUNT_LIMIT}
+                THEN (SELECT count(*) FROM domains WHERE {is_domain})
+                ELSE estimated.domains
+            END AS domains,
+            CASE WHEN estimated.advertisers < {_EXACT_COUNT_LIMIT}
+                THEN (SELECT count(*) FROM advertisers)
+                ELSE estimated.advertisers
+            END AS advertisers,
+            -- Each domain stores its number of ads, so the exact total is cheap for few domains.
+            CASE WHEN estimated.domains < {_EXACT_COUNT_LIMIT}
+                THEN (SELECT coalesce(sum(ads), 0) FROM domains WHERE {is_domain})
+                ELSE estimated.ads
+            END AS ads
         FROM estimated
     """
     row = run_sql(connection, query).one()
@@ -225,4 +239,6 @@ def _replace_nul(text: str) -> str: ...
 def _replace_nul(text: str | None) -> str | None: ...
 def _replace_nul(text: str | None) -> str | None:
     """Replace NUL characters, which PostgreSQL rejects, so that such an ID just finds nothing."""
-    return text and text.replace("\0", "\N{REPLACEMENT CHARACTER}")
+    if text is None:
+        return None
+    return text.replace("\0", "\N{REPLACEMENT CHARACTER}")

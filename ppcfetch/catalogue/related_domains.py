@@ -8,12 +8,8 @@ from sqlalchemy import Connection
 from ppcfetch.catalogue.domain_index import without_unlisted
 from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.rule import Verdict
-
-_SELECT_HIDDEN_ADVERTISERS = planned_once("""
-SELECT advertiser_id FROM advertisers WHERE advertiser_id = ANY(CAST(:ids AS text[])) AND hidden
-""")
 
 
 def rank_other_domains(advertisers: Iterable[PayingAdvertiser]) -> Sequence[tuple[DomainName, int]]:
@@ -35,7 +31,11 @@ def read_related_domains(
     and neither does one whose name is hidden, because its domains could give the name away.
     """
     ids = [advertiser.advertiser_id for advertiser in advertisers]
-    hidden_ids = set(connection.scalars(_SELECT_HIDDEN_ADVERTISERS, {"ids": ids}))
+    query = t"""
+        SELECT advertiser_id FROM advertisers
+        WHERE advertiser_id = ANY(CAST({ids} AS text[])) AND hidden
+    """
+    hidden_ids = set(run_sql(connection, query, plan_once=True).scalars())
     ranked = rank_other_domains(
         advertiser
         for advertiser in advertisers

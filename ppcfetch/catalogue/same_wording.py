@@ -1,12 +1,17 @@
 """Find older ads with the same wording (text) as a new ad, so that repeats are recognised.
 
-The domain's page and phrase tracking use this. The cost does not grow with a domain's history.
+A shop starts an ad "Save 20% on tents" today, but ran the same text last spring under another ID.
+The domain's page and phrase tracking should not present that text as new.
+
+The column `wording` has an ad's normalised headline and description, with numbers masked. An index
+on it keeps the cost from growing with a domain's history.
 """
 
 import re
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from string.templatelib import Template
 
 from sqlalchemy import Connection
 
@@ -19,32 +24,11 @@ from ppcfetch.text.folding import wording_key
 MAX_SIMILAR_ADS = 10
 """If no older ad has exactly the same headline, up to this many similar ads are returned."""
 
-# Selects the older ads that may have the same wording as `asked`, which is one `WordingQuery`.
-# `wording` is an ad's normalised headline and description, numbers masked, and `asked.key` such a
-# headline alone. The lengths 40 and 100 are those of the index `ad_content_by_wording`, whose
-# expressions these must repeat exactly.
-_CANDIDATES_SQL = t"""
-SELECT old.* FROM ad_content worded
-CROSS JOIN LATERAL (
-    SELECT * FROM ads
-    WHERE domain = asked.domain AND advertiser_id = worded.advertiser_id
-        AND creative_id = worded.creative_id
-    OFFSET 0
-) old
-WHERE worded.domain = asked.domain AND worded.wording IS NOT NULL
-    -- The digits of the headlines must match, so that "Save 20" differs from "Save 30".
-    AND left(regexp_replace(coalesce(worded.headline, ''), '[^0-9]+', '', 'g'), 40) = asked.digits
-    -- The wording must begin with the key. chr(1114111) is the highest character.
-    AND left(worded.wording, 100) BETWEEN left(asked.key, 100)
-        AND left(asked.key, 100) || chr(1114111)
-    -- Without a description, the wording must be the whole key, or the headlines must be equal.
-    AND (worded.description IS NOT NULL OR worded.wording = asked.key
-        OR worded.headline = asked.headline)
-    AND (old.first_fetch_id <= asked.known OR (old.first_shown >= asked.before) IS NOT true)
-    AND (asked.after IS NULL OR old.last_shown > asked.after)
-"""
-
-
+# The index `ad_content_by_wording` has this many digits of the headline, and this many characters
+# of the wording. A query can use the index only if it repeats its expressions exactly.
+_INDEXED_DIGITS = 40
+_INDEXED_CHARACTERS = 100
+_HIGHEST_CODE_POINT = 0x10FFFF
 _NON_DIGITS_PATTERN = re.compile("[^0-9]+")
 
 
@@ -65,30 +49,39 @@ def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) ->
     """Return a few older ads per query. Callers must drop those whose text only begins alike."""
     if not queries:
         return ()
-    contents = [query.ad.content for query in queries]
+    # The queries are sent as one array per column, which `unnest` turns back into rows.
     domains = [query.ad.domain.name for query in queries]
+    contents = [query.ad.content for query in queries]
     headlines = [content.words.headline for content in contents]
     keys = [wording_key(content.words.headline, None) or content.wording for content in contents]
-    digits = [_NON_DIGITS_PATTERN.sub("", headline or "")[:40] for headline in headlines]
-    known = [query.known for query in queries]
-    before = [query.before for query in queries]
-    after = [query.after for query in queries]
+    digits = [_NON_DIGITS_PATTERN.sub("", text or "")[:_INDEXED_DIGITS] for text in headlines]
+    check_ids = [query.known for query in queries]
+    started_before = [query.before for query in queries]
+    shown_after = [query.after for query in queries]
     # For each query: one older ad with the same headline, or else the candidates closest in length.
+    # The imported fragments expect the ads under the name `kept`.
     statement = t"""
         SELECT {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
         FROM unnest(
-            CAST({domains} AS text[]), CAST({headlines} AS text[]), CAST({keys} AS text[]),
-            CAST({digits} AS text[]), CAST({known} AS bigint[]), CAST({before} AS timestamptz[]),
-            CAST({after} AS timestamptz[])
-        ) AS asked (domain, headline, key, digits, known, before, after)
+            CAST({domains} AS text[]),
+            CAST({headlines} AS text[]),
+            CAST({keys} AS text[]),
+            CAST({digits} AS text[]),
+            CAST({check_ids} AS bigint[]),
+            CAST({started_before} AS timestamptz[]),
+            CAST({shown_after} AS timestamptz[])
+        ) AS wanted (domain, headline, key, digits, check_id, started_before, shown_after)
         CROSS JOIN LATERAL (
-            WITH same AS MATERIALIZED (
-                {_CANDIDATES_SQL} AND worded.headline = asked.headline LIMIT 1
+            WITH same_headline AS MATERIALIZED (
+                {_candidates_sql(t"candidate.headline = wanted.headline")}
+                LIMIT 1
             )
-            SELECT * FROM same UNION ALL (
-                {_CANDIDATES_SQL} AND NOT EXISTS (SELECT FROM same)
-                ORDER BY
-                    abs(coalesce(length(worded.headline), 0) - coalesce(length(asked.headline), 0))
+            SELECT * FROM same_headline
+            UNION ALL (
+                {_candidates_sql(t"NOT EXISTS (SELECT FROM same_headline)")}
+                ORDER BY abs(
+                    coalesce(length(candidate.headline), 0) - coalesce(length(wanted.headline), 0)
+                )
                 LIMIT {MAX_SIMILAR_ADS:literal}
             )
         ) kept
@@ -98,13 +91,55 @@ def read_older_ads(connection: Connection, queries: Collection[WordingQuery]) ->
     return [stored_ad(row) for row in run_sql(connection, statement, plan_once=True)]
 
 
+def _candidates_sql(condition: Template) -> Template:
+    """Return a subquery for the older ads that may have the wording of the row `wanted`.
+
+    `wanted.key` is the normalised headline of the new ad, or its wording if it has no headline.
+    """
+    key_start = t"left(wanted.key, {_INDEXED_CHARACTERS:literal})"
+    return t"""
+        SELECT older.*
+        FROM ad_content candidate
+        CROSS JOIN LATERAL (
+            SELECT * FROM ads
+            WHERE domain = wanted.domain AND advertiser_id = candidate.advertiser_id
+                AND creative_id = candidate.creative_id
+            OFFSET 0  -- Forces one index look-up per candidate.
+        ) older
+        WHERE candidate.domain = wanted.domain AND candidate.wording IS NOT NULL
+            -- The digits of the headlines must match, so that "Save 20" differs from "Save 30".
+            AND left(
+                regexp_replace(coalesce(candidate.headline, ''), '[^0-9]+', '', 'g'),
+                {_INDEXED_DIGITS:literal}
+            ) = wanted.digits
+            -- The wording must begin with the key.
+            AND left(candidate.wording, {_INDEXED_CHARACTERS:literal})
+                BETWEEN {key_start} AND {key_start} || chr({_HIGHEST_CODE_POINT:literal})
+            -- A description may follow the key. Without one, the text must not merely begin alike.
+            AND (
+                candidate.description IS NOT NULL
+                OR candidate.wording = wanted.key
+                OR candidate.headline = wanted.headline
+            )
+            -- The ad must be older, as `WordingQuery` defines it. An unknown start counts as older.
+            AND (
+                older.first_fetch_id <= wanted.check_id
+                OR (older.first_shown >= wanted.started_before) IS NOT TRUE
+            )
+            AND (wanted.shown_after IS NULL OR older.last_shown > wanted.shown_after)
+            AND {condition}
+    """
+
+
 def read_repeats(
     connection: Connection, ads: Iterable[StoredAd], before: datetime
 ) -> frozenset[str]:
     """Return the IDs of the ads whose wording predates `before`, and of their older matches."""
     groups = wordings(ads)
     older = read_older_ads(connection, [WordingQuery(group.ads[0], before) for group in groups])
-    # Regroup with the older ads. A group whose first ad is old or undated is a repeat.
+
+    # Group the ads again, now with the older ones. An older ad that only begins alike forms a
+    # group of its own. A group that has an old or undated ad is a repeat.
     grouped_ads = [stored for group in groups for stored in group.ads]
     repeat_ids: set[str] = set()
     for group in wordings([*grouped_ads, *older]):

@@ -1,44 +1,24 @@
 """Choose display names for targets (domains and advertisers) in pages, reports and e-mails.
 
-Advertisers that share a name get the end of their ID added: "Oak Ltd (ID …123456)".
+A user follows oak.example and an advertiser with an ID such as AR…123456. An e-mail should call
+the advertiser "Oak Ltd". If another advertiser has the same name, the end of the ID is added:
+"Oak Ltd (ID …123456)". Most callers want `read_titles`, which handles both kinds of target.
 """
 
 from collections import Counter
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, sanitise_text
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.names import brand_name
 
 ID_DIGITS = 6
-
-_SELECT_NAMES = text("SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY(:ids)")
-
-# `is_twin` is true if another advertiser has the same name. An ordered BETWEEN forces an index
-# scan; with a plain equality, the planner may read the whole table.
-_SELECT_LABELS = planned_once("""
-SELECT advertiser_id, name, (
-    SELECT true FROM advertisers WHERE name_key(name) BETWEEN named.key AND named.key
-    ORDER BY name_key(name) OFFSET 1 LIMIT 1
-) AS is_twin
-FROM (
-    SELECT advertiser_id, name, name_key(name) AS key FROM advertisers
-    WHERE advertiser_id = ANY(CAST(:ids AS text[])) OFFSET 0
-) named
-""")
-
-_SELECT_TOP_ADVERTISERS = planned_once("""
-SELECT asked.domain, (SELECT name FROM advertisers WHERE advertiser_id = payer.advertiser_id)
-FROM unnest(CAST(:domains AS text[])) AS asked (domain)
-CROSS JOIN LATERAL (
-    SELECT advertiser_id, ads FROM domain_advertisers WHERE domain = asked.domain
-    ORDER BY ads DESC, advertiser_id LIMIT 5
-) payer
-ORDER BY payer.ads DESC, payer.advertiser_id
-""")
+_MAX_BRAND_ADVERTISERS = 5
+"""A domain's brand name is looked for in the names of this many of its largest advertisers."""
 
 
 def short_id(advertiser_id: str) -> str:
@@ -53,17 +33,43 @@ def id_first(name: str | None, advertiser_id: str) -> str:
 
 def read_disambiguated_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return display names by ID, only for the advertisers that share their name with another."""
-    rows = connection.execute(_SELECT_LABELS, {"ids": list(ids)}).all() if ids else ()
-    return {key: _name_with_id(key, name) for key, name, is_shared in rows if is_shared}
+    names = {}
+    for row in _read_advertisers(connection, ids):
+        if row.is_name_shared:
+            names[row.advertiser_id] = _name_with_id(row.advertiser_id, row.name)
+    return names
 
 
 def read_advertiser_names(connection: Connection, ids: Collection[str]) -> Mapping[str, str]:
     """Return the display names of stored advertisers by ID. A hidden advertiser's is empty."""
-    rows = connection.execute(_SELECT_LABELS, {"ids": list(ids)}).all() if ids else ()
-    return {
-        key: _name_with_id(key, name) if is_shared else sanitise_text(name)
-        for key, name, is_shared in rows
-    }
+    names = {}
+    for row in _read_advertisers(connection, ids):
+        if row.is_name_shared:
+            names[row.advertiser_id] = _name_with_id(row.advertiser_id, row.name)
+        else:
+            names[row.advertiser_id] = sanitise_text(row.name)
+    return names
+
+
+def _read_advertisers(connection: Connection, ids: Collection[str]) -> Sequence[Row[Any]]:
+    if not ids:
+        return []
+    query = t"""
+        SELECT advertiser_id, name, (
+            -- This is an equality. Written as an ordered BETWEEN, it forces an index scan;
+            -- otherwise the planner may read the whole table.
+            SELECT true FROM advertisers
+            WHERE name_key(name) BETWEEN wanted.key AND wanted.key
+            ORDER BY name_key(name)
+            OFFSET 1 LIMIT 1  -- The advertiser matches itself, so look for a second match.
+        ) AS is_name_shared
+        FROM (
+            SELECT advertiser_id, name, name_key(name) AS key FROM advertisers
+            WHERE advertiser_id = ANY(CAST({list(ids)} AS text[]))
+            OFFSET 0
+        ) wanted
+    """
+    return run_sql(connection, query, plan_once=True).all()
 
 
 def _name_with_id(advertiser_id: str, name: str) -> str:
@@ -71,20 +77,21 @@ def _name_with_id(advertiser_id: str, name: str) -> str:
 
 
 def read_names(connection: Connection, targets: Collection[DomainName]) -> Mapping[str, str | None]:
-    """Return the names of the known advertisers among the targets, by ID."""
+    """Return the stored names, unaltered, of the known advertisers among the targets, by ID."""
     ids = [target.name for target in targets if target.advertiser_id]
-    rows = connection.execute(_SELECT_NAMES, {"ids": ids}) if ids else ()
-    return {row.advertiser_id: row.name for row in rows}
+    if not ids:
+        return {}
+    query = t"SELECT advertiser_id, name FROM advertisers WHERE advertiser_id = ANY({ids})"
+    return {row.advertiser_id: row.name for row in run_sql(connection, query)}
 
 
 def read_titles(
     connection: Connection, targets: Collection[DomainName]
 ) -> Mapping[DomainName, str]:
     """Return each target's title: a domain in Unicode, or an advertiser's name or else its ID."""
-    labels = read_advertiser_names(
-        connection, [target.name for target in targets if target.advertiser_id]
-    )
-    return {target: labels.get(target.name) or target.unicode for target in targets}
+    advertiser_ids = [target.name for target in targets if target.advertiser_id]
+    names = read_advertiser_names(connection, advertiser_ids)
+    return {target: names.get(target.name) or target.unicode for target in targets}
 
 
 def read_brand_names(connection: Connection, domains: Collection[DomainName]) -> Mapping[str, str]:
@@ -94,12 +101,30 @@ def read_brand_names(connection: Connection, domains: Collection[DomainName]) ->
     name does, or if another of these domains would get the same name.
     """
     titles = {target.name: title for target, title in read_titles(connection, domains).items()}
-    keys = [target.name for target in domains if not target.advertiser_id]
-    rows = connection.execute(_SELECT_TOP_ADVERTISERS, {"domains": keys}) if keys else ()
-    names: dict[str, str] = {}
-    for domain, advertiser_name in rows:
-        name = brand_name(advertiser_name, DomainName(domain))
-        if name:
-            names.setdefault(domain, name)
-    uses = Counter(name.casefold() for name in names.values())
-    return titles | {domain: name for domain, name in names.items() if uses[name.casefold()] == 1}
+    domain_names = [target.name for target in domains if not target.advertiser_id]
+    if not domain_names:
+        return titles
+
+    query = t"""
+        SELECT wanted.domain,
+            (SELECT name FROM advertisers WHERE advertiser_id = largest.advertiser_id)
+        FROM unnest(CAST({domain_names} AS text[])) AS wanted (domain)
+        CROSS JOIN LATERAL (
+            SELECT advertiser_id, ads FROM domain_advertisers
+            WHERE domain = wanted.domain
+            ORDER BY ads DESC, advertiser_id
+            LIMIT {_MAX_BRAND_ADVERTISERS:literal}
+        ) largest
+        ORDER BY largest.ads DESC, largest.advertiser_id
+    """
+    brands: dict[str, str] = {}
+    for domain, advertiser_name in run_sql(connection, query, plan_once=True):
+        brand = brand_name(advertiser_name, DomainName(domain))
+        if brand:
+            brands.setdefault(domain, brand)
+
+    uses = Counter(brand.casefold() for brand in brands.values())
+    for domain, brand in brands.items():
+        if uses[brand.casefold()] == 1:
+            titles[domain] = brand
+    return titles

@@ -6,25 +6,12 @@
 from dataclasses import dataclass
 from datetime import timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.unread import UNCLEAR, UNSUPPORTED
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _HEARTBEAT_TIMEOUT = timedelta(minutes=2)
-
-_SELECT_RECENT_HEARTBEAT = text("""
-SELECT engine, seconds AS seconds_per_picture
-FROM json_to_record((SELECT CAST(value AS json) FROM facts WHERE name = 'transcriber'))
-    AS heartbeat (engine text, seconds float, at timestamptz)
-WHERE at >= clock_timestamp() - CAST(:timeout AS interval)
-""").bindparams(timeout=_HEARTBEAT_TIMEOUT)
-
-_COUNT_PICTURES_AWAITING_MODEL = text(f"""
-SELECT unread AS writing_system, count(DISTINCT picture) AS pictures FROM ad_content
--- `unread` says why OCR failed. Any value but these two is a writing system without a model.
-WHERE unread NOT IN ('{UNCLEAR}', '{UNSUPPORTED}') AND picture IS NOT NULL
-GROUP BY unread ORDER BY pictures DESC, unread
-""")  # noqa: S608 -- our own names
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +24,13 @@ class Transcriber:
 
 def read_transcriber(connection: Connection) -> Transcriber | None:
     """Return the transcriber that sent the last heartbeat, or None if none is running."""
-    heartbeat = connection.execute(_SELECT_RECENT_HEARTBEAT).one_or_none()
+    query = t"""
+        SELECT engine, seconds AS seconds_per_picture
+        FROM json_to_record((SELECT CAST(value AS json) FROM facts WHERE name = 'transcriber'))
+            AS heartbeat (engine text, seconds float, at timestamptz)
+        WHERE at >= clock_timestamp() - CAST({_HEARTBEAT_TIMEOUT} AS interval)
+    """
+    heartbeat = run_sql(connection, query).one_or_none()
     if heartbeat is None:
         return None
     return Transcriber(heartbeat.engine, timedelta(seconds=heartbeat.seconds_per_picture))
@@ -45,5 +38,13 @@ def read_transcriber(connection: Connection) -> Transcriber | None:
 
 def count_pictures_awaiting_models(connection: Connection) -> dict[str, int]:
     """Count the pictures that wait for an OCR model, by writing system, largest count first."""
-    rows = connection.execute(_COUNT_PICTURES_AWAITING_MODEL)
+    query = t"""
+        SELECT unread AS writing_system, count(DISTINCT picture) AS pictures
+        FROM ad_content
+        -- `unread` says why OCR failed. Any other value is a writing system without a model.
+        WHERE unread NOT IN ({UNCLEAR:literal}, {UNSUPPORTED:literal}) AND picture IS NOT NULL
+        GROUP BY unread
+        ORDER BY pictures DESC, unread
+    """
+    rows = run_sql(connection, query)
     return {row.writing_system: row.pictures for row in rows}

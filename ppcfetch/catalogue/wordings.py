@@ -1,8 +1,12 @@
 """Group duplicate ads for display, and compare ad texts word by word.
 
-A *wording* is a text that ads share: ten identical ads have one wording. A *card* is a tile on a
-page that represents one advertiser's duplicates. Grouping works on outlines (lightweight records of
-ads), whose `look` is the perceptual hash of the ad's picture.
+A shop often runs the same text under dozens of ad IDs. Its page should show "Save 20% on tents"
+once, as a tile that stands for 40 ads, and not 40 times.
+
+- A *wording* is a text that ads share: those 40 ads have one wording.
+- A *card* is such a tile. It represents one advertiser's duplicates.
+- An *outline* is a lightweight record of an ad, and its `look` is the perceptual hash of the ad's
+  picture. Grouping works on outlines, since a page may group thousands of ads.
 
 Ads are grouped at display time, so the rules can change without a migration. In return, the first
 page view after a change has to process every distinct ad whose content is known.
@@ -55,7 +59,10 @@ class SameAds:
     @property
     def face(self) -> StoredAd:
         """The representative ad: the newest with a picture, or else simply the newest."""
-        return next((stored for stored in self.ads if stored.content.picture), self.ads[0])
+        for stored in self.ads:
+            if stored.content.picture:
+                return stored
+        return self.ads[0]
 
     @property
     def content(self) -> StoredContent:
@@ -102,13 +109,14 @@ class DiffSegment:
 
 def group_into_cards(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
     """Group fully loaded ads into cards, each with one advertiser's duplicates."""
-    return list(map(_group_from_outlines, by_card(map(Outline.of, ads))))
+    outlines = [Outline.of(stored) for stored in ads]
+    return [_group_from_outlines(group) for group in by_card(outlines)]
 
 
 def wordings(ads: Iterable[StoredAd]) -> Sequence[SameAds]:
     """Group fully loaded ads by their text, across advertisers, if they have a `wording`."""
     outlines = (Outline.of(stored) for stored in ads if stored.content.wording is not None)
-    return list(map(_group_from_outlines, by_wording(outlines)))
+    return [_group_from_outlines(group) for group in by_wording(outlines)]
 
 
 def by_card(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
@@ -118,15 +126,17 @@ def by_card(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
     picture. Ads with neither are grouped by download state, so pending ads form one card.
     """
     groups: dict[Hashable, list[Outline]] = defaultdict(list)
-    hashes: dict[Hashable, list[int]] = defaultdict(list)
+    known_hashes: dict[Hashable, list[int]] = defaultdict(list)
     for ad in ads:
-        card_key = (ad.advertiser_id, ad.format, ad.named)
+        origin = (ad.advertiser_id, ad.format, ad.named)
+        appearance: Hashable
         if ad.wording is not None:
-            groups[card_key, ad.wording, _numbers_in(ad.headline)].append(ad)
+            appearance = (ad.wording, _numbers_in(ad.headline))
         elif ad.look is not None:
-            groups[card_key, _find_or_add_hash(hashes[card_key], ad.look)].append(ad)
+            appearance = _find_or_add_hash(known_hashes[origin], ad.look)
         else:
-            groups[card_key, ad.state].append(ad)
+            appearance = ad.state
+        groups[origin, appearance].append(ad)
     return list(groups.values())
 
 
@@ -142,7 +152,8 @@ def by_wording(ads: Iterable[Outline]) -> Sequence[OutlineGroup]:
             words, numbers = headline_key(ad.headline)
             groups[words or ad.wording, numbers].append(ad)
         elif ad.picture_text:
-            groups["picture", *headline_key(ad.picture_text)].append(ad)
+            words, numbers = headline_key(ad.picture_text)
+            groups["picture", words, numbers].append(ad)
     return list(groups.values())
 
 
@@ -162,22 +173,24 @@ def headline_key(headline: str | None) -> tuple[str | None, tuple[str, ...]]:
 
 def earliest_shown(ads: Sequence[Ad | Outline]) -> datetime | None:
     """Return the earliest `first_shown`, or None if any ad lacks that date."""
-    if len(ads) == 1:
+    if len(ads) == 1:  # A shortcut for speed.
         return ads[0].first_shown
-    starts = [ad.first_shown for ad in ads]
-    return min(start for start in starts if start) if all(starts) else None
+    known_starts = [ad.first_shown for ad in ads if ad.first_shown]
+    if len(known_starts) < len(ads):
+        return None
+    return min(known_starts)
 
 
 def latest_shown(ads: Sequence[Ad | Outline]) -> datetime | None:
     """Return the latest known `last_shown`."""
-    if len(ads) == 1:
+    if len(ads) == 1:  # A shortcut for speed.
         return ads[0].last_shown
     return max([ad.last_shown for ad in ads if ad.last_shown], default=None)
 
 
 def max_days_shown(ads: Sequence[Ad | Outline]) -> int | None:
     """Return the largest known `days_shown`."""
-    if len(ads) == 1:
+    if len(ads) == 1:  # A shortcut for speed.
         return ads[0].days_shown or None
     return max([ad.days_shown for ad in ads if ad.days_shown], default=None)
 
@@ -188,10 +201,8 @@ def diff_words(old: str, new: str) -> Iterator[DiffSegment]:
     All dashes count as equal: OCR confuses them, and a new one before a price reads as a minus.
     """
     old_words, new_words = _WORD_PATTERN.findall(old), _WORD_PATTERN.findall(new)
-    old_keys, new_keys = (
-        [word.strip().translate(_DASHES_TO_HYPHEN) for word in words]
-        for words in (old_words, new_words)
-    )
+    old_keys = [word.strip().translate(_DASHES_TO_HYPHEN) for word in old_words]
+    new_keys = [word.strip().translate(_DASHES_TO_HYPHEN) for word in new_words]
     matcher = SequenceMatcher(None, old_keys, new_keys, autojunk=False)
     for kind, old_start, old_end, new_start, new_end in matcher.get_opcodes():
         if kind == "equal":
@@ -209,7 +220,9 @@ def landing_page(stored: StoredAd) -> str | None:
     Query strings are left out, since most only tell the advertiser who has clicked.
     """
     url = stored.content.words.landing_url
-    return _shorten_url(url, stored.domain.name) if url else None
+    if not url:
+        return None
+    return _shorten_url(url, stored.domain.name)
 
 
 @lru_cache(maxsize=10_000)
@@ -219,8 +232,12 @@ def _shorten_url(landing_url: str, domain: str) -> str | None:
         return None
     host = url.hostname.removeprefix("www.")
     path = "".join(filter(str.isprintable, unquote(url.path))).rstrip("/") or "/"
-    label = path if host == domain else host + path.rstrip("/")
-    return label if len(label) <= MAX_LANDING_LENGTH else label[: MAX_LANDING_LENGTH - 1] + "…"
+    label = path
+    if host != domain:
+        label = host + path.rstrip("/")
+    if len(label) > MAX_LANDING_LENGTH:
+        return label[: MAX_LANDING_LENGTH - 1] + "…"
+    return label
 
 
 def _group_from_outlines(outlines: OutlineGroup) -> SameAds:

@@ -1,6 +1,9 @@
 """User-facing labels and sentences about ads and checks, shared by the site and the CLI.
 
-A full check reads the archive's whole listing, and a short check only the recently shown ads.
+A check's result should read the same on a page and in a terminal, for example "14 new, 3 changed".
+Every function here returns such text, including those named `count_…`, which format a count.
+
+A *full* check reads the archive's whole listing, and a *short* check only the recently shown ads.
 """
 
 import re
@@ -51,21 +54,30 @@ _REFUSAL_PATTERN = re.compile(
     r"\b(?:the archive|(?P<provider>\w+)) rejects the request.*", re.DOTALL
 )
 _QUOTED_ERROR_PATTERN = re.compile("(?<=failed): .*", re.DOTALL)
-_RAW_ERROR_PATTERN = re.compile(rf"(?:^|(?<=: ))(?:(?:{UNEXPECTED} )?[\w.]+: |Expected `)")
-"""Matches where an exception ("KeyError: ") or a parser's message ("Expected `int`") begins, at the
-start of the text or after ": ". Older errors were stored without the `UNEXPECTED` prefix."""
+_RAW_ERROR_PATTERN = re.compile(
+    r"(?:^|(?<=: ))"  # At the start of the text, or after ": ", comes either
+    rf"(?:(?:{UNEXPECTED} )?[\w.]+: "  # an exception, such as "KeyError: ",
+    r"|Expected `)"  # or a parser's message, such as "Expected `int`".
+)
+"""Matches where a library's text begins. Older errors lack the `UNEXPECTED` prefix."""
 
 
 def public_error(text: str | None) -> str:
-    """Make a stored error safe to show, by replacing text from other servers and from libraries."""
+    """Make a stored error safe to show, by replacing text from other servers and from libraries.
+
+    For example, "the archive rejects the request: …" becomes "Google refused the request", and
+    "KeyError: 'id'" becomes `HIDDEN_ERROR`.
+    """
     text = _FIELD_ERROR_PATTERN.sub(UNREADABLE_ERROR, text or "")
     text = _REFUSAL_PATTERN.sub(_describe_refusal, text)
     raw_error = _RAW_ERROR_PATTERN.search(text)
-    return text[: raw_error.start()] + HIDDEN_ERROR if raw_error else text
+    if raw_error:
+        return text[: raw_error.start()] + HIDDEN_ERROR
+    return text
 
 
 def without_error(sentence: str) -> str:
-    """Shorten a sentence such as "The last attempt failed: …" for a client, to whom it is noise."""
+    """Cut the error from "The last attempt failed: …", for a client who cannot act on it."""
     return _QUOTED_ERROR_PATTERN.sub(".", sentence)
 
 
@@ -75,10 +87,14 @@ def _describe_refusal(refusal: re.Match[str]) -> str:
 
 def advise_on_check(page: DomainPage) -> str:
     """Return advice for operators if the archive delays or has failed the latest check, or ""."""
-    latest, advice = page.latest, None
-    if latest and latest.state is CheckState.ACTIVE:
+    latest = page.latest
+    if latest is None:
+        return ""
+    advice = None
+    if latest.state is CheckState.ACTIVE:
+        # If a block or the provider makes all work wait, that matters more than the job's error.
         advice = page.waiting.pace.advice or advice_for(page.waiting.error)
-    elif latest and latest.state in {CheckState.FAILED, CheckState.PARTIAL}:
+    elif latest.state in {CheckState.FAILED, CheckState.PARTIAL}:
         advice = advice_for(latest.error)
     return advice.sentence if advice else ""
 
@@ -101,7 +117,9 @@ def describe_state(check: Check, *, is_job_queued: bool = False) -> str:
         return CHECK_STATE_LABELS[check.state]
     if not check.started_at:
         return _("queued")
-    return _("waiting for its next turn") if is_job_queued else _("running")
+    if is_job_queued:
+        return _("waiting for its next turn")
+    return _("running")
 
 
 def describe_scope(check: Check) -> str:
@@ -129,19 +147,9 @@ def describe_first_day(shown: Exposure) -> str:
     """Return since when an ad was shown in a country; empty if the archive does not say."""
     if shown.first_day:
         return day(shown.first_day)
-    return _("{} or earlier").format(day(shown.counted_from)) if shown.counted_from else ""
-
-
-def count_active(count: int, until: date | None = None) -> str:
-    """Format a count of active ads, naming the 30 days so that it is not read as "running now"."""
-    if until:
-        return _("{} shown in the 30 days to {}").format(count_ads(count), day(until))
-    return _("{} shown in the last 30 days").format(count_ads(count))
-
-
-def count_ads(count: int) -> str:
-    """Format a count, such as "2,350 ads"."""
-    return plural(count, "{} ad", "{} ads")
+    if shown.counted_from:
+        return _("{} or earlier").format(day(shown.counted_from))
+    return ""
 
 
 def describe_gaps(
@@ -172,11 +180,6 @@ def describe_gaps(
     return gaps
 
 
-def count_pages(count: int) -> str:
-    """Format a count of archive pages, such as "3 pages"."""
-    return plural(count, "{} page", "{} pages")
-
-
 def describe_no_ads(
     *, is_unknown: bool, is_political: bool = False, is_confirmed: bool = True
 ) -> str:
@@ -188,6 +191,31 @@ def describe_no_ads(
     if not is_confirmed:
         return _("The archive lists no ads for this ID.")
     return _("The archive knows this advertiser, but lists no ads for it.")
+
+
+def describe_loss(ads: int) -> str:
+    """Explain that a second check has confirmed that nearly all ads have left the archive."""
+    template = _(
+        "The archive no longer lists {}, as two checks in a row show. We kept what we had."
+    )
+    return template.format(count_ads(ads))
+
+
+def count_ads(count: int) -> str:
+    """Format a count, such as "2,350 ads"."""
+    return plural(count, "{} ad", "{} ads")
+
+
+def count_active(count: int, until: date | None = None) -> str:
+    """Format a count of active ads, naming the 30 days so that it is not read as "running now"."""
+    if until:
+        return _("{} shown in the 30 days to {}").format(count_ads(count), day(until))
+    return _("{} shown in the last 30 days").format(count_ads(count))
+
+
+def count_pages(count: int) -> str:
+    """Format a count of archive pages, such as "3 pages"."""
+    return plural(count, "{} page", "{} pages")
 
 
 def count_targets(targets: Collection[DomainName]) -> str:
@@ -202,12 +230,6 @@ def count_followed(domains: int, advertisers: int) -> str:
     advertisers_text = plural(advertisers, "{} advertiser", "{} advertisers")
     if domains and advertisers:
         return _("{} and {}").format(domains_text, advertisers_text)
-    return advertisers_text if advertisers else domains_text
-
-
-def describe_loss(ads: int) -> str:
-    """Explain that a second check has confirmed that nearly all ads have left the archive."""
-    template = _(
-        "The archive no longer lists {}, as two checks in a row show. We kept what we had."
-    )
-    return template.format(count_ads(ads))
+    if advertisers:
+        return advertisers_text
+    return domains_text

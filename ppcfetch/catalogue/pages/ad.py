@@ -1,12 +1,16 @@
 """Load the data for an ad's page: its text, earlier versions, details and related ads.
 
-An ad is stored once for each domain or advertiser whose check found it. Its details, such as
+A user clicks an ad on a domain's page, to see what it said before, where it ran, and what else its
+advertiser shows.
+
+An ad has one *record* for each domain or advertiser whose check found it. Its *details*, such as
 impressions, come from its own page in the archive, which a job downloads on request.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime
+from operator import attrgetter
 from string.templatelib import Template
 from typing import Any
 
@@ -49,7 +53,7 @@ class AdPage:
     sightings: Sequence[StoredAd]
     """The ad, once for each domain that the archive lists it under."""
     newest: StoredAd
-    """The most recently checked record of the ad, which may be stored under its advertiser."""
+    """The record to display: that of the requested domain, or else the most recently checked."""
     checks: Mapping[int, datetime]
     """When the checks that first and last found the ad ended, by ID. Deleted checks are missing."""
     earlier: Sequence[EarlierWords]
@@ -86,45 +90,57 @@ def read_ad(
     The page shows the record of the domain `stored_under`, or else the most recently checked one.
     """
     records = read_ad_records(connection, advertiser_id, creative_id)
-    newest = max(records, key=lambda record: (record.domain == stored_under, record.last_check_id))
-    check_ids = {
-        check_id for record in records for check_id in (record.first_check_id, record.last_check_id)
-    }
+    requested_records = [record for record in records if record.domain == stored_under]
+    displayed = max(requested_records or records, key=attrgetter("last_check_id"))
     details_row = _read_details(connection, advertiser_id, creative_id)
-    # `earlier` is a JSON list of previous texts. `to_transcribe` means that OCR is pending.
-    content_query = t"""
-        SELECT earlier, asked_at, priority, to_transcribe AND picture IS NOT NULL AS lacks_words
-        FROM ad_content
-        WHERE domain = {newest.domain.name} AND advertiser_id = {advertiser_id}
-            AND creative_id = {creative_id}
-    """
-    content = run_sql(connection, content_query, plan_once=True).one_or_none()
-    lacks_words = bool(content and content.lacks_words and read_transcriber(connection))
-    # Opening an ad sets `asked_at` for the download, and priority 0 for OCR.
-    has_download_priority = content and content.asked_at
-    has_ocr_priority = content and lacks_words and content.priority == 0
-    query = AdQuery(newest.domain, advertiser_id=advertiser_id)
+    details = None
+    if details_row.details is not None:
+        details = AdDetails.from_json(details_row.details)
+
+    earlier: list[EarlierWords] = []
+    awaits_ocr = has_priority = False
+    content = _read_content_status(connection, displayed)
+    if content is not None:
+        earlier = [_earlier_words(version) for version in content.earlier]
+        if content.needs_ocr:
+            awaits_ocr = read_transcriber(connection) is not None
+        # Opening an ad sets `asked_at` for the download, and priority 0 for OCR.
+        has_priority = content.asked_at is not None or (awaits_ocr and content.priority == 0)
+
+    query = AdQuery(displayed.domain, advertiser_id=advertiser_id)
     recent_ads = newest_ads(connection, query, MAX_RELATED_ADS)
+    other_ads = [stored for stored in recent_ads if stored.ad.creative_id != creative_id]
     # Group duplicates. This ad is passed first, so the first group is its own.
-    same, *others = group_into_cards(
-        [newest, *(other for other in recent_ads if other.ad.creative_id != creative_id)]
-    )
+    own_card, *other_cards = group_into_cards([displayed, *other_ads])
     return AdPage(
         sightings=[record for record in records if not record.domain.advertiser_id],
-        newest=newest,
-        checks=_read_check_times(connection, list(check_ids)),
-        earlier=[_earlier_words(version) for version in content.earlier] if content else [],
-        same=same,
+        newest=displayed,
+        checks=_read_check_times(connection, records),
+        earlier=earlier,
+        same=own_card,
         looked_at=len(recent_ads),
-        others=others,
-        details=None if details_row.details is None else AdDetails.from_json(details_row.details),
+        others=other_cards,
+        details=details,
         is_being_read=details_row.is_active,
         old_details_at=details_row.old_at,
         details_failure=public_error(details_row.failure).rstrip("."),
-        lacks_words=lacks_words,
-        awaits_content=bool(has_download_priority or has_ocr_priority),
+        lacks_words=awaits_ocr,
+        awaits_content=has_priority,
         advertiser=read_profiles(connection, [advertiser_id]).get(advertiser_id),
     )
+
+
+def _read_content_status(connection: Connection, record: StoredAd) -> Row[Any] | None:
+    query = t"""
+        SELECT earlier,  -- A JSON list of the ad's previous texts.
+            asked_at,
+            priority,
+            to_transcribe AND picture IS NOT NULL AS needs_ocr
+        FROM ad_content
+        WHERE domain = {record.domain.name} AND advertiser_id = {record.ad.advertiser_id}
+            AND creative_id = {record.ad.creative_id}
+    """
+    return run_sql(connection, query, plan_once=True).one_or_none()
 
 
 def details_failure_sql(creative_id: str) -> Template:
@@ -139,30 +155,37 @@ def details_failure_sql(creative_id: str) -> Template:
 
 def _read_details(connection: Connection, advertiser_id: str, creative_id: str) -> Row[Any]:
     """Return an ad's stored details, if any, and the status of their download."""
-    # `VALUES (1)` guarantees one row. Details over a day old may be requested again.
-    # `kind <> 'walk'` only matches a partial index.
     query = t"""
-        SELECT stored.details, EXISTS (
-            SELECT FROM jobs
-            WHERE kind = 'details' AND subject = {creative_id} AND state IN ('queued', 'running')
-                AND kind <> 'walk'
-        ) AS is_active, CASE WHEN read_at < now() - interval '1 day' THEN read_at END AS old_at,
+        SELECT stored.details,
+            EXISTS (
+                SELECT FROM jobs
+                WHERE kind = 'details' AND subject = {creative_id}
+                    AND state IN ('queued', 'running')
+                    AND kind <> 'walk'  -- Redundant, but needed to match a partial index.
+            ) AS is_active,
+            -- Details over a day old may be requested again.
+            CASE WHEN read_at < now() - interval '1 day' THEN read_at END AS old_at,
             ({details_failure_sql(creative_id)}) AS failure
-        FROM (VALUES (1)) one (row)
+        FROM (VALUES (1)) one_row  -- Gives a result even if no details are stored.
         LEFT JOIN ad_details stored
             ON advertiser_id = {advertiser_id} AND creative_id = {creative_id}
     """
     return run_sql(connection, query).one()
 
 
-def _read_check_times(connection: Connection, check_ids: list[int]) -> Mapping[int, datetime]:
+def _read_check_times(
+    connection: Connection, records: Sequence[StoredAd]
+) -> Mapping[int, datetime]:
+    check_ids = [record.first_check_id for record in records]
+    check_ids += [record.last_check_id for record in records]
     query = t"SELECT id, finished_at FROM fetches WHERE id = ANY(CAST({check_ids} AS bigint[]))"
     rows = run_sql(connection, query, plan_once=True)
     return {row.id: row.finished_at for row in rows if row.finished_at}
 
 
 def _earlier_words(version: Mapping[str, Any]) -> EarlierWords:
-    extras = [*map(version.get, _EXTRA_FIELDS), *version.get("sitelinks", ())]
+    extras = [version.get(name) for name in _EXTRA_FIELDS]
+    extras += version.get("sitelinks", ())
     return EarlierWords(
         headline=version["headline"],
         description=version["description"],

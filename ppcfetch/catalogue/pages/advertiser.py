@@ -1,13 +1,17 @@
 """Load the data for an advertiser's page: the domains that it advertises, and sample ads.
 
-`Catalogue.advertiser` calls this. An ad is active if it was shown in the 30 days before its
-domain's last check. A wording is a text that ads share.
+A user sees that Oak Ltd pays for ads to oak.example, and opens Oak Ltd to learn what else it
+advertises. The page lists its domains, each with a typical ad. `Catalogue.advertiser` calls this.
+
+An ad is *active* if it was shown in the 30 days before its domain's last check. A *wording* is a
+text that ads share. In the queries, `OFFSET 0` forces one index look-up per row.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 from operator import attrgetter
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Row
@@ -57,6 +61,7 @@ class PaidDomain:
     running: int | None = None
     """The advertiser's running ads at the domain's last count; None if they were not recorded."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
+    """Whether all of the domain's ads are stored, or only a part."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -88,13 +93,10 @@ def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPag
     names = [DomainName(row.paid_domain) for row in rows]
     figures = read_figures_by_domain(connection, names, advertiser_id)
     extents = read_extents(connection, names)
-    domains = sorted(
-        (
-            _build_paid_domain(row, figures[name], extents[name], advertiser.name)
-            for name, row in zip(names, rows, strict=True)
-        ),
-        key=lambda entry: (-entry.figures.active, -entry.ads, entry.domain.name),
-    )
+    domains = []
+    for name, row in zip(names, rows, strict=True):
+        domains.append(_build_paid_domain(row, figures[name], extents[name], advertiser.name))
+    domains.sort(key=lambda paid: (-paid.figures.active, -paid.ads, paid.domain.name))
     return AdvertiserPage(
         advertiser_id=advertiser.advertiser_id,
         name=advertiser.name,
@@ -111,8 +113,8 @@ def read_advertiser(connection: Connection, advertiser_id: str) -> AdvertiserPag
 
 def _read_totals(connection: Connection, advertiser_id: str) -> Row[Any] | None:
     """Return the advertiser's name, and its totals over all domains."""
-    # The `domain` column can also hold an advertiser's ID, which `is_domain_sql` excludes. OFFSET 0
-    # forces one index look-up per row.
+    # The `domain` column can also hold an advertiser's ID, which `is_domain_sql` excludes.
+    # `ACTIVE_AFTER` and `IS_PARTIAL_SQL` read the row of `domains`.
     query = t"""
         SELECT advertiser.advertiser_id, advertiser.name,
             CAST(coalesce(sum(paid.ads), 0) AS bigint) AS ads,
@@ -140,47 +142,47 @@ def _read_paid_domains(connection: Connection, advertiser_id: str) -> Sequence[R
 
     The wording and the countries come from a sample of its ads.
     """
+    # `kept` is one ad with the most frequent wording, under the name that the imported fragments
+    # expect. Its columns are null if no text is known.
     query = t"""
         WITH paid AS MATERIALIZED (
-            SELECT domain, ads, first_shown, last_shown FROM domain_advertisers
+            SELECT domain, ads, first_shown, last_shown
+            FROM domain_advertisers
             WHERE advertiser_id = {advertiser_id} AND {is_domain_sql(t"domain")}
-            ORDER BY ads DESC, domain LIMIT {MAX_PAID_DOMAINS}
+            ORDER BY ads DESC, domain
+            LIMIT {MAX_PAID_DOMAINS}
         )
-        SELECT paid.domain AS paid_domain, paid.ads AS paid_ads, paid.first_shown AS since,
-            paid.last_shown AS until, EXISTS (
+        SELECT paid.domain AS paid_domain,
+            paid.ads AS paid_ads,
+            paid.first_shown AS paid_since,
+            paid.last_shown AS paid_until,
+            EXISTS (
                 -- The daily counters file ads without a start date under minus infinity.
-                SELECT FROM ad_days WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
+                SELECT FROM ad_days
+                WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
                     AND day = '-infinity' AND started > 0
-            ) AS undated, (
-                -- The sum over all formats, or NULL if the JSON is left over from an older check.
-                SELECT (
-                    SELECT coalesce(sum(CAST(value AS integer)), 0)
-                    FROM json_each_text(running -> 'ads' -> CAST({advertiser_id} AS text))
-                ) FROM domain_activity
-                WHERE domain = paid.domain AND CAST(running ->> 'fetch_id' AS bigint) = fetch_id
-            ) AS running_ads, places.found AS places, kept.*, advertisers.name, {CONTENT_COLUMNS}
+            ) AS has_undated_ads,
+            ({_running_ads_sql(advertiser_id)}) AS running_ads,
+            sampled.country_codes AS sampled_countries,
+            kept.*, advertisers.name, {CONTENT_COLUMNS}
         FROM paid
         LEFT JOIN LATERAL (
-            -- The most frequent wording.
-            SELECT wording, min(creative_id) AS creative_id FROM (
-                SELECT wording, creative_id FROM ad_content
-                WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
-                LIMIT {SAMPLE_ADS_PER_DOMAIN}
-            ) newest
-            WHERE wording IS NOT NULL GROUP BY wording ORDER BY count(*) DESC, wording LIMIT 1
-        ) usual ON true
+            SELECT wording, min(creative_id) AS creative_id
+            FROM ({_sample_sql(advertiser_id, t"wording, creative_id")}) sample
+            WHERE wording IS NOT NULL
+            GROUP BY wording
+            ORDER BY count(*) DESC, wording
+            LIMIT 1
+        ) most_frequent ON true
         LEFT JOIN LATERAL (
-            -- The countries.
-            SELECT array_agg(DISTINCT place) AS found FROM (
-                SELECT countries FROM ad_content
-                WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
-                LIMIT {SAMPLE_ADS_PER_DOMAIN}
-            ) newest CROSS JOIN LATERAL unnest(countries) AS place
-        ) places ON true
+            SELECT array_agg(DISTINCT country) AS country_codes
+            FROM ({_sample_sql(advertiser_id, t"countries")}) sample
+            CROSS JOIN LATERAL unnest(sample.countries) AS country
+        ) sampled ON true
         LEFT JOIN LATERAL (
-            -- One ad with the most frequent wording.
-            SELECT * FROM ads WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
-                AND creative_id = usual.creative_id
+            SELECT * FROM ads
+            WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
+                AND creative_id = most_frequent.creative_id
             OFFSET 0
         ) kept ON true
         LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
@@ -189,20 +191,47 @@ def _read_paid_domains(connection: Connection, advertiser_id: str) -> Sequence[R
     return run_sql(connection, query).all()
 
 
+def _sample_sql(advertiser_id: str, columns: Template) -> Template:
+    """Return a subquery for the content of some of the advertiser's ads on `paid.domain`."""
+    return t"""
+        SELECT {columns} FROM ad_content
+        WHERE domain = paid.domain AND advertiser_id = {advertiser_id}
+        LIMIT {SAMPLE_ADS_PER_DOMAIN}
+    """
+
+
+def _running_ads_sql(advertiser_id: str) -> Template:
+    """Return a subquery for the advertiser's running ads on `paid.domain`, in all formats."""
+    return t"""
+        SELECT (
+            -- The JSON has a count for each advertiser and format.
+            SELECT coalesce(sum(CAST(value AS integer)), 0)
+            FROM json_each_text(running -> 'ads' -> CAST({advertiser_id} AS text))
+        )
+        FROM domain_activity
+        WHERE domain = paid.domain
+            -- JSON that is left over from an older check gives no row.
+            AND CAST(running ->> 'fetch_id' AS bigint) = fetch_id
+    """
+
+
 def _build_paid_domain(
     row: Row[Any], figures: Figures, extent: Extent, advertiser_name: str | None
 ) -> PaidDomain:
     domain = DomainName(row.paid_domain)
+    usual_ad = None
+    if row.creative_id is not None:
+        usual_ad = stored_ad(row)
     return PaidDomain(
         domain=domain,
         ads=row.paid_ads,
         figures=figures,
-        first_shown=row.since,
-        last_shown=row.until,
-        usual=None if row.creative_id is None else stored_ad(row),
-        countries=row.places or (),
+        first_shown=row.paid_since,
+        last_shown=row.paid_until,
+        usual=usual_ad,
+        countries=row.sampled_countries or (),
         has_its_name=has_name_of(advertiser_name, domain),
-        may_be_earlier=row.undated,
+        may_be_earlier=row.has_undated_ads,
         running=row.running_ads,
         extent=extent,
     )
@@ -215,12 +244,11 @@ def _read_newest_ads(
 
     Ads with neither picture nor text are omitted, unless there are no others.
     """
-    busiest = sorted(
-        domains, key=lambda entry: (entry.figures.new, entry.figures.active), reverse=True
-    )[:DOMAINS_WITH_NEWEST]
+    ranked = sorted(domains, key=attrgetter("figures.new", "figures.active"), reverse=True)
+    busiest = ranked[:DOMAINS_WITH_NEWEST]
     ads: list[StoredAd] = []
-    for entry in busiest:
-        query = AdQuery(entry.domain, advertiser_id=advertiser_id, sort=AdSort.FIRST_SHOWN)
+    for paid in busiest:
+        query = AdQuery(paid.domain, advertiser_id=advertiser_id, sort=AdSort.FIRST_SHOWN)
         newest = newest_ads(connection, query, MAX_LATEST_ADS // len(busiest))
         ads += [stored for stored in newest if stored.ad.first_shown is not None]
     visible = [stored for stored in ads if stored.content.picture or stored.content.wording]

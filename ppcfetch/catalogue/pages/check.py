@@ -1,6 +1,12 @@
 """Load the data for a check's page: its result, and the ads that were new or changed.
 
-A check is compared with the previous complete check: the last one that did not stop or fail midway.
+The page of oak.example reports "4 new ads" for today's check. A user follows that link to see the
+four ads, and the known ads that this check found to have changed.
+
+A check (a row of `fetches`) is compared with the *previous check*: the last one before it that did
+not stop or fail midway, and that cannot have missed running ads (`has_recent_gap`). An ad is *new*
+if it was first stored since then, and also first shown recently. Without a previous check, nothing
+is new or changed.
 """
 
 from collections.abc import Sequence
@@ -63,15 +69,18 @@ class CheckPage:
 
 
 @dataclass(frozen=True, slots=True)
-class _Window:
-    """Selects the ads that the checks from `first_id` to `check` found, within a range of dates."""
+class _Selection:
+    """Selects a domain's ads by the check that added or changed them, and by one of their dates."""
 
-    check: Check
-    first_id: int
-    start: datetime | str
-    """The earliest date, or "-infinity"."""
-    until: datetime | str
-    """The latest date, or "infinity"."""
+    domain: str
+    check_column: Template
+    """The column of `ads` that must be between the two check IDs."""
+    first_check_id: int
+    last_check_id: int
+    date_column: Template
+    """The column of `ads` that must be between the two dates. The ads are also sorted by it."""
+    earliest: datetime | str = "-infinity"
+    latest: datetime | str = "infinity"
 
 
 def read_check(connection: Connection, domain: DomainName, check_id: int) -> CheckPage:
@@ -82,13 +91,18 @@ def read_check(connection: Connection, domain: DomainName, check_id: int) -> Che
     previous = _read_previous_check(connection, check)
     if previous is None:
         return CheckPage(check, None)
-    new_window = _new_ads_window(check, previous)
-    changed_window = _Window(check, check.id, "-infinity", "infinity")
+    changed_ads = _Selection(
+        domain=check.domain.name,
+        check_column=t"changed_fetch_id",
+        first_check_id=check.id,
+        last_check_id=check.id,
+        date_column=t"last_shown",
+    )
     return CheckPage(
         check=check,
         before=previous.checked_at,
-        new=_read_check_ads(connection, new_window, t"first_fetch_id", t"first_shown"),
-        changed=_read_check_ads(connection, changed_window, t"changed_fetch_id", t"last_shown"),
+        new=_read_selected_ads(connection, _select_new_ads(check, previous)),
+        changed=_read_selected_ads(connection, changed_ads),
     )
 
 
@@ -97,34 +111,40 @@ def read_outcome(connection: Connection, check: Check) -> CheckOutcome:
     previous = _read_previous_check(connection, check)
     if previous is None:
         return CheckOutcome()
-    window = _new_ads_window(check, previous)
+    selection = _select_new_ads(check, previous)
+
     # Counts all ads that these checks stored for the first time, even those too old to be "new".
     query = t"""
         SELECT sum(new) FROM fetches
-        WHERE domain = {check.domain.name} AND id BETWEEN {window.first_id} AND {check.id}
+        WHERE domain = {check.domain.name} AND id BETWEEN {selection.first_check_id} AND {check.id}
     """
     added_count = run_sql(connection, query).scalar()
     if not added_count:
         return CheckOutcome(previous.checked_at)
-    format_rows = _count_new_by_format(connection, window)
-    new_ads = sum(row.new_ads for row in format_rows)
-    reached_limit = any(row.looked_at == MAX_SCANNED_PER_FORMAT for row in format_rows)
-    return CheckOutcome(previous.checked_at, new_ads, reached_limit and new_ads < added_count)
+
+    format_rows = _count_by_format(connection, selection)
+    new_ads = sum(row.selected_ads for row in format_rows)
+    reached_limit = any(row.scanned_ads == MAX_SCANNED_PER_FORMAT for row in format_rows)
+    may_be_more = reached_limit and new_ads < added_count
+    return CheckOutcome(previous.checked_at, new_ads, may_be_more)
 
 
 def read_first_complete_id(connection: Connection, domain: DomainName) -> int | None:
-    """Return the ID of a domain's first complete check; None if there is none, or it is deleted."""
+    """Return the ID of a domain's first complete check; None if there is none, or it is deleted.
+
+    Retention deletes old checks, so the oldest remaining check may not have been the first. If it
+    found 100 ads, but the remaining checks up to it stored only 5, a deleted check stored the rest.
+    """
     query = t"""
-        SELECT id FROM (
-            SELECT id, found FROM fetches
+        SELECT id
+        FROM (
+            SELECT id, found AS found_ads FROM fetches
             WHERE id = (
                 SELECT min(id) FROM complete_checks
                 WHERE domain = {domain.name} AND NOT has_recent_gap
             )
         ) oldest
-        -- Retention may have deleted earlier checks. Then the checks that are left do not account
-        -- for the ads which this check found.
-        WHERE found <= (
+        WHERE oldest.found_ads <= (
             SELECT sum(new) FROM fetches WHERE domain = {domain.name} AND id <= oldest.id
         )
     """
@@ -133,76 +153,88 @@ def read_first_complete_id(connection: Connection, domain: DomainName) -> int | 
 
 
 def _read_previous_check(connection: Connection, check: Check) -> Row[Any] | None:
-    # The first complete check of a domain has none before it, so nothing is new in it.
     query = t"""
-        SELECT id, checked_at, (SELECT fills_gap FROM fetches WHERE id = {check.id}) AS had_gap
+        SELECT id, checked_at,
+            -- Whether the later check read old ads that earlier checks had missed.
+            (SELECT fills_gap FROM fetches WHERE id = {check.id}) AS is_followed_by_gap_fill
         FROM complete_checks
         WHERE domain = {check.domain.name} AND id < {check.id} AND NOT has_recent_gap
-        ORDER BY id DESC LIMIT 1
+        ORDER BY id DESC
+        LIMIT 1
     """
     return run_sql(connection, query).one_or_none()
 
 
-def _new_ads_window(check: Check, previous: Row[Any]) -> _Window:
-    """Return the window that selects the ads new since the previous complete check.
+def _select_new_ads(check: Check, previous: Row[Any]) -> _Selection:
+    first_check_id = check.id
+    if check.state is CheckState.DONE:
+        # A complete check includes the ads that stopped or failed checks found in between.
+        # Otherwise it would report "no new ads" for a period that had some.
+        first_check_id = previous.id + 1
 
-    A complete check includes the ads that stopped or failed checks found in between. Otherwise it
-    would report "no new ads" for a period that had some.
-    """
     ended_at = check.finished_at or check.asked_at
     first_day = first_new_day(
-        archive_day(ended_at), archive_day(previous.checked_at), after_gap=previous.had_gap
+        found_on=archive_day(ended_at),
+        compared_on=archive_day(previous.checked_at),
+        after_gap=previous.is_followed_by_gap_fill,
     )
-    first_id = previous.id + 1 if check.state is CheckState.DONE else check.id
-    return _Window(check, first_id, start_of(first_day), ended_at + ARCHIVE_DATE_MARGIN)
+    return _Selection(
+        domain=check.domain.name,
+        check_column=t"first_fetch_id",
+        first_check_id=first_check_id,
+        last_check_id=check.id,
+        date_column=t"first_shown",
+        earliest=start_of(first_day),
+        latest=ended_at + ARCHIVE_DATE_MARGIN,
+    )
 
 
-def _count_new_by_format(connection: Connection, window: _Window) -> Sequence[Row[Any]]:
-    """Count the new ads that `_read_check_ads` lists, without reading their content."""
+def _count_by_format(connection: Connection, selection: _Selection) -> Sequence[Row[Any]]:
+    """Count the scanned and the selected ads of each format, without reading their content."""
     query = t"""
-        SELECT count(*) AS looked_at,
-            count(*) FILTER (WHERE first_fetch_id BETWEEN {window.first_id} AND {window.check.id})
-                AS new_ads
-        FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
-        CROSS JOIN LATERAL (
-            SELECT first_fetch_id FROM ads
-            WHERE format = wanted.format AND domain = {window.check.domain.name}
-                AND first_shown >= {window.start} AND first_shown <= {window.until}
-            ORDER BY first_shown DESC NULLS LAST, advertiser_id, creative_id
-            LIMIT {MAX_SCANNED_PER_FORMAT}
-        ) shown_then
-        GROUP BY wanted.format
+        SELECT count(*) AS scanned_ads,
+            count(*) FILTER (WHERE {_is_from_checks_sql(selection)}) AS selected_ads
+        FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS formats (format)
+        CROSS JOIN LATERAL ({_scan_sql(selection, selection.check_column)}) scanned
+        GROUP BY formats.format
     """
     return run_sql(connection, query).all()
 
 
-def _read_check_ads(
-    connection: Connection, window: _Window, column: Template, shown: Template
-) -> CheckAds:
-    """Load the ads that a window's checks added or changed. `column` holds that check's ID."""
-    # To bound the cost, `shown_then` scans only the newest ads per format, by the date `shown`.
-    # `counted` is the number of matches in the row's format, before the last limit.
+def _read_selected_ads(connection: Connection, selection: _Selection) -> CheckAds:
+    # One row per ad. The imported fragments expect the ads under the name `kept`.
     query = t"""
         SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
-        FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
+        FROM unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS formats (format)
         CROSS JOIN LATERAL (
-            SELECT shown_then.*, count(*) OVER () AS counted FROM (
-                SELECT * FROM ads
-                WHERE format = wanted.format AND domain = {window.check.domain.name}
-                    AND {shown} >= {window.start} AND {shown} <= {window.until}
-                ORDER BY {shown} DESC NULLS LAST, advertiser_id, creative_id
-                LIMIT {MAX_SCANNED_PER_FORMAT}
-            ) shown_then
-            WHERE {column} BETWEEN {window.first_id} AND {window.check.id}
+            SELECT scanned.*,
+                count(*) OVER () AS format_total  -- This is counted before the LIMIT applies.
+            FROM ({_scan_sql(selection, t"*")}) scanned
+            WHERE {_is_from_checks_sql(selection)}
             LIMIT {MAX_ADS_PER_FORMAT}
         ) kept
         LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
         {JOIN_CONTENT_SQL}
-        ORDER BY kept.{shown} DESC, kept.advertiser_id, kept.creative_id
+        ORDER BY kept.{selection.date_column} DESC, kept.advertiser_id, kept.creative_id
     """
     rows = run_sql(connection, query).all()
-    return CheckAds(
-        [stored_ad(row) for row in rows],
-        # Every row repeats its format's total, so add up one value per format.
-        sum({row.format: row.counted for row in rows}.values()),
-    )
+    total_by_format = {row.format: row.format_total for row in rows}
+    return CheckAds(ads=[stored_ad(row) for row in rows], count=sum(total_by_format.values()))
+
+
+def _scan_sql(selection: _Selection, columns: Template) -> Template:
+    """Return a subquery for the newest ads of `formats.format` within the selection's dates."""
+    return t"""
+        SELECT {columns} FROM ads
+        WHERE format = formats.format AND domain = {selection.domain}
+            AND {selection.date_column} >= {selection.earliest}
+            AND {selection.date_column} <= {selection.latest}
+        ORDER BY {selection.date_column} DESC NULLS LAST, advertiser_id, creative_id
+        LIMIT {MAX_SCANNED_PER_FORMAT}  -- Bounds the cost, however many ads the domain has.
+    """
+
+
+def _is_from_checks_sql(selection: _Selection) -> Template:
+    return t"""
+        {selection.check_column} BETWEEN {selection.first_check_id} AND {selection.last_check_id}
+    """

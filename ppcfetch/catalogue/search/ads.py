@@ -1,13 +1,17 @@
 """Full-text search over the stored ads, at a bounded cost however many there are.
 
-The index on `ad_content.search` finds candidates. Where it cannot decide a match, as with the "%"
-in "20% off", the ad's text is tested in Python. Only ads whose content has been downloaded can be
-found, so this module also tells `search.results` what a search may have missed.
+A user searches for `"20% off" tent -used`. The search takes three steps:
+
+1. The index on `ad_content.search` finds *candidates*: ads that may have all the words.
+2. SQL drops the candidates that certainly have "used", and accepts those that certainly match.
+3. Python tests the text of the others. Here that is all of them, since the index omits the "%".
+
+Only ads whose content has been downloaded can be found, so this module also tells `search.results`
+what a search may have missed. In its queries, `OFFSET 0` forces one index look-up per row.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from itertools import islice
 from string.templatelib import Template
 from typing import Any
 
@@ -31,7 +35,7 @@ MAX_CANDIDATE_ADS = 10_000
 
 
 # An ad that is stored both under its advertiser and under its domain is found under the domain.
-_DEDUPE = t"""({is_domain_sql(t"domain")} OR NOT EXISTS (
+_IS_NOT_DUPLICATE_SQL = t"""({is_domain_sql(t"domain")} OR NOT EXISTS (
     SELECT FROM ad_content twin
     WHERE twin.creative_id = ad_content.creative_id AND {is_domain_sql(t"twin.domain")}
     OFFSET 0
@@ -40,7 +44,9 @@ _DEDUPE = t"""({is_domain_sql(t"domain")} OR NOT EXISTS (
 _COUNTRY_FILTERS = frozenset({"country", "not_country"})
 
 type _Criteria = Mapping[str, str | Sequence[str]]
-"""The values of `ResolvedFilters` and, under "words", the text search query."""
+"""What an ad must match, such as `{"words": "'tent'", "not_country": ["DE"]}`.
+
+`_condition_sql` lists the keys. "words" has a `tsquery`, and the others are `ResolvedFilters`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,51 +72,69 @@ def find_ads(
         return AdHits()
     with without_table_scans(connection):
         matches = _find_matches(connection, search, max_matches)
+    is_cut = len(matches) >= max_matches
+    if IN_TEXT not in search.filters:
+        return AdHits(_read_newest(connection, matches, count), len(matches), is_cut)
+
     # The `in:text` filter is applied in Python, so all matches have to be loaded for it.
-    only_text = IN_TEXT in search.filters
-    ads = _read_newest(connection, matches, max_matches if only_text else count)
-    match_count = len(matches)
-    if only_text:
-        ads = [stored for stored in ads if ad_text_matches(stored, search)]
-        match_count = len(ads)
-    return AdHits(ads[:count], match_count, is_cut=len(matches) >= max_matches)
+    all_ads = _read_newest(connection, matches, max_matches)
+    ads = [stored for stored in all_ads if ad_text_matches(stored, search)]
+    return AdHits(ads[:count], len(ads), is_cut)
 
 
 def _find_matches(
     connection: Connection, search: SearchWords, max_matches: int
 ) -> Sequence[Row[Any]]:
     """Return the keys of up to `max_matches` ads that match, in no order."""
-    where = _content_where(_criteria(search, filters.resolve_filters(connection, search)))
+    resolved = filters.resolve_filters(connection, search)
+    conditions = _content_conditions_sql(_criteria(search, resolved))
+
+    # Usually nearly every candidate matches, so first read only as many as we need.
+    candidates = _read_candidates(connection, search, conditions, max_matches)
+    matches = _confirm_matches(candidates, search, max_matches)
+    if len(matches) == max_matches or len(candidates) < max_matches:
+        return matches
+
+    candidates = _read_candidates(connection, search, conditions, MAX_CANDIDATE_ADS)
+    return _confirm_matches(candidates, search, max_matches)
+
+
+def _confirm_matches(
+    candidates: Sequence[Row[Any]], search: SearchWords, max_matches: int
+) -> Sequence[Row[Any]]:
     matches: list[Row[Any]] = []
-    for limit in (max_matches, MAX_CANDIDATE_ADS):  # the smaller limit is usually enough
-        rows = _read_candidates(connection, search, where, limit)
-        confirmed = (row for row in rows if row.texts is None or search.matches_texts(row.texts))
-        matches = list(islice(confirmed, max_matches))
-        if len(matches) == max_matches or len(rows) < limit:
+    for candidate in candidates:
+        if len(matches) == max_matches:
             break
+        if candidate.texts_to_test is None or search.matches_texts(candidate.texts_to_test):
+            matches.append(candidate)
     return matches
 
 
 def _read_candidates(
-    connection: Connection, search: SearchWords, where: Template, limit: int
+    connection: Connection, search: SearchWords, conditions: Template, limit: int
 ) -> Sequence[Row[Any]]:
-    """Return a row per candidate: an ad that may have all the words and has no unwanted word.
-
-    If it also matches the stricter query `certain`, it is a definite match and `texts` is NULL.
-    Otherwise `texts` has its text for the test in Python.
-    """
-    certain, unwanted = search.expression, search.excluded_tsquery
+    """Return a row per candidate, with its key and the texts that Python still has to test."""
+    # Either `tsquery` is an empty string if the search has no such words.
+    certain_match = search.expression
+    certain_exclusion = search.excluded_tsquery
     query = t"""
         SELECT domain, advertiser_id, creative_id,
-            CASE WHEN CAST({certain} AS text) <> ''
-                AND (search @@ CAST({certain} AS tsquery)) IS NOT TRUE
+            -- NULL if the ad certainly matches, so that there is nothing to test.
+            CASE WHEN CAST({certain_match} AS text) <> ''
+                AND (search @@ CAST({certain_match} AS tsquery)) IS NOT TRUE
             THEN array_remove(
                 ARRAY[headline, description, business, display_url, call_to_action, picture_text]
                     || sitelinks,
                 NULL
-            ) END AS texts
-        FROM (SELECT * FROM ad_content WHERE {where} LIMIT {MAX_CANDIDATE_ADS}) candidates
-        WHERE CAST({unwanted} AS text) = '' OR NOT search @@ CAST({unwanted} AS tsquery)
+            ) END AS texts_to_test
+        FROM (
+            SELECT * FROM ad_content
+            WHERE {conditions}
+            LIMIT {MAX_CANDIDATE_ADS}  -- Bounds the cost even if nearly all of them are excluded.
+        ) candidates
+        WHERE CAST({certain_exclusion} AS text) = ''
+            OR NOT search @@ CAST({certain_exclusion} AS tsquery)
         LIMIT {limit}
     """
     return run_sql(connection, query).all()
@@ -123,17 +147,18 @@ def _read_newest(connection: Connection, matches: Sequence[Row[Any]], count: int
     domains = [row.domain for row in matches]
     advertisers = [row.advertiser_id for row in matches]
     creatives = [row.creative_id for row in matches]
+    # One row per ad. The content is joined only to the newest ads, which must be named `kept`.
     query = t"""
         SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
         FROM (
             SELECT ads.* FROM unnest(
                 CAST({domains} AS text[]), CAST({advertisers} AS text[]),
                 CAST({creatives} AS text[])
-            ) AS found (domain, advertiser_id, creative_id)
+            ) AS matches (domain, advertiser_id, creative_id)
             CROSS JOIN LATERAL (
                 SELECT * FROM ads
-                WHERE domain = found.domain AND advertiser_id = found.advertiser_id
-                    AND creative_id = found.creative_id
+                WHERE domain = matches.domain AND advertiser_id = matches.advertiser_id
+                    AND creative_id = matches.creative_id
                 OFFSET 0
             ) ads
             ORDER BY last_shown DESC NULLS LAST, domain, advertiser_id, creative_id LIMIT {count}
@@ -150,8 +175,9 @@ def _read_newest(connection: Connection, matches: Sequence[Row[Any]], count: int
 def ad_text_matches(stored: StoredAd, search: SearchWords) -> bool:
     """Return whether an ad's text matches, ignoring its display URL and business name."""
     words = stored.content.words
-    texts = (words.headline, words.description, words.call_to_action, *words.sitelinks)
-    return search.matches_texts([*filter(None, (*texts, stored.content.picture_text))])
+    texts = [words.headline, words.description, words.call_to_action, *words.sitelinks]
+    texts.append(stored.content.picture_text)
+    return search.matches_texts([text for text in texts if text])
 
 
 def read_coverage(
@@ -165,18 +191,22 @@ def read_coverage(
     is_narrowed = "domain" in criteria or "advertiser" in criteria
     if not is_narrowed and _estimate_rows_to_count(connection) >= MAX_CANDIDATE_ADS:
         return None
-    counts = _count_searchable(connection, criteria, resolved)
-    if counts.ads >= MAX_CANDIDATE_ADS:
+    searchable = _count_searchable(connection, criteria, resolved)
+    if searchable.ads >= MAX_CANDIDATE_ADS:
         return None
+
+    # Not every stored ad has a row in `ad_content`, so the total comes from the counters.
     query = t"""
-        SELECT CAST(coalesce(sum(ads), 0) AS bigint) FROM (
-            SELECT {ads_once_sql(t"paid")} AS ads FROM domain_advertisers paid
-            WHERE {_where(criteria)}
+        SELECT CAST(coalesce(sum(ads), 0) AS bigint)
+        FROM (
+            SELECT {ads_once_sql(t"domain_advertisers")} AS ads
+            FROM domain_advertisers
+            WHERE {_conditions_sql(criteria)}
             GROUP BY advertiser_id
-        ) counted
+        ) ads_per_advertiser
     """
     stored_count = run_sql(connection, query).scalar_one()
-    return counts.with_words, max(stored_count, counts.with_words)
+    return searchable.with_words, max(stored_count, searchable.with_words)
 
 
 def read_gaps(
@@ -209,9 +239,10 @@ def read_gaps(
 
 
 def _estimate_rows_to_count(connection: Connection) -> float:
+    """Return the planner's row estimate for the larger of the tables that `read_coverage` reads."""
     query = t"""
         SELECT max(reltuples) FROM pg_class
-        -- The second table is the larger one on a site whose ads are mostly unread.
+        -- `domain_advertisers` is the larger on a site that has downloaded the content of few ads.
         WHERE oid IN (CAST('ad_content' AS regclass), CAST('domain_advertisers' AS regclass))
     """
     rows: float = run_sql(connection, query).scalar_one()
@@ -225,16 +256,18 @@ def _count_searchable(
 
     Also count those with text, and those known to have run, or not, in the filters' countries.
     """
-    asked = [code for name in _COUNTRY_FILTERS for code in resolved.values.get(name, ())]
+    codes = [*resolved.values.get("country", ()), *resolved.values.get("not_country", ())]
     # `looked_up` lists the countries in which we have searched for an ad.
     query = t"""
         SELECT count(*) AS ads, count(*) FILTER (WHERE length(search) > 0) AS with_words,
             count(*) FILTER (
                 WHERE {ALL_COUNTRIES:literal} = ANY(looked_up)
-                    OR looked_up @> CAST({asked} AS text[]) OR countries && CAST({asked} AS text[])
+                    OR looked_up @> CAST({codes} AS text[])
+                    OR countries && CAST({codes} AS text[])
             ) AS with_countries
         FROM (
-            SELECT countries, looked_up, search FROM ad_content WHERE {_content_where(criteria)}
+            SELECT countries, looked_up, search FROM ad_content
+            WHERE {_content_conditions_sql(criteria)}
             LIMIT {MAX_CANDIDATE_ADS}
         ) candidates
     """
@@ -252,7 +285,7 @@ def _without_countries(criteria: _Criteria) -> _Criteria:
     return {name: value for name, value in criteria.items() if name not in _COUNTRY_FILTERS}
 
 
-def _content_where(criteria: _Criteria) -> Template:
+def _content_conditions_sql(criteria: _Criteria) -> Template:
     url_condition = t"true"
     if "not_domain" in criteria:
         # For an ad stored under its advertiser, `-domain:` applies to the domain in its own URL.
@@ -260,10 +293,10 @@ def _content_where(criteria: _Criteria) -> Template:
             {is_domain_sql(t"domain")}
             OR coalesce(named_domain, '') <> ALL(CAST({criteria["not_domain"]} AS text[]))
         )"""
-    return t"{_where(criteria)} AND {url_condition} AND {_DEDUPE}"
+    return t"{_conditions_sql(criteria)} AND {url_condition} AND {_IS_NOT_DUPLICATE_SQL}"
 
 
-def _where(criteria: _Criteria) -> Template:
+def _conditions_sql(criteria: _Criteria) -> Template:
     if not criteria:
         return t"true"
     return join_sql(t" AND ", [_condition_sql(name, value) for name, value in criteria.items()])
@@ -275,7 +308,9 @@ def _condition_sql(name: str, value: str | Sequence[str]) -> Template:
         "country": t"countries && CAST({value} AS text[])",
         "domain": t"domain = ANY(CAST({value} AS text[]))",
         "advertiser": t"""
-            advertiser_id = ANY(CAST({value} AS text[])) AND domain = ANY(ARRAY(
+            advertiser_id = ANY(CAST({value} AS text[]))
+            -- Naming their domains too lets the planner use an index that begins with `domain`.
+            AND domain = ANY(ARRAY(
                 SELECT domain FROM domain_advertisers
                 WHERE advertiser_id = ANY(CAST({value} AS text[]))
             ))

@@ -1,7 +1,11 @@
 """Find stored domains and advertisers by part of their name, and domains despite typos.
 
-The site's search uses this. Names are indexed by trigram (`pieces` in SQL), and each search reads a
-limited number of rows. A domain's label is the part before its first dot: `oak` in `oak.example`.
+A user who types "tent" into the site's search is offered `oaktents.example` and "Tent Hire Ltd".
+One who types `oaktnets.example` is asked whether they meant `oaktents.example`.
+
+Names are indexed by their *trigrams*, the runs of three letters that the SQL function `pieces`
+returns. Each search reads a limited number of rows. A domain's *label* is the part before its
+first dot: `oak` in `oak.example`.
 """
 
 import re
@@ -28,6 +32,7 @@ MIN_LENGTH, MAX_LENGTH = 3, 60
 """Typos are corrected only in labels whose length is in this range."""
 LONG_NAME = 9
 """From this length on, two letters may be wrong instead of one."""
+_MAX_TYPOS = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,9 +47,12 @@ class DomainHit:
     @property
     def size(self) -> str:
         """The number of ads in words, such as "at least 300 ads", or why it is not known."""
-        if self.ads or (self.checked_at and not self.extent.is_lower_bound):
+        is_count_complete = self.checked_at is not None and not self.extent.is_lower_bound
+        if self.ads or is_count_complete:
             return self.extent.at_least(count_ads(self.ads))
-        return _("no ads found so far") if self.extent.is_partial else _("not checked yet")
+        if self.extent.is_partial:
+            return _("no ads found so far")
+        return _("not checked yet")
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,7 +71,9 @@ class AdvertiserHit:
     def size(self) -> str:
         """The number of ads in words, such as "at least 300 ads"."""
         ads = count_ads(self.ads)
-        return _("at least {}").format(ads) if self.is_partial else ads
+        if self.is_partial:
+            return _("at least {}").format(ads)
+        return ads
 
 
 _LABEL_END_PATTERN = re.compile(r"[^\w-]")
@@ -76,40 +86,48 @@ def find_domains(connection: Connection, words: str, count: int) -> Sequence[Dom
     Domains have no spaces, so "oak tents" searches for `oak-tents` and `oaktents`.
     """
     words = words.lower()
-    hits: dict[DomainHit, None] = {}
-    for part in sorted({words.replace(" ", "-"), words.replace(" ", "")}):
-        hits |= dict.fromkeys(_domains_containing(connection, part, count))
-    return _with_extents(connection, list(hits)[:count])
+    hits: list[DomainHit] = []
+    for spelling in sorted({words.replace(" ", "-"), words.replace(" ", "")}):
+        hits += _domains_containing(connection, spelling, count)
+    distinct_hits = list(dict.fromkeys(hits))
+    return _with_extents(connection, distinct_hits[:count])
 
 
 def find_advertisers(connection: Connection, words: str, count: int) -> Sequence[AdvertiserHit]:
     """Return advertisers with all these words in their name, those with the most ads first."""
-    parts = words.lower().split()
-    if not parts:
+    search_words = words.lower().split()
+    if not search_words:
         return []
-    trigrams = {trigram for part in parts for trigram in _trigrams(part)}
+    trigrams = {trigram for word in search_words for trigram in _trigrams(word)}
     # Words under three letters are used for the index only if there is no longer word.
     full_trigrams = [trigram for trigram in trigrams if len(trigram) == TRIGRAM_LENGTH]
-    pieces = full_trigrams or list(trigrams)
-    # One row per advertiser whose name contains all parts. The trigrams only narrow the candidates.
+    index_keys = full_trigrams or list(trigrams)
+    # One row per advertiser, with the fields of `AdvertiserHit` as its columns.
     query = t"""
-        SELECT named.advertiser_id, named.name, {ads_once_sql(t"own")} AS ads,
-            count(*) FILTER (WHERE {is_domain_sql(t"own.domain")}) AS domains,
-            max(own.last_shown) AS last_shown,
+        SELECT matches.advertiser_id,
+            matches.name,
+            {ads_once_sql(t"domain_advertisers")} AS ads,
+            count(*) FILTER (WHERE {is_domain_sql(t"domain_advertisers.domain")}) AS domains,
+            max(domain_advertisers.last_shown) AS last_shown,
             EXISTS (
-                SELECT FROM unnest(array_agg(own.domain)) AS paid (name)
-                WHERE (SELECT {IS_PARTIAL_SQL} FROM domains WHERE domain = paid.name)
+                -- Look up the advertiser's domains one by one, until one has only part of its ads.
+                SELECT FROM unnest(array_agg(domain_advertisers.domain)) AS advertised (name)
+                WHERE (SELECT {IS_PARTIAL_SQL} FROM domains WHERE domain = advertised.name)
             ) AS is_partial
         FROM (
             SELECT advertiser_id, name FROM advertisers
-            WHERE pieces(coalesce(name, '')) @> CAST({pieces} AS text[])
+            WHERE pieces(coalesce(name, '')) @> CAST({index_keys} AS text[])
+                -- The trigrams only narrow the candidates. No word may be missing from the name.
                 AND NOT EXISTS (
-                    SELECT FROM unnest(CAST({parts} AS text[])) AS part
-                    WHERE strpos(lower(name), part) = 0
+                    SELECT FROM unnest(CAST({search_words} AS text[])) AS word
+                    WHERE strpos(lower(name), word) = 0
                 )
             LIMIT {MAX_CANDIDATES}
-        ) named LEFT JOIN domain_advertisers own USING (advertiser_id)
-        GROUP BY 1, 2 ORDER BY ads DESC, 1 LIMIT {count}
+        ) matches
+        LEFT JOIN domain_advertisers USING (advertiser_id)
+        GROUP BY matches.advertiser_id, matches.name
+        ORDER BY ads DESC, matches.advertiser_id
+        LIMIT {count}
     """
     with without_table_scans(connection):
         return [AdvertiserHit(*row) for row in run_sql(connection, query)]
@@ -120,35 +138,47 @@ def similar_domains(connection: Connection, typed: str, count: int) -> Sequence[
     label = _LABEL_END_PATTERN.split(typed.lower())[0]
     if not MIN_LENGTH <= len(label) <= MAX_LENGTH:
         return []
-    # Finds all labels with one typo, and a few with two. `shortened` returns a word and its
-    # variants with one letter removed; words that are one typo apart have a variant in common.
+
+    hits = _domains_within_one_typo(connection, label)
+    if not hits and len(label) >= LONG_NAME:
+        # If two letters are wrong, one third of the name is right. Search for each third.
+        size = len(label) // 3
+        for third in (label[:size], label[size : 2 * size], label[2 * size :]):
+            hits.update(_domains_containing(connection, third, MAX_CANDIDATES))
+
+    typos = {hit: edit_distance(label, hit.domain.unicode.partition(".")[0]) for hit in hits}
+    close_hits = [hit for hit in hits if hit.ads and typos[hit] <= _MAX_TYPOS]
+    close_hits.sort(key=lambda hit: (typos[hit], -hit.ads, hit.domain.name))
+    return _with_extents(connection, close_hits[:count])
+
+
+def _domains_within_one_typo(connection: Connection, label: str) -> set[DomainHit]:
+    # The SQL function `shortened` returns a word and its variants with one letter removed. Words
+    # that are one typo apart have a variant in common: "tent" and "tant" both give "tnt".
     query = t"""
         SELECT domain, ads, checked_at FROM domains
         WHERE shortened(split_part(domain, '.', 1)) && shortened({label}) AND ads > 0
     """
     with without_table_scans(connection):
         rows = run_sql(connection, query).all()
-    hits = {
-        _hit_from_row(row)
-        for row in rows
-        if edit_distance(label, row.domain.partition(".")[0]) <= 1
-    }
-    if len(label) >= LONG_NAME and not hits:
-        # If two letters are wrong, one third of the name is right.
-        size = len(label) // 3
-        for part in (label[:size], label[size : 2 * size], label[2 * size :]):
-            hits.update(_domains_containing(connection, part, MAX_CANDIDATES))
-    distances = {hit: edit_distance(label, hit.domain.unicode.partition(".")[0]) for hit in hits}
-    close = [hit for hit in hits if hit.ads and distances[hit] <= 2]  # noqa: PLR2004 - see above
-    close.sort(key=lambda hit: (distances[hit], -hit.ads, hit.domain.name))
-    return _with_extents(connection, close[:count])
+
+    hits = set()
+    for row in rows:
+        # The query also finds a few labels with two typos.
+        if edit_distance(label, row.domain.partition(".")[0]) <= 1:
+            hits.add(_hit_from_row(row))
+    return hits
 
 
 def find_parts(name: str, words: str) -> Iterator[tuple[str, bool]]:
     """Split a name for highlighting: yield (segment, whether it is one of the search words)."""
-    pattern = "|".join(map(re.escape, sorted(words.split(), key=len, reverse=True)))
-    parts = re.split(f"({pattern})", name, flags=re.IGNORECASE) if pattern else [name]
-    return ((part, bool(index % 2)) for index, part in enumerate(parts) if part)
+    longest_first = sorted(words.split(), key=len, reverse=True)
+    segments = [name]
+    if longest_first:
+        pattern = "|".join(re.escape(word) for word in longest_first)
+        segments = re.split(f"({pattern})", name, flags=re.IGNORECASE)
+    # `re.split` puts the matches at the odd positions.
+    return ((segment, index % 2 == 1) for index, segment in enumerate(segments) if segment)
 
 
 def _with_extents(connection: Connection, hits: Sequence[DomainHit]) -> Sequence[DomainHit]:
@@ -159,13 +189,14 @@ def _with_extents(connection: Connection, hits: Sequence[DomainHit]) -> Sequence
 
 def _domains_containing(connection: Connection, part: str, count: int) -> Iterator[DomainHit]:
     """Return the domains whose label is `part`, or whose name begins with or contains it."""
-    pieces = sorted(_trigrams(part))
-    # `title` is the Unicode form of an international name.
+    trigrams = sorted(_trigrams(part))
+    # Each of the three kinds of match has its own limit, so that hundreds of names that contain
+    # "oak" cannot crowd out oak.example. `title` is the Unicode form of an international name.
     query = t"""
         WITH containing AS MATERIALIZED (
             -- Without materialising, the planner would read all names in order to feed the UNION.
             SELECT domain, title, ads, checked_at FROM domains
-            WHERE pieces(coalesce(title, domain)) @> CAST({pieces} AS text[])
+            WHERE pieces(coalesce(title, domain)) @> CAST({trigrams} AS text[])
                 AND strpos(lower(coalesce(title, domain)), {part}) > 0
                 AND {is_domain_sql(t"domain")}
             LIMIT {MAX_CANDIDATES}
@@ -173,16 +204,18 @@ def _domains_containing(connection: Connection, part: str, count: int) -> Iterat
         SELECT domain, ads, checked_at FROM (
             (
                 SELECT domain, title, ads, checked_at FROM domains
-                -- The index range of this label. The slash is the character after the dot.
+                -- The label is `part`: the name sorts between "oak." and "oak/", because the slash
+                -- is the character after the dot.
                 WHERE domain > CAST({part} AS text) || '.' AND domain < CAST({part} AS text) || '/'
                 ORDER BY domain LIMIT {MAX_CANDIDATES}
             ) UNION (
                 SELECT domain, title, ads, checked_at FROM domains
+                -- The name begins with `part`.
                 WHERE domain >= {part} AND domain < CAST({part} AS text) || {_LAST_CHARACTER}
                 ORDER BY domain LIMIT {MAX_CANDIDATES}
             ) UNION
             SELECT * FROM containing
-        ) named
+        ) matches
         ORDER BY split_part(coalesce(title, domain), '.', 1) = {part} DESC, ads DESC, domain
         LIMIT {count}
     """

@@ -33,11 +33,15 @@ class ArchiveReference:
         Anywhere else it may be a shop's article number, as in `oak.example/p?sku=AR20240001`.
         """
         link = _find_link(typed, [_ARCHIVE_HOST, own_host.lower().removeprefix("www.")])
-        words = re.findall(r"\w+", (link["path"] if link else typed).upper())
-        if not link and not all(map(_ID_PATTERN.fullmatch, words)):
-            return None
-        domain_match = _DOMAIN_PARAMETER_PATTERN.search(link["query"]) if link else None
-        domain = unquote(domain_match[1]) if domain_match else None
+        domain = None
+        if link:
+            words = re.findall(r"\w+", link["path"].upper())
+            if domain_match := _DOMAIN_PARAMETER_PATTERN.search(link["query"]):
+                domain = unquote(domain_match[1])
+        else:
+            words = re.findall(r"\w+", typed.upper())
+            if not all(_ID_PATTERN.fullmatch(word) for word in words):
+                return None
         ids = {word[:2]: word for word in words if _ID_PATTERN.fullmatch(word)}
         if not (ids or domain):
             return None

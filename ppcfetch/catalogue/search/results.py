@@ -1,13 +1,14 @@
 """Run the site's search over stored domains, advertisers and ads, and provide autocompletion.
 
-The search views call this module. It combines the name search (`names`), the full-text search
-(`ads`) and "did you mean" corrections (`spelling`).
+A user types "oak tents". The results page lists the domains and advertisers with such a name
+(`names`) and the ads with these words (`ads`). If it finds nothing, it asks "did you mean"
+(`spelling`). The search views call this module.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.search.ads import AdHits, find_ads, read_coverage, read_gaps
 from ppcfetch.catalogue.search.filters import resolve_filters
@@ -27,6 +28,7 @@ from ppcfetch.catalogue.wordings import wordings
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_NAME_HITS = 10
 """A search lists at most this many domains, and as many advertisers."""
@@ -36,18 +38,6 @@ MAX_COMPLETION_MATCHES = 100
 """Autocompletion picks its ads from at most this many matches."""
 
 _MAX_NAMES_COMPARED = 10
-_SELECT_EXISTS = {
-    "domain": "SELECT EXISTS (SELECT FROM domains WHERE domain = :domain)",
-    "advertiser": "SELECT EXISTS (SELECT FROM advertisers WHERE advertiser_id = :advertiser)",
-    "ad": """
-        SELECT EXISTS (
-            SELECT FROM ads WHERE advertiser_id = :advertiser AND creative_id = :creative
-        )
-    """,
-}
-_SELECT_AD_ADVERTISER = text(
-    "SELECT advertiser_id FROM ad_content WHERE creative_id = :creative LIMIT 1"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,15 +73,23 @@ def run_search(connection: Connection, search: SearchWords, count: int) -> Resul
     name = search.name
     domains, advertisers = _search_names(connection, name, MAX_NAME_HITS, MAX_NAME_HITS)
     ads = find_ads(connection, search, count)
-    # "Did you mean": try a similar domain, and correct the words only if nothing was found.
-    similar = () if domains or " " in name else similar_domains(connection, name, 1)
-    rephrased = None
-    if not (domains or advertisers or ads.count or similar or signs_in(search.typed)):
-        rephrased = _correct_search(connection, search)
+
+    # "Did you mean": first try a similar domain, if the search could be a domain's name.
+    similar: Sequence[DomainHit] = ()
+    if not domains and " " not in name:
+        similar = similar_domains(connection, name, 1)
+    has_results = bool(domains or advertisers or ads.count or similar)
+    corrected_search = None
+    # A correction is built from the words alone, so it would lose signs such as % and €.
+    if not has_results and not signs_in(search.typed):
+        corrected_search = _correct_search(connection, search)
+
     filters = resolve_filters(connection, search)
+    coverage = None
     notes = [*search.notes, *filters.notes]
-    if search.is_specific:
+    if search.is_specific:  # It has a word, advertiser, domain or list, so ads were searched.
         notes += read_gaps(connection, search, filters, is_cut=ads.is_cut)
+        coverage = read_coverage(connection, filters)
     elif search.filters or search.excluded or search.signs:
         notes.append(
             _("Nothing was searched: add a word, a number, a domain:, an advertiser: or a list:.")
@@ -102,52 +100,59 @@ def run_search(connection: Connection, search: SearchWords, count: int) -> Resul
         advertisers=[hit for hit in advertisers if filters.allows("advertiser", hit.advertiser_id)],
         ads=ads,
         meant=similar,
-        rephrased=rephrased,
+        rephrased=corrected_search,
         notes=notes,
-        coverage=read_coverage(connection, filters) if search.is_specific else None,
+        coverage=coverage,
     )
 
 
 def _correct_search(connection: Connection, search: SearchWords) -> str | None:
     """Return the search text with typos corrected and operators kept; None if nothing changes."""
-    correction = correct_spelling(
-        connection, [word for phrase in search.phrases for word in phrase]
-    )
+    words = [word for phrase in search.phrases for word in phrase]
+    correction = correct_spelling(connection, words)
     if correction is None:
         return None
-    # The correction has one word per original word, so deal them back into their phrases.
-    words = iter(correction.split())
-    parts = [_format_phrase([next(words) for _word in phrase]) for phrase in search.phrases]
+
+    # The correction has one word per original word, so cut it into phrases of the same lengths.
+    remaining_words = correction.split()
+    parts = []
+    for phrase in search.phrases:
+        parts.append(_format_phrase(remaining_words[: len(phrase)]))
+        remaining_words = remaining_words[len(phrase) :]
     parts += [f"-{_format_phrase(phrase)}" for phrase in search.excluded]
     return replace(search, typed=" ".join(parts)).written()
 
 
 def _format_phrase(phrase: Sequence[str]) -> str:
-    return phrase[0] if len(phrase) == 1 else f'"{" ".join(phrase)}"'
+    if len(phrase) == 1:
+        return phrase[0]
+    return '"' + " ".join(phrase) + '"'
 
 
 def suggest(connection: Connection, typed: str) -> Completions:
     """Return the few likeliest results for a partly typed search."""
     search = SearchWords.parse(typed)
     name = "" if search.filters else typed  # no name contains a filter
-    name_hits = _search_names(connection, name, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
+    domains, advertisers = _search_names(connection, name, SUGGESTED_DOMAINS, SUGGESTED_ADVERTISERS)
     ad_hits = find_ads(
         connection, search, MAX_COMPLETION_MATCHES, max_matches=MAX_COMPLETION_MATCHES
     )
     # `wordings` groups ads with the same text, and a group's `face` is its representative ad.
-    return Completions(*name_hits, [group.face for group in wordings(ad_hits.ads)[:SUGGESTED_ADS]])
+    groups = wordings(ad_hits.ads)[:SUGGESTED_ADS]
+    return Completions(domains, advertisers, [group.face for group in groups])
 
 
 def find_intended_domain(connection: Connection, domain: DomainName) -> DomainHit | None:
     """Return a similarly spelled domain with ads, if one exists and `domain` is not stored."""
-    if connection.scalar(text(_SELECT_EXISTS["domain"]), {"domain": domain.name}):
+    if _is_stored(connection, domain):
         return None
-    return next(iter(similar_domains(connection, domain.unicode, 1)), None)
+    hits = similar_domains(connection, domain.unicode, 1)
+    return hits[0] if hits else None
 
 
 def is_advertiser_name(connection: Connection, typed: str, domain: DomainName) -> bool:
     """Return whether an unknown domain is really a word of an advertiser's name, like Dr.Pizza."""
-    if connection.scalar(text(_SELECT_EXISTS["domain"]), {"domain": domain.name}):
+    if _is_stored(connection, domain):
         return False
     name = typed.strip().casefold()
     hits = find_advertisers(connection, name, _MAX_NAMES_COMPARED)
@@ -162,15 +167,36 @@ def resolve_reference(
     Prefer a stored ad, then a stored advertiser, then the domain; otherwise return None. An ad's ID
     alone is enough if its content has been downloaded.
     """
-    advertiser, creative = reference.advertiser_id, reference.creative_id
-    if creative and not advertiser:
-        advertiser = connection.scalar(_SELECT_AD_ADVERTISER, {"creative": creative})
-    parameters = {"advertiser": advertiser, "creative": creative}
-    if creative and connection.scalar(text(_SELECT_EXISTS["ad"]), parameters):
-        return ArchiveReference(advertiser, creative)
-    if advertiser and connection.scalar(text(_SELECT_EXISTS["advertiser"]), parameters):
-        return ArchiveReference(advertiser)
-    return ArchiveReference(domain=reference.domain) if reference.domain else None
+    advertiser_id, creative_id = reference.advertiser_id, reference.creative_id
+    if creative_id and not advertiser_id:
+        owner_query = t"""
+            SELECT advertiser_id FROM ad_content WHERE creative_id = {creative_id} LIMIT 1
+        """
+        advertiser_id = run_sql(connection, owner_query).scalar()
+
+    if creative_id:
+        ad_query = t"""
+            SELECT EXISTS (
+                SELECT FROM ads
+                WHERE advertiser_id = {advertiser_id} AND creative_id = {creative_id}
+            )
+        """
+        if run_sql(connection, ad_query).scalar():
+            return ArchiveReference(advertiser_id, creative_id)
+    if advertiser_id:
+        advertiser_query = t"""
+            SELECT EXISTS (SELECT FROM advertisers WHERE advertiser_id = {advertiser_id})
+        """
+        if run_sql(connection, advertiser_query).scalar():
+            return ArchiveReference(advertiser_id)
+    if reference.domain:
+        return ArchiveReference(domain=reference.domain)
+    return None
+
+
+def _is_stored(connection: Connection, domain: DomainName) -> bool:
+    query = t"SELECT EXISTS (SELECT FROM domains WHERE domain = {domain.name})"
+    return bool(run_sql(connection, query).scalar())
 
 
 def _search_names(

@@ -3,9 +3,10 @@
 from collections import Counter
 from collections.abc import Iterator, Sequence
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.infrastructure.database.planner import without_table_scans
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.text.comparing.index import index_words
 from ppcfetch.text.folding import edit_distance
 
@@ -17,18 +18,6 @@ MAX_SAMPLED_TEXTS = 200
 """Each index scan samples at most this many texts."""
 LETTERS = "abcdefghijklmnopqrstuvwxyz0123456789"
 
-# Both queries use an index: full text for ads, and trigrams (`pieces`) for names.
-_SELECT_AD_TEXTS = text("""
-SELECT concat_ws(' ', headline, description) FROM ad_content
-WHERE search @@ CAST(:words AS tsquery) LIMIT :count
-""")
-_SELECT_ADVERTISER_NAMES = text("""
-SELECT found.name FROM unnest(CAST(:parts AS text[])) AS part
-CROSS JOIN LATERAL (
-    SELECT name FROM advertisers WHERE pieces(coalesce(name, '')) @> ARRAY[part] LIMIT :count
-) found
-""")
-
 
 def correct_spelling(connection: Connection, words: Sequence[str]) -> str | None:
     """Correct up to one typo per word and join the words. Return None if nothing changes.
@@ -38,7 +27,9 @@ def correct_spelling(connection: Connection, words: Sequence[str]) -> str | None
     with without_table_scans(connection):
         corrections = [_correct_word(connection, word) for word in words[:MAX_CORRECTED]]
     corrections += words[MAX_CORRECTED:]
-    return " ".join(corrections) if corrections != [*words] else None
+    if corrections == list(words):
+        return None
+    return " ".join(corrections)
 
 
 def misspelled(name: str) -> Iterator[str]:
@@ -58,11 +49,25 @@ def _correct_word(connection: Connection, word: str) -> str:
     if not MIN_LENGTH <= len(word) <= MAX_LENGTH:
         return word
     tsquery = " | ".join(f"'{variant}'" for variant in {*misspelled(word)})
-    ad_texts = connection.scalars(
-        _SELECT_AD_TEXTS, {"words": tsquery, "count": MAX_SAMPLED_TEXTS}
-    ).all()
-    parameters = {"parts": [word[:3], word[-3:]], "count": MAX_SAMPLED_TEXTS}
-    names = connection.scalars(_SELECT_ADVERTISER_NAMES, parameters).all()
+    # Both queries use an index: full text for ads, and trigrams (`pieces`) for names.
+    texts_query = t"""
+        SELECT concat_ws(' ', headline, description) FROM ad_content
+        WHERE search @@ CAST({tsquery} AS tsquery)
+        LIMIT {MAX_SAMPLED_TEXTS}
+    """
+    ad_texts = run_sql(connection, texts_query).scalars().all()
+    outer_trigrams = [word[:3], word[-3:]]
+    names_query = t"""
+        SELECT sample.name
+        FROM unnest(CAST({outer_trigrams} AS text[])) AS trigram
+        CROSS JOIN LATERAL (
+            SELECT name FROM advertisers
+            WHERE pieces(coalesce(name, '')) @> ARRAY[trigram]
+            LIMIT {MAX_SAMPLED_TEXTS}
+        ) sample
+    """
+    names = run_sql(connection, names_query).scalars().all()
+
     frequency = Counter(token for sample in (*ad_texts, *names) for token in index_words(sample))
     close = [token for token in frequency if edit_distance(token, word) <= 1]
     return max(close, key=lambda token: (token == word, frequency[token], token), default=word)
