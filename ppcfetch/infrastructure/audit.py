@@ -9,9 +9,10 @@ from dataclasses import dataclass
 from datetime import datetime
 from enum import StrEnum
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 
 
@@ -106,29 +107,14 @@ def consumer_target(name: str) -> str:
     return f"consumer {name}"
 
 
-_INSERT_ENTRY = text("""
-INSERT INTO audit (at, who, action, target, reason)
-VALUES (clock_timestamp(), :who, :action, :target, :reason)
-""")
-
-_SELECT_ENTRIES = text("""
-SELECT at, who, action, target, reason FROM audit
-WHERE target = :target AND (action = ANY(:sign_ins)) = :only_sign_ins
-ORDER BY id DESC LIMIT :count
-""")
-
-
 def record_audit(connection: Connection, action: OperatorAction, target: str) -> None:
     """Write an audit entry in the caller's transaction, so that it commits with the change."""
-    connection.execute(
-        _INSERT_ENTRY,
-        {
-            "who": action.who,
-            "action": str(action.action),
-            "target": target,
-            "reason": action.reason,
-        },
-    )
+    action_name = str(action.action)
+    insert_entry = t"""
+        INSERT INTO audit (at, who, action, target, reason)
+        VALUES (clock_timestamp(), {action.who}, {action_name}, {target}, {action.reason})
+    """
+    run_sql(connection, insert_entry)
 
 
 class PostgresAudit:
@@ -146,12 +132,17 @@ class PostgresAudit:
         self, target: str, *, count: int = 20, sign_ins: bool = False
     ) -> Sequence[AuditEntry]:
         """Return a target's entries, newest first: only sign-ins if `sign_ins`, else the others."""
-        values = {"target": target, "count": count, "sign_ins": SIGN_INS, "only_sign_ins": sign_ins}
+        newest_entries = t"""
+            SELECT at, who, action, target, reason
+            FROM audit
+            WHERE target = {target} AND (action = ANY({SIGN_INS})) = {sign_ins}
+            ORDER BY id DESC
+            LIMIT {count}
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            rows = connection.execute(_SELECT_ENTRIES, values).all()
-        return [
-            AuditEntry(
-                row.at, OperatorAction(row.who, AuditAction(row.action), row.reason), row.target
-            )
-            for row in rows
-        ]
+            rows = run_sql(connection, newest_entries).all()
+        entries = []
+        for row in rows:
+            action = OperatorAction(row.who, AuditAction(row.action), row.reason)
+            entries.append(AuditEntry(row.at, action, row.target))
+        return entries

@@ -21,18 +21,21 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from importlib.metadata import version
+from string.templatelib import Template
 from typing import IO, Any, cast
 
 import psycopg
-from sqlalchemy import Connection, Row, exc, text
+from sqlalchemy import Connection, exc
 
 from ppcfetch.errors import ConfigurationError, DatabaseUnfit, PpcFetchError
-from ppcfetch.infrastructure.database import migrate
+from ppcfetch.infrastructure.database import backup_catalog, migrate
+from ppcfetch.infrastructure.database.backup_catalog import Table
 from ppcfetch.infrastructure.database.driver import driver
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
 from ppcfetch.infrastructure.database.facts import delete_fact, read_fact
 from ppcfetch.infrastructure.database.grants import TABLE_PRIVILEGES
 from ppcfetch.infrastructure.database.restored import AuditWriter, record_restore
+from ppcfetch.infrastructure.database.sql import fragment_text, join_sql, run_sql, verbatim_sql
 
 _FORMAT_VERSION = 1
 HEADER_START = b'{"ppcfetch_backup":'
@@ -50,68 +53,6 @@ _NOT_GZIP = (
 
 _COLUMN_PATTERN = re.compile(r'(?:"[^"]*")+|[^, ]+')
 """Matches one name in a column list quoted by `quote_ident`, such as `id, "position"`."""
-
-# In the catalog queries below, `relkind` is 'r' for a table, 'p' for a partitioned table, 'f' for a
-# foreign table, 'v' or 'm' for a view, and 'S' for a sequence. `deptype` 'e' marks the objects of
-# extensions, which we ignore: even a new hosted database has some.
-
-# One row per table in the current schema, with all but its system, dropped and generated columns.
-_SELECT_TABLES = text("""
-SELECT c.relname AS name, quote_ident(c.relname) AS quoted,
-    has_table_privilege(c.oid, 'SELECT') AS readable,
-    string_agg(quote_ident(a.attname), ', ' ORDER BY a.attnum) AS columns
-FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid
-WHERE c.relnamespace = quote_ident(current_schema())::regnamespace AND c.relkind IN ('r', 'p')
-    AND NOT c.relispartition AND c.relname <> 'alembic_version'
-    AND a.attnum > 0 AND NOT a.attisdropped AND a.attgenerated = ''
-    AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
-GROUP BY c.oid, c.relname ORDER BY c.relname
-""")
-# The tables and views of other programs that `_SELECT_TABLES` does not find.
-_SELECT_OTHER_RELATIONS = text("""
-SELECT format('%I.%I', nspname, relname) FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
-WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND NOT relispartition
-    AND nspname !~ '^pg_' AND nspname <> 'information_schema'
-    AND (nspname <> current_schema() OR relkind NOT IN ('r', 'p') AND relname <> ALL(:ours))
-    AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
-ORDER BY nspname, relname
-""").bindparams(ours=[*migrate.OUR_NAMES])
-# One row per sequence, with the table whose serial ('a') or identity ('i') column owns it, if any.
-_SELECT_SEQUENCES = text("""
-SELECT s.sequencename AS name, s.last_value AS value, owner.relname AS of_table
-FROM pg_sequences s
-LEFT JOIN pg_depend d ON d.classid = 'pg_class'::regclass AND d.refclassid = d.classid
-    AND d.deptype IN ('a', 'i')
-    AND d.objid = to_regclass(format('%I.%I', s.schemaname, s.sequencename))
-LEFT JOIN pg_class owner ON owner.oid = d.refobjid
-WHERE s.schemaname = current_schema() ORDER BY s.sequencename
-""")
-_SELECT_FOREIGN_KEYS = text("""
-SELECT conrelid::regclass::text AS on_table, quote_ident(conname) AS name,
-    pg_get_constraintdef(oid) AS definition
-FROM pg_constraint
-WHERE contype = 'f' AND connamespace = quote_ident(current_schema())::regnamespace
-""")
-_SELECT_ANY_RELATION = text("""
-SELECT relname FROM pg_class c
-WHERE relnamespace = quote_ident(current_schema())::regnamespace AND relkind IN ('r', 'p', 'v', 'S')
-    AND c.oid NOT IN (SELECT objid FROM pg_depend WHERE classid = c.tableoid AND deptype = 'e')
-ORDER BY relname LIMIT 1
-""")
-_SELECT_CURRENT_SCHEMA = text("SELECT quote_ident(current_schema())")
-# Our tables that the current schema lacks, as `other.ads` if the search path finds them elsewhere.
-_SELECT_MISSING_TABLES = text("""
-SELECT concat_ws('.', CAST(relnamespace AS regnamespace), name)
-FROM unnest(CAST(:ours AS text[])) AS name LEFT JOIN pg_class ON oid = to_regclass(name)
-WHERE relnamespace IS DISTINCT FROM quote_ident(current_schema())::regnamespace
-    AND name NOT IN (  -- Alembic's table and our views are never copied: a restore creates them.
-        'alembic_version', 'check_sizes', 'complete_checks', 'incomplete_checks', 'owner_accounts',
-        'removals', 'stopped_checks', 'takedowns', 'team_domains', 'undecided_jobs'
-    )
-ORDER BY name
-""").bindparams(ours=[*TABLE_PRIVILEGES])
-_TURN_OFF_ROW_SECURITY = text("SET LOCAL row_security = off")
-_SET_SEQUENCE = text("SELECT setval(quote_ident(:name)::regclass, :value)")
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,19 +81,19 @@ def back_up(url: str, file: IO[bytes]) -> Backup:
             raise ConfigurationError("the database has no tables of ppcfetch: nothing to back up")
         _require_all_tables(connection, revision)
         made_at = datetime.now(UTC).isoformat(timespec="seconds")
-        tables, left_out = _partition_tables(connection.execute(_SELECT_TABLES).all(), revision)
-        left_out += tuple(connection.scalars(_SELECT_OTHER_RELATIONS))
+        tables, left_out = _choose_tables(connection, revision)
         epoch = read_fact(connection, "epoch")
         metadata = {"release": version("ppcfetch"), "revision": revision, "made_at": made_at}
         with _compressing(file) as write:
             write(_json_line({"ppcfetch_backup": _FORMAT_VERSION, **metadata, "epoch": epoch}))
-            rows = sum(_write_table(connection, table, write) for table in tables)
+            rows = 0
+            for table in tables:
+                rows += _write_table(connection, table, write)
             # Read sequences last: they advance during the copy, and must not be behind any row.
-            sequences = {
-                sequence.name: sequence.value
-                for sequence in connection.execute(_SELECT_SEQUENCES)
-                if sequence.value is not None and sequence.of_table not in left_out
-            }
+            sequences = {}
+            for sequence in backup_catalog.read_sequences(connection):
+                if sequence.value is not None and sequence.owning_table not in left_out:
+                    sequences[sequence.name] = sequence.value
             write(_json_line({"sequences": sequences, "rows": rows}))
     return Backup(**metadata, epoch=epoch, rows=rows, left_out=left_out)
 
@@ -174,12 +115,13 @@ def restore(
             migrate.upgrade_within(connection, to=header.revision)
             rows, left_out = _copy_all(connection, lines)
         migrate.upgrade_within(connection)
-        # A backup holds the failure of the attempt before it, which its own success has cleared.
+        # If an earlier backup had failed, the copied data still says so. That note was deleted only
+        # after this backup had succeeded.
         delete_fact(connection, "failed backup")
         delete_fact(connection, "failed automatic backup")
         record_restore(connection, _parse_made_at(header), record, as_drill=as_drill)
-        tables = ", ".join(row.quoted for row in connection.execute(_SELECT_TABLES))
-        connection.exec_driver_sql(f"ANALYZE {tables}")
+        tables = [t"{table.name:identifier}" for table in backup_catalog.read_tables(connection)]
+        run_sql(connection, t"ANALYZE {join_sql(t', ', tables)}")
     return replace(header, rows=rows, left_out=left_out)
 
 
@@ -190,7 +132,7 @@ def verify(file: IO[bytes]) -> Backup:
     """
     with _open_backup(file) as lines:
         header = _parse_header(lines.readline(BLOCK_BYTES))
-        rows, _ = _read_tables(lines, lambda _, blocks: _count_rows(blocks))
+        rows, _sequences = _read_sections(lines, lambda _section, blocks: _count_rows(blocks))
     return replace(header, rows=rows)
 
 
@@ -200,7 +142,7 @@ def epoch_in_header(line: bytes) -> str | None:
 
 
 def _require_empty_database(connection: Connection) -> None:
-    relation = connection.scalar(_SELECT_ANY_RELATION)
+    relation = backup_catalog.find_any_relation(connection)
     if relation is None and migrate.revision_of(connection):
         # Our tables are further along the search path. Name one that every revision has.
         relation = f"{migrate.schema_of(connection)}.page_log"
@@ -214,7 +156,7 @@ def _require_empty_database(connection: Connection) -> None:
 def _require_all_tables(connection: Connection, revision: str) -> None:
     """Raise ConfigurationError unless our tables are in the one schema that a backup copies."""
     ours = migrate.schema_of(connection)
-    current = connection.scalar(_SELECT_CURRENT_SCHEMA)
+    current = run_sql(connection, t"SELECT quote_ident(current_schema())").scalar()
     if ours != current:
         raise ConfigurationError(
             f"ppcfetch's tables are in the schema {ours}, but a backup would copy the schema"
@@ -222,7 +164,7 @@ def _require_all_tables(connection: Connection, revision: str) -> None:
         )
     if revision != migrate.head():
         return  # Another release's schema may rightly lack tables that this release knows.
-    missing = connection.scalars(_SELECT_MISSING_TABLES).all()
+    missing = backup_catalog.read_missing_tables(connection)
     if missing:
         raise ConfigurationError(
             f"a backup would copy only the schema {ours}, and would lack {', '.join(missing)}:"
@@ -231,21 +173,23 @@ def _require_all_tables(connection: Connection, revision: str) -> None:
         )
 
 
-def _partition_tables(
-    tables: Sequence[Row[Any]], revision: str
-) -> tuple[list[Row[Any]], tuple[str, ...]]:
-    """Return the tables to copy, and the names of the others.
+def _choose_tables(connection: Connection, revision: str) -> tuple[list[Table], tuple[str, ...]]:
+    """Return the tables to copy, and the names of the tables and views that are left out.
 
     If the schema belongs to another release, we cannot tell which tables are ours. Then every
     readable table is copied, and the restore skips those that it does not know.
     """
-    is_current = revision == migrate.head()
-    included = [
-        table
-        for table in tables
-        if table.name in TABLE_PRIVILEGES or (table.readable and not is_current)
-    ]
-    return included, tuple(table.name for table in tables if table not in included)
+    is_other_release = revision != migrate.head()
+    included = []
+    left_out = []
+    for table in backup_catalog.read_tables(connection):
+        is_ours = table.name in TABLE_PRIVILEGES  # which lists every table of this release
+        if is_ours or (is_other_release and table.is_readable):
+            included.append(table)
+        else:
+            left_out.append(table.name)
+    left_out += backup_catalog.read_other_relations(connection)
+    return included, tuple(left_out)
 
 
 @contextmanager
@@ -264,7 +208,7 @@ def _snapshot(connection: Connection) -> Iterator[None]:
     Raises: DatabaseUnfit in that case, or if the database's files are damaged.
     """
     connection.execution_options(isolation_level="REPEATABLE READ", postgresql_readonly=True)
-    connection.execute(_TURN_OFF_ROW_SECURITY)
+    run_sql(connection, t"SET LOCAL row_security = off")
     try:
         yield
     except exc.ProgrammingError as error:
@@ -297,19 +241,24 @@ def _open_backup(file: IO[bytes]) -> Iterator[gzip.GzipFile]:
     """Yield the decompressed file, and turn errors caused by corruption into PpcFetchError."""
     lines = gzip.GzipFile(fileobj=file)
     try:
-        with lines:
-            try:
-                yield lines
-            except PpcFetchError, exc.DBAPIError:
-                # Read to the end: if gzip's checksum fails, corruption is the real cause.
-                while lines.read(BLOCK_BYTES):
-                    pass
-                raise
+        with lines, _verify_checksum_on_error(lines):
+            yield lines
     except gzip.BadGzipFile:
-        # `mtime` is set once a valid gzip header has been read.
-        raise PpcFetchError(_NOT_GZIP if lines.mtime is None else _DAMAGED) from None
+        has_gzip_header = lines.mtime is not None  # GzipFile sets `mtime` from a valid header.
+        raise PpcFetchError(_DAMAGED if has_gzip_header else _NOT_GZIP) from None
     except EOFError, zlib.error, exc.DataError, exc.IntegrityError:
         raise PpcFetchError(_DAMAGED) from None
+
+
+@contextmanager
+def _verify_checksum_on_error(lines: gzip.GzipFile) -> Iterator[None]:
+    """After an error, read to the end: if gzip's checksum fails, corruption is the real cause."""
+    try:
+        yield
+    except PpcFetchError, exc.DBAPIError:
+        while lines.read(BLOCK_BYTES):
+            pass
+        raise
 
 
 def _parse_header(line: bytes) -> Backup:
@@ -339,12 +288,13 @@ def _parse_made_at(backup: Backup) -> datetime:
         raise PpcFetchError(_DAMAGED) from None
 
 
-def _write_table(connection: Connection, table: Row[Any], write: Callable[[bytes], object]) -> int:
+def _write_table(connection: Connection, table: Table, write: Callable[[bytes], object]) -> int:
     """Write one table's section of a backup, and return its number of rows."""
     write(_json_line({"table": table.name, "columns": table.columns}))
-    query = f"SELECT {table.columns} FROM {table.quoted}"  # noqa: S608 -- quoted by the server
+    columns = verbatim_sql(table.columns)
+    copy_out = t"COPY (SELECT {columns} FROM {table.name:identifier}) TO STDOUT"
     with driver(connection) as raw, raw.cursor() as cursor:
-        with cursor.copy(f"COPY ({query}) TO STDOUT".encode()) as chunks:
+        with cursor.copy(fragment_text(copy_out).encode()) as chunks:
             for chunk in chunks:
                 write(bytes(chunk))
         rows = cursor.rowcount
@@ -355,10 +305,10 @@ def _write_table(connection: Connection, table: Row[Any], write: Callable[[bytes
 def _copy_all(connection: Connection, lines: gzip.GzipFile) -> tuple[int, tuple[str, ...]]:
     """Load our tables and set our sequences; return the number of rows and what was left out."""
     loader = _Loader(connection)
-    names = [table.quoted for table in loader.tables.values()]
-    with _without_constraints(connection, names):
-        connection.exec_driver_sql(f"TRUNCATE {', '.join(names)}")
-        _, sequences = _read_tables(lines, loader.load_table)
+    tables = [t"{name:identifier}" for name in loader.tables]
+    with _without_constraints(connection, tables):
+        run_sql(connection, t"TRUNCATE {join_sql(t', ', tables)}")
+        _rows, sequences = _read_sections(lines, loader.load_table)
     loader.set_sequences(sequences)
     return loader.stored_rows, tuple(loader.left_out)
 
@@ -368,7 +318,7 @@ class _Loader:
 
     def __init__(self, connection: Connection) -> None:
         self._connection = connection
-        self.tables = {row.name: row for row in connection.execute(_SELECT_TABLES)}
+        self.tables = {table.name: table for table in backup_catalog.read_tables(connection)}
         self.left_out: list[str] = []
         self.stored_rows = 0
 
@@ -389,20 +339,21 @@ class _Loader:
                 self.left_out.append(f"{name}.{column}")
         if len(indexes) < len(file_columns):
             blocks = (_select_fields(block, [*indexes.values()]) for block in blocks)
-        rows = _copy_in(self._connection, f"{table.quoted} ({', '.join(indexes)})", blocks)
+        rows = _copy_in(self._connection, name, list(indexes), blocks)
         self.stored_rows += rows
         return rows
 
     def set_sequences(self, values: Mapping[str, int]) -> None:
-        our_sequences = {row.name for row in self._connection.execute(_SELECT_SEQUENCES)}
+        our_sequences = {row.name for row in backup_catalog.read_sequences(self._connection)}
         for name, value in values.items():
             if name in our_sequences:
-                self._connection.execute(_SET_SEQUENCE, {"name": name, "value": value})
+                set_value = t"SELECT setval(CAST(quote_ident({name}) AS regclass), {value})"
+                run_sql(self._connection, set_value)
             else:
                 self.left_out.append(name)
 
 
-def _read_tables(
+def _read_sections(
     lines: gzip.GzipFile, load_table: Callable[[Mapping[str, Any], Iterator[bytes]], int]
 ) -> tuple[int, dict[str, int]]:
     """Call `load_table` for each table. Return the sum of its row counts, and the sequences."""
@@ -422,10 +373,14 @@ def _read_tables(
     return rows, section["sequences"]
 
 
-def _copy_in(connection: Connection, target: str, blocks: Iterator[bytes]) -> int:
-    """Copy rows into a `target` such as `ads (id, domain)`, and return their number."""
+def _copy_in(
+    connection: Connection, table: str, quoted_columns: Sequence[str], blocks: Iterator[bytes]
+) -> int:
+    """Copy rows into a table, and return their number."""
+    columns = verbatim_sql(", ".join(quoted_columns))
+    copy_in = t"COPY {table:identifier} ({columns}) FROM STDIN"
     with driver(connection) as raw, raw.cursor() as cursor:
-        with cursor.copy(f"COPY {target} FROM STDIN".encode()) as copy:
+        with cursor.copy(fragment_text(copy_in).encode()) as copy:
             for block in blocks:
                 copy.write(block)
         return cursor.rowcount
@@ -437,11 +392,14 @@ def _count_rows(blocks: Iterator[bytes]) -> int:
 
 def _select_fields(block: bytes, indexes: Sequence[int]) -> bytes:
     """Return rows with only some of their fields. COPY escapes tabs and line ends in values."""
-    rows = (row.split(b"\t") for row in block.split(b"\n")[:-1])
-    try:
-        return b"".join(b"\t".join(row[index] for index in indexes) + b"\n" for row in rows)
-    except IndexError:
-        raise PpcFetchError(_DAMAGED) from None
+    new_rows = []
+    for row in block.split(b"\n")[:-1]:  # Nothing follows the last line end.
+        fields = row.split(b"\t")
+        try:
+            new_rows.append(b"\t".join([fields[index] for index in indexes]) + b"\n")
+        except IndexError:
+            raise PpcFetchError(_DAMAGED) from None
+    return b"".join(new_rows)
 
 
 def _read_blocks(lines: gzip.GzipFile) -> Iterator[bytes]:
@@ -460,20 +418,20 @@ def _read_blocks(lines: gzip.GzipFile) -> Iterator[bytes]:
 
 
 @contextmanager
-def _without_constraints(connection: Connection, tables: Sequence[str]) -> Iterator[None]:
+def _without_constraints(connection: Connection, tables: Sequence[Template]) -> Iterator[None]:
     """Suspend foreign keys and triggers, so rows load unchanged in any order; then validate."""
-    keys = connection.execute(_SELECT_FOREIGN_KEYS).all()
-    for key in keys:
-        connection.exec_driver_sql(f"ALTER TABLE {key.on_table} DROP CONSTRAINT {key.name}")
+    add_keys = []
+    for key in backup_catalog.read_foreign_keys(connection):
+        table, name = verbatim_sql(key.table), verbatim_sql(key.name)
+        run_sql(connection, t"ALTER TABLE {table} DROP CONSTRAINT {name}")
+        add_keys.append(t"ALTER TABLE {table} ADD CONSTRAINT {name} {verbatim_sql(key.definition)}")
     for table in tables:
-        connection.exec_driver_sql(f"ALTER TABLE {table} DISABLE TRIGGER USER")
+        run_sql(connection, t"ALTER TABLE {table} DISABLE TRIGGER USER")
     yield
     for table in tables:
-        connection.exec_driver_sql(f"ALTER TABLE {table} ENABLE TRIGGER USER")
-    for key in keys:
-        connection.exec_driver_sql(
-            f"ALTER TABLE {key.on_table} ADD CONSTRAINT {key.name} {key.definition}"
-        )
+        run_sql(connection, t"ALTER TABLE {table} ENABLE TRIGGER USER")
+    for add_key in add_keys:
+        run_sql(connection, add_key)
 
 
 def _json_line(value: Mapping[str, object]) -> bytes:

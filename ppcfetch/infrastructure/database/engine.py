@@ -15,7 +15,7 @@ from urllib.parse import unquote
 
 import psycopg
 from psycopg.conninfo import make_conninfo
-from sqlalchemy import URL, Connection, Engine, NullPool, create_engine, event, exc, make_url, text
+from sqlalchemy import URL, Connection, Engine, NullPool, create_engine, event, exc, make_url
 from sqlalchemy.pool import ConnectionPoolEntry
 
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable, DatabaseUnfit
@@ -27,6 +27,7 @@ from ppcfetch.infrastructure.database.connection import (
 )
 from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS, ElasticPool
 from ppcfetch.infrastructure.database.read_only_spells import replace_read_only_sessions
+from ppcfetch.infrastructure.database.sql import run_sql
 
 __all__ = [
     "Connection",
@@ -84,9 +85,6 @@ _PING_AFTER_SECONDS = 1.0
 _USED_AT_KEY = "used_at"
 _SETTINGS_KEY = "ppcfetch_settings"
 """The name of the execution option that holds the PostgreSQL settings of an engine's sessions."""
-_SELECT_SETTINGS = text("""
-SELECT lower(name) AS name, setting FROM pg_settings WHERE lower(name) = ANY(:names)
-""")
 
 _UNAVAILABLE_CLASSES = frozenset({"08", "53", "57", "58"})
 """SQLSTATE classes: connection, resources, intervention (timeout or shutdown), system error."""
@@ -147,18 +145,24 @@ def make_engine(  # noqa: PLR0913 - keywords with defaults
         settings["plan_cache_mode"] = "force_generic_plan"
     if read_only:
         settings |= _READ_ONLY_SETTINGS
-    pool_timeout = _POOL_TIMEOUT if lease is None else min(_POOL_TIMEOUT, lease / 4)
+        isolation_level = "REPEATABLE READ"
+    else:
+        isolation_level = "READ COMMITTED"
+        growth_delay = 0
+    pool_timeout = _POOL_TIMEOUT
+    if lease is not None:
+        pool_timeout = min(_POOL_TIMEOUT, lease / 4)
     engine = create_engine(
         parsed_url,
         connect_args=_connect_args(application),
         execution_options={_SETTINGS_KEY: settings},
         hide_parameters=True,
-        isolation_level="REPEATABLE READ" if read_only else "READ COMMITTED",
+        isolation_level=isolation_level,
         poolclass=ElasticPool,
         pool_size=pool_size,
         pool_timeout=pool_timeout.total_seconds(),
         idle_seconds=idle_seconds,
-        growth_delay=growth_delay if read_only else 0,
+        growth_delay=growth_delay,
     )
     # The client waits a little longer than the server, so that the server's timeout fires first.
     statement_timeout = timedelta(milliseconds=int(settings["statement_timeout"]))
@@ -198,7 +202,11 @@ def is_read_only(engine: Engine) -> bool:
 def settings_not_in_force(connection: Connection) -> tuple[str, ...]:
     """Return the names of the settings that `make_engine` requested but the session lacks."""
     expected: dict[str, str] = connection.get_execution_options().get(_SETTINGS_KEY, {})
-    rows = connection.execute(_SELECT_SETTINGS, {"names": list(expected)})
+    names = list(expected)
+    session_settings = t"""
+        SELECT lower(name) AS name, setting FROM pg_settings WHERE lower(name) = ANY({names})
+    """
+    rows = run_sql(connection, session_settings)
     actual = {row.name: row.setting for row in rows}
     return tuple(name for name, value in expected.items() if actual.get(name) != value)
 
@@ -240,8 +248,9 @@ def translate_db_errors() -> Iterator[None]:
         yield
     except exc.TimeoutError as error:
         message = "all connections to the database are busy"
-        cause = longest_wait()
-        raise DatabaseUnavailable(f"{message}: {cause}" if cause else message) from error
+        if cause := longest_wait():
+            message += f": {cause}"
+        raise DatabaseUnavailable(message) from error
     except exc.InvalidRequestError as error:
         if error.args != (_RECONNECT_FAILED_MESSAGE,):
             raise

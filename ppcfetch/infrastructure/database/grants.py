@@ -1,16 +1,20 @@
-"""Least-privilege grants on each table for the logins of the website and the workers.
+"""Give the PostgreSQL logins of the website and the workers only the privileges that they need.
 
-`TABLE_PRIVILEGES` lists the privileges. `ppcfetch db grant` applies them to a PostgreSQL login, and
-each schema upgrade renews them. The module `other_roles` keeps all other roles out.
+An operator can run the site and the workers under separate logins. A compromised worker then cannot
+read a password hash or create an API key, for example.
+
+`TABLE_PRIVILEGES` lists the privileges. `ppcfetch db grant` applies them to a login, and each
+schema upgrade renews them. The module `other_roles` keeps all other roles out.
 """
 
 from enum import StrEnum
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, exc, text
+from sqlalchemy import Connection, CursorResult, exc
 
 from ppcfetch.errors import ConfigurationError
 from ppcfetch.infrastructure.database.engine import maintenance_engine, translate_db_errors
+from ppcfetch.infrastructure.database.sql import join_sql, run_sql, verbatim_sql
 
 
 class LoginPurpose(StrEnum):
@@ -26,6 +30,10 @@ class Rights(NamedTuple):
     site: str
     workers: str
 
+    def for_purpose(self, purpose: LoginPurpose) -> str:
+        """Return the privileges of the site's login or of the workers' login."""
+        return self.site if purpose == LoginPurpose.SITE else self.workers
+
 
 NONE = ""
 READ = "SELECT"
@@ -34,8 +42,8 @@ READ_UPDATE = "SELECT, UPDATE"
 READ_DELETE = "SELECT, DELETE"
 WRITE = "SELECT, INSERT, UPDATE, DELETE"
 _READ_MAIL_ERRORS = "SELECT (created_at, error)"
-# Workers may update only these columns of `events`. Those from `kind` onwards are revised for a
-# change in an ad's text or offer.
+# Workers may update only these columns of `events`. They need all but the first three to correct an
+# event about a change in an ad's text or offer.
 _UPDATE_EVENTS = (
     "UPDATE (position, act, is_undone, kind, day, away_since, advertiser_id, ads, creative_ids,"
     " old_creative_id, is_offer, is_doubted, move, is_superseded, is_withdrawn)"
@@ -167,66 +175,6 @@ _DEFINER_FUNCTIONS = (
 """Our SECURITY DEFINER functions, which run with the owner's privileges. The last three are trigger
 functions, which fire even if the login may not execute them."""
 
-# One row per function, with the roles other than its owner that may execute it.
-_SELECT_DEFINER_FUNCTIONS = text("""
-SELECT proname AS name, CAST(CAST(oid AS regprocedure) AS text) AS signature, ARRAY(
-    SELECT CAST(CAST(grantee AS regrole) AS text) FROM aclexplode(proacl)
-    WHERE grantee NOT IN (0, proowner)  -- 0 is PUBLIC
-) AS grantees
-FROM pg_proc
-WHERE pronamespace = to_regnamespace(quote_ident(current_schema()))
-    AND proname = ANY(:names) AND pg_has_role(proowner, 'USAGE')
-""").bindparams(names=[*_DEFINER_FUNCTIONS])
-
-# The roles that may write `advertisers` or `reports`, including those that we did not set up.
-_SELECT_NAME_HIDING_ROLES = text("""
-SELECT coalesce(CAST(CAST(nullif(grantee, 0) AS regrole) AS text), 'PUBLIC')
-FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid
-CROSS JOIN aclexplode(relacl || attacl)  -- the rights on the table, and on single columns
-WHERE pg_class.oid IN (to_regclass('advertisers'), to_regclass('reports'))
-    AND privilege_type IN ('INSERT', 'UPDATE')
-UNION SELECT 'pg_write_all_data'
-""")
-
-# Here and below, whoever owns the table `jobs` is taken to own all our tables.
-_SELECT_ROLE = text("""
-SELECT quote_ident(rolname) AS quoted, quote_ident(current_schema()) AS schema, rolsuper,
-    pg_has_role(oid, (SELECT relowner FROM pg_class WHERE oid = to_regclass('jobs')), 'USAGE')
-        AS is_owner
-FROM pg_roles WHERE rolname = :name
-""")
-
-_SELECT_OWNED_TABLES = text("""
-SELECT quote_ident(relname) FROM pg_class
-WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
-    AND relkind IN ('r', 'p', 'v') AND pg_has_role(relowner, 'USAGE')
-""")
-
-# One row per sequence that we own, and whether the login needs it. Every login needs `positions`,
-# which belongs to no table.
-_SELECT_OWNED_SEQUENCES = text("""
-SELECT quote_ident(relname) AS name, relname = 'positions' OR EXISTS (
-    SELECT FROM pg_depend JOIN pg_class numbered ON numbered.oid = refobjid
-    WHERE (classid, objid, refclassid) = (sequence.tableoid, sequence.oid, numbered.tableoid)
-        -- The sequence belongs to one of our tables, or to a table that the login may insert into.
-        AND (numbered.relname = ANY(:ours)
-            OR has_any_column_privilege(CAST(:login AS name), numbered.oid, 'INSERT'))
-) AS is_needed
-FROM pg_class sequence
-WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
-    AND relkind = 'S' AND pg_has_role(relowner, 'USAGE')
-""").bindparams(ours=[*TABLE_PRIVILEGES])
-
-# Finds the logins that `grant` set up in any release, by their INSERT privileges: the site has
-# `jobs` and `users`, and workers have `jobs` and `ads`. A login with all three is not ours.
-_SELECT_MANAGED_LOGINS = text("""
-SELECT pg_get_userbyid(grantee) AS name, bool_or(relname = 'users') AS is_site
-FROM pg_class CROSS JOIN aclexplode(relacl)
-WHERE oid IN (to_regclass('jobs'), to_regclass('users'), to_regclass('ads'))
-    AND privilege_type = 'INSERT' AND grantee NOT IN (0, relowner)
-GROUP BY grantee HAVING bool_or(relname = 'jobs') AND count(DISTINCT relname) = 2
-""")
-
 
 def grant(url: str, login: str, purpose: LoginPurpose) -> None:
     """Give an existing login the site's or the workers' privileges. This is safe to repeat.
@@ -236,12 +184,12 @@ def grant(url: str, login: str, purpose: LoginPurpose) -> None:
     advice = "run this as the owner of the tables, after `ppcfetch db upgrade`"
     engine = maintenance_engine(url)
     with translate_db_errors(), engine.begin() as connection:
-        role = connection.execute(_SELECT_ROLE, {"name": login}).one_or_none()
+        role = _select_role(connection, login).one_or_none()
         if role is None:
             raise ConfigurationError(
                 f"PostgreSQL has no login {login}: create it first, with createuser --pwprompt"
             )
-        if role.rolsuper:
+        if role.is_superuser:
             raise ConfigurationError(f"{login} is a superuser, whom nothing can limit")
         if role.is_owner:
             raise ConfigurationError(f"{login} owns the tables: create another login to limit")
@@ -262,49 +210,153 @@ def renew_grants(connection: Connection) -> None:
     """
     if not _owns_tables(connection):
         return
-    for login in connection.execute(_SELECT_MANAGED_LOGINS).all():
-        purpose = LoginPurpose.SITE if login.is_site else LoginPurpose.WORKERS
-        _replace_privileges(connection, login.name, purpose)
+    for login, purpose in _find_managed_logins(connection).items():
+        _replace_privileges(connection, login, purpose)
     _restrict_functions(connection)
 
 
-def _restrict_functions(connection: Connection) -> None:
-    """Let only the roles that need them execute our SECURITY DEFINER functions."""
-    hiding_roles = ", ".join(connection.scalars(_SELECT_NAME_HIDING_ROLES))
-    for function in connection.execute(_SELECT_DEFINER_FUNCTIONS).all():
-        privilege = f"EXECUTE ON FUNCTION {function.signature}"
-        grantees = ", ".join(["PUBLIC", *function.grantees])
-        run_script(connection, f"REVOKE {privilege} FROM {grantees} CASCADE")
-        if function.name in _NAME_HIDING_FUNCTIONS:
-            run_script(connection, f"GRANT {privilege} TO {hiding_roles}")
+def _find_managed_logins(connection: Connection) -> dict[str, LoginPurpose]:
+    """Return the logins that `grant` has set up, in this release or any other.
+
+    They are recognised by which of three tables they may insert into. The site's login has `jobs`
+    and `users`, and the workers' login has `jobs` and `ads`. A login with all three is not ours.
+    """
+    insert_privileges = t"""
+        SELECT pg_get_userbyid(grantee) AS login, array_agg(CAST(relname AS text)) AS tables
+        FROM pg_class
+        CROSS JOIN aclexplode(relacl)  -- one row for each privilege granted on the table
+        WHERE oid IN (to_regclass('jobs'), to_regclass('users'), to_regclass('ads'))
+            AND privilege_type = 'INSERT'
+            AND grantee NOT IN (0, relowner)  -- 0 is PUBLIC
+        GROUP BY grantee
+        ORDER BY grantee
+    """
+    purposes = {}
+    for row in run_sql(connection, insert_privileges):
+        if set(row.tables) == {"jobs", "users"}:
+            purposes[row.login] = LoginPurpose.SITE
+        elif set(row.tables) == {"jobs", "ads"}:
+            purposes[row.login] = LoginPurpose.WORKERS
+    return purposes
+
+
+def _select_role(connection: Connection, login: str) -> CursorResult[*tuple[Any, ...]]:
+    """Select one row about a login, or no row if it does not exist."""
+    # Whoever owns the table `jobs` is taken to own all our tables.
+    owner = t"(SELECT relowner FROM pg_class WHERE oid = to_regclass('jobs'))"
+    role = t"""
+        SELECT rolname AS name, current_schema() AS schema, rolsuper AS is_superuser,
+            pg_has_role(oid, {owner}, 'USAGE') AS is_owner
+        FROM pg_roles
+        WHERE rolname = {login}
+    """
+    return run_sql(connection, role)
 
 
 def _owns_tables(connection: Connection) -> bool:
-    return "jobs" in connection.scalars(_SELECT_OWNED_TABLES).all()
+    return "jobs" in _read_owned_tables(connection)
+
+
+def _read_owned_tables(connection: Connection) -> list[str]:
+    """Return the tables and views in the current schema that the connected user owns."""
+    owned_tables = t"""
+        SELECT relname
+        FROM pg_class
+        WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
+            AND relkind IN ('r', 'p', 'v')  -- table, partitioned table, view
+            AND pg_has_role(relowner, 'USAGE')
+    """
+    return list(run_sql(connection, owned_tables).scalars())
 
 
 def _replace_privileges(connection: Connection, login: str, purpose: LoginPurpose) -> None:
     """Replace a login's privileges on our tables and sequences with those for its purpose."""
-    role = connection.execute(_SELECT_ROLE, {"name": login}).one()
+    role = _select_role(connection, login).one()
+    grantee = t"{role.name:identifier}"
+    schema = t"{role.schema:identifier}"
     statements = [
-        f"GRANT USAGE ON SCHEMA {role.schema} TO {role.quoted}",
-        f"ALTER DEFAULT PRIVILEGES IN SCHEMA {role.schema} REVOKE ALL ON TABLES FROM {role.quoted}",
+        t"GRANT USAGE ON SCHEMA {schema} TO {grantee}",
+        t"ALTER DEFAULT PRIVILEGES IN SCHEMA {schema} REVOKE ALL ON TABLES FROM {grantee}",
     ]
-    for table in connection.scalars(_SELECT_OWNED_TABLES).all():
-        if table in TABLE_PRIVILEGES:
-            statements.append(f"REVOKE ALL ON {table} FROM {role.quoted} CASCADE")
-            rights = getattr(TABLE_PRIVILEGES[table], purpose)
-            if rights != NONE:
-                statements.append(f"GRANT {rights} ON {table} TO {role.quoted}")
-    for sequence in connection.execute(_SELECT_OWNED_SEQUENCES, {"login": login}).all():
-        rights = f"USAGE, SELECT ON SEQUENCE {sequence.name}"
+    for table in _read_owned_tables(connection):
+        if table not in TABLE_PRIVILEGES:
+            continue
+        statements.append(t"REVOKE ALL ON {table:identifier} FROM {grantee} CASCADE")
+        rights = TABLE_PRIVILEGES[table].for_purpose(purpose)
+        if rights != NONE:
+            statements.append(t"GRANT {verbatim_sql(rights)} ON {table:identifier} TO {grantee}")
+
+    for sequence in _select_owned_sequences(connection, login).all():
+        privileges = t"USAGE, SELECT ON SEQUENCE {sequence.name:identifier}"
         if sequence.is_needed:
-            statements.append(f"GRANT {rights} TO {role.quoted}")
+            statements.append(t"GRANT {privileges} TO {grantee}")
         else:  # An existing login may have rights on every sequence in the schema.
-            statements.append(f"REVOKE {rights} FROM {role.quoted} CASCADE")
-    run_script(connection, ";".join(statements))
+            statements.append(t"REVOKE {privileges} FROM {grantee} CASCADE")
+    run_sql(connection, join_sql(t";", statements))
 
 
-def run_script(connection: Connection, script: str) -> None:
-    """Execute statements without parameters, so that a name in them may contain % or a colon."""
-    connection.exec_driver_sql(script, execution_options={"no_parameters": True})
+def _select_owned_sequences(connection: Connection, login: str) -> CursorResult[*tuple[Any, ...]]:
+    """Select the name of each sequence that we own, and whether the login needs it."""
+    our_tables = list(TABLE_PRIVILEGES)
+    belongs_to_needed_table = t"""EXISTS (
+        SELECT FROM pg_depend  -- links a sequence to the table whose rows it numbers
+        JOIN pg_class owning_table ON owning_table.oid = refobjid
+        WHERE classid = CAST('pg_class' AS regclass) AND objid = sequence.oid
+            AND refclassid = CAST('pg_class' AS regclass)
+            AND (
+                owning_table.relname = ANY({our_tables})
+                OR has_any_column_privilege(CAST({login} AS name), owning_table.oid, 'INSERT')
+            )
+    )"""
+    owned_sequences = t"""
+        SELECT relname AS name,
+            -- Every login needs `positions`, which belongs to no table.
+            relname = 'positions' OR {belongs_to_needed_table} AS is_needed
+        FROM pg_class sequence
+        WHERE relnamespace = to_regnamespace(quote_ident(current_schema()))
+            AND relkind = 'S'
+            AND pg_has_role(relowner, 'USAGE')
+    """
+    return run_sql(connection, owned_sequences)
+
+
+def _restrict_functions(connection: Connection) -> None:
+    """Let only the roles that need them execute our SECURITY DEFINER functions."""
+    hiding_roles = verbatim_sql(", ".join(_read_name_hiding_roles(connection)))
+    function_names = list(_DEFINER_FUNCTIONS)
+    # One row per function, with the roles other than its owner that may execute it.
+    definer_functions = t"""
+        SELECT proname AS name,
+            CAST(CAST(oid AS regprocedure) AS text) AS signature,
+            ARRAY(
+                SELECT CAST(CAST(grantee AS regrole) AS text)
+                FROM aclexplode(proacl)
+                WHERE grantee NOT IN (0, proowner)  -- 0 is PUBLIC
+            ) AS grantees
+        FROM pg_proc
+        WHERE pronamespace = to_regnamespace(quote_ident(current_schema()))
+            AND proname = ANY({function_names})
+            AND pg_has_role(proowner, 'USAGE')
+    """
+    for function in run_sql(connection, definer_functions).all():
+        privilege = t"EXECUTE ON FUNCTION {verbatim_sql(function.signature)}"
+        grantees = verbatim_sql(", ".join(["PUBLIC", *function.grantees]))
+        run_sql(connection, t"REVOKE {privilege} FROM {grantees} CASCADE")
+        if function.name in _NAME_HIDING_FUNCTIONS:
+            run_sql(connection, t"GRANT {privilege} TO {hiding_roles}")
+
+
+def _read_name_hiding_roles(connection: Connection) -> list[str]:
+    """Return the quoted roles that may write `advertisers` or `reports`, whoever set them up."""
+    writing_roles = t"""
+        SELECT coalesce(CAST(CAST(nullif(grantee, 0) AS regrole) AS text), 'PUBLIC')  -- 0 is PUBLIC
+        FROM pg_class
+        JOIN pg_attribute ON attrelid = pg_class.oid
+        -- `relacl` lists the privileges on the whole table, and `attacl` those on one column.
+        CROSS JOIN aclexplode(relacl || attacl)
+        WHERE pg_class.oid IN (to_regclass('advertisers'), to_regclass('reports'))
+            AND privilege_type IN ('INSERT', 'UPDATE')
+        UNION
+        SELECT 'pg_write_all_data'  -- This built-in role may write every table.
+    """
+    return list(run_sql(connection, writing_roles).scalars())

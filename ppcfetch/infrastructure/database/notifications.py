@@ -3,20 +3,19 @@
 from threading import Event
 from time import monotonic
 
-from psycopg import sql
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.infrastructure.database.connection import GuardedConnection
 from ppcfetch.infrastructure.database.driver import borrow_raw
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import render_sql, run_sql
 
-_NOTIFY = text("SELECT pg_notify(:channel, '')")
 _STOP_POLL_SECONDS = 0.25
 
 
 def notify(connection: Connection, channel: str) -> None:
     """Wake the channel's listeners when the transaction commits."""
-    connection.execute(_NOTIFY, {"channel": channel})
+    run_sql(connection, t"SELECT pg_notify({channel}, '')")
 
 
 def wait_for_notification(engine: Engine, channel: str, seconds: float, stopping: Event) -> bool:
@@ -32,7 +31,8 @@ def wait_for_notification(engine: Engine, channel: str, seconds: float, stopping
         if not isinstance(raw, GuardedConnection) or raw.is_pooled:
             return False
         if channel not in raw.channels:
-            raw.execute(sql.SQL("LISTEN {}").format(sql.Identifier(channel)))
+            sql, values = render_sql(t"LISTEN {channel:identifier}")
+            raw.execute(sql.encode(), values)
             raw.channels |= {channel}
             return True
         while not stopping.is_set() and monotonic() < deadline:

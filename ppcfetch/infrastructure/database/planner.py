@@ -3,9 +3,9 @@
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
-_SET_ENABLE_SEQSCAN = text("SELECT set_config('enable_seqscan', :allowed, true)")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 @contextmanager
@@ -15,6 +15,6 @@ def without_table_scans(connection: Connection) -> Iterator[None]:
     For a search with a LIMIT, the planner scans the table if it expects many matches. It cannot
     estimate words that are rare or absent, and then the scan reads every row to find nothing.
     """
-    connection.execute(_SET_ENABLE_SEQSCAN, {"allowed": "off"})
+    run_sql(connection, t"SELECT set_config('enable_seqscan', 'off', true)")
     yield  # After an error, the end of the transaction resets it.
-    connection.execute(_SET_ENABLE_SEQSCAN, {"allowed": "on"})
+    run_sql(connection, t"SELECT set_config('enable_seqscan', 'on', true)")

@@ -78,6 +78,14 @@ def join_sql(separator: Template, items: Iterable[object]) -> Template:
     return Template(*parts)
 
 
+def verbatim_sql(sql: str) -> Template:
+    """Turn text into a fragment, without quoting it.
+
+    Pass only our own constants, or SQL that PostgreSQL has generated, as `quote_ident` does.
+    """
+    return Template(sql)
+
+
 def render_sql(statement: Template) -> tuple[str, dict[str, object]]:
     """Return a statement's text and parameters, as psycopg takes them.
 
@@ -91,7 +99,7 @@ def render_sql(statement: Template) -> tuple[str, dict[str, object]]:
 
 
 def fragment_text(fragment: Template) -> str:
-    """Return the SQL of a fragment, for the queue's prepared statements, which are plain text.
+    """Return the SQL of a fragment, for COPY and the queue's prepared statements.
 
     Raises: ValueError if the fragment has a parameter.
     """

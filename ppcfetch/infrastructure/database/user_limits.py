@@ -3,11 +3,11 @@
 Without it, two concurrent requests could both count one free slot and exceed the limit.
 """
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
-_LOCK_USER = text("SELECT FROM users WHERE id = :user FOR NO KEY UPDATE")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def lock_user_limits(connection: Connection, user_id: int) -> None:
     """Lock the user's row, so that their other requests wait here until the transaction ends."""
-    connection.execute(_LOCK_USER, {"user": user_id})
+    run_sql(connection, t"SELECT FROM users WHERE id = {user_id} FOR NO KEY UPDATE")
