@@ -48,7 +48,9 @@ def first_new_day(found_on: date, compared_on: date, *, after_gap: bool = False)
     That week's start also applies if earlier checks may have missed ads (`after_gap`).
     """
     week_start = compared_on - RECENT_PERIOD + timedelta(days=1)
-    return week_start if after_gap else min(found_on - MAX_LISTING_DELAY, week_start)
+    if after_gap:
+        return week_start
+    return min(found_on - MAX_LISTING_DELAY, week_start)
 
 
 def start_of(day: date) -> datetime:
@@ -63,4 +65,6 @@ def start_of_sql(day: date | Template) -> Template:
 
 def end_of(day: date) -> datetime | None:
     """Return the last instant of one of the archive's days in UTC, or None for `date.max`."""
-    return None if day == date.max else datetime.combine(day, time.max, PACIFIC).astimezone(UTC)
+    if day == date.max:
+        return None
+    return datetime.combine(day, time.max, PACIFIC).astimezone(UTC)

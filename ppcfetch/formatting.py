@@ -99,28 +99,40 @@ def day(when: date | None) -> str:
     """Format a date, such as 12 Nov 2026. A datetime is first converted to UTC."""
     if when is None:
         return _("unknown")
-    return _format_date(when.astimezone(UTC).date() if isinstance(when, datetime) else when)
+    if isinstance(when, datetime):
+        when = when.astimezone(UTC).date()
+    return _format_date(when)
 
 
 def day_in_words(when: date, today: date) -> str:
     """Format a day for a sentence, such as 12 November, with the year if it is not today's."""
-    return str(format_date(when, "d MMMM" if when.year == today.year else "d MMMM y", LOCALE))
+    if when.year == today.year:
+        return str(format_date(when, "d MMMM", LOCALE))
+    return str(format_date(when, "d MMMM y", LOCALE))
 
 
 def days_in_words(first: date, last: date, today: date) -> str:
     """Return when something happened: on 4 May, on 4 and 5 May, or between 4 and 6 May."""
     if first == last:
         return _("on {}").format(day_in_words(first, today))
-    is_same_month = first.replace(day=1) == last.replace(day=1)
-    start = str(first.day) if is_same_month else day_in_words(first, last)
-    template = _("on {} and {}") if (last - first).days == 1 else _("between {} and {}")
-    return template.format(start, day_in_words(last, today))
+    if (first.year, first.month) == (last.year, last.month):
+        start = str(first.day)
+    else:
+        start = day_in_words(first, last)
+    end = day_in_words(last, today)
+    if (last - first).days == 1:
+        return _("on {} and {}").format(start, end)
+    return _("between {} and {}").format(start, end)
 
 
 def shown_day(when: datetime | None) -> str:
     """Format the day on which an ad was shown, in the time zone of Google's ad archive."""
-    formatted = day(when and archive_day(when))
-    return _("{} or earlier").format(formatted) if when == RECORDS_BEGIN else formatted
+    if not when:
+        return day(when)
+    formatted = day(archive_day(when))
+    if when == RECORDS_BEGIN:
+        return _("{} or earlier").format(formatted)
+    return formatted
 
 
 def format_moment(when: datetime) -> str:
@@ -137,8 +149,9 @@ def country(code: str) -> str:
 def sanitise_text(text: str | None, longest: int = MAX_NAME_LENGTH) -> str:
     """Strip control characters and direction marks from external text, and truncate it."""
     text = unicodedata.normalize("NFC", text or "")
-    cleaned = (text if text.isprintable() else text.translate(_DELETE_INVISIBLE)).strip()
-    return shorten(cleaned, longest)
+    if not text.isprintable():
+        text = text.translate(_DELETE_INVISIBLE)
+    return shorten(text.strip(), longest)
 
 
 def shorten(text: str, longest: int) -> str:
@@ -157,12 +170,16 @@ def shorten(text: str, longest: int) -> str:
 def isolate_bidi(text: str) -> str:
     """Wrap right-to-left text in Unicode isolates, so that it cannot reorder surrounding text."""
     has_rtl = any(unicodedata.bidirectional(char) in {"R", "AL", "AN"} for char in text)
-    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}" if has_rtl else text
+    if not has_rtl:
+        return text
+    return f"\N{FIRST STRONG ISOLATE}{text}\N{POP DIRECTIONAL ISOLATE}"
 
 
 def with_one_full_stop(sentence: str) -> str:
     """Remove the doubled full stop from a sentence that ends with a name such as "Pte. Ltd."."""
-    return sentence.removesuffix(".") if sentence.endswith("..") else sentence
+    if sentence.endswith(".."):
+        return sentence.removesuffix(".")
+    return sentence
 
 
 # Cached, because web pages repeat many values and Babel would take a quarter of their time.

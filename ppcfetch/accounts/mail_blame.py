@@ -11,7 +11,7 @@ from sqlalchemy import Connection
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.database.facts import upsert_fact_sql
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.infrastructure.mail import MailboxUnavailable, UnexplainedRefusal
+from ppcfetch.infrastructure.mail_refusals import MailboxUnavailable, UnexplainedRefusal
 
 
 def record_account_mail_sent(connection: Connection) -> None:

@@ -34,8 +34,12 @@ MAX_PORT = 65_535
 MAX_DNS_LOOKUPS = 64
 """The limit of concurrent lookups. A cancelled lookup keeps its thread until it times out."""
 
+_ALL_STATUSES = range(1000)
 _POLL_SECONDS = 0.25
 _LOOP_LOCK = threading.Lock()
+
+type _Address = str | None
+"""The IP address to connect to. None leaves the lookup to httpx or the proxy."""
 
 
 _ssl_context = cache(client_context)  # Loading the public authorities is slow.
@@ -67,7 +71,7 @@ class HttpRequest:
     body: bytes | None = None
     max_bytes: int = 64 * 1024
     """A longer response body is truncated to `max_bytes + 1`, so the caller can detect that."""
-    read: Container[int] = range(1000)
+    read: Container[int] = _ALL_STATUSES
     """The status codes for which the response body is downloaded."""
     allow: Callable[[IPv4Address | IPv6Address], bool] | None = None
     """A filter for the IP addresses that may be connected to, applied after the DNS lookup."""
@@ -133,18 +137,26 @@ class HttpClient:
                 addresses = await _allowed_addresses(request)
         except (OSError, ValueError, httpx.InvalidURL) as error:
             raise _translate_error(error, connected=False) from None
+        *earlier_addresses, last_address = addresses
+        for address in earlier_addresses:
+            try:
+                return await self._send_to(address, request, deadline, has_next_address=True)
+            except RequestFailed as failure:
+                if failure.connected:  # The request may already have reached the server.
+                    raise
+        return await self._send_to(last_address, request, deadline, has_next_address=False)
+
+    async def _send_to(
+        self, address: _Address, request: HttpRequest, deadline: float, *, has_next_address: bool
+    ) -> Response:
+        """Send a request to one address, and again if a kept-alive connection proves stale."""
         while True:
-            connect_seconds = self._connect_timeout(deadline, has_next_address=len(addresses) > 1)
+            connect_seconds = self._connect_timeout(deadline, has_next_address=has_next_address)
             attempt = _Attempt(self._transport, deadline, connect_seconds=connect_seconds)
             try:
-                return await attempt.run(request, addresses[0])
+                return await attempt.run(request, address)
             except RequestFailed as failure:
-                # After a stale keep-alive connection, retry the same address. Otherwise try the
-                # next, unless the request may already have reached the server.
-                if attempt.failed_on_reused_connection and not failure.timed_out:
-                    continue
-                del addresses[0]
-                if failure.connected or not addresses:
+                if failure.timed_out or not attempt.failed_on_reused_connection:
                     raise
 
     def _connect_timeout(self, deadline: float, *, has_next_address: bool) -> float:
@@ -152,7 +164,9 @@ class HttpClient:
         remaining = deadline - anyio.current_time()
         if has_next_address:
             return min(remaining / 2, MAX_CONNECT_SECONDS)
-        return min(remaining, MAX_CONNECT_SECONDS) if self._is_proxied else remaining
+        if self._is_proxied:
+            return min(remaining, MAX_CONNECT_SECONDS)
+        return remaining
 
 
 def send(request: HttpRequest, *, within: timedelta) -> Response:
@@ -174,19 +188,23 @@ class _Attempt:
         self._deadline = deadline
         self._cancel_scope = anyio.CancelScope(deadline=anyio.current_time() + connect_seconds)
         self._new_connection: Any = None
-        self._connected = self._has_response = False
+        """The socket that this attempt opened; None if it has not opened any."""
+        self._connected = False
+        """Whether httpx has begun to send the request, on a new or a kept-alive connection."""
+        self._has_response = False
 
     @property
     def failed_on_reused_connection(self) -> bool:
         """Whether a kept-alive connection gave no response, as when the server has closed it."""
         return self._connected and self._new_connection is None and not self._has_response
 
-    async def run(self, request: HttpRequest, address: str | None) -> Response:
-        # At its deadline the cancel scope exits without an exception, which leaves this cause.
-        cause: Exception = TimeoutError()
+    async def run(self, request: HttpRequest, address: _Address) -> Response:
+        """Return the response. Raises: RequestFailed."""
+        cause: Exception
         try:
             with self._cancel_scope:
                 return await self._exchange(request, address)
+            cause = TimeoutError()  # At its deadline, the scope ends without an exception.
         except (httpx.TransportError, httpx.InvalidURL, SOCKSError, OSError, ValueError) as error:
             cause = error
         if self._new_connection is not None:  # httpx leaves it open if a handshake does not end
@@ -194,7 +212,7 @@ class _Attempt:
                 await self._new_connection.aclose()
         raise _translate_error(cause, connected=self._connected)
 
-    async def _exchange(self, request: HttpRequest, address: str | None) -> Response:
+    async def _exchange(self, request: HttpRequest, address: _Address) -> Response:
         prepared = _build_request(request, address)
         prepared.extensions["trace"] = self._on_trace
         response = await self._transport.handle_async_request(prepared)
@@ -235,22 +253,26 @@ class _Proxy(httpx.Proxy):
         return self._credentials
 
 
-async def _allowed_addresses(request: HttpRequest) -> list[str | None]:
-    """Return the addresses to try in turn; None leaves the choice to httpx or the proxy."""
+async def _allowed_addresses(request: HttpRequest) -> list[_Address]:
+    """Return at least one address to try. Raises: AddressRefused."""
     if request.allow is None:
         return [None]
     records = await anyio.getaddrinfo(
         httpx.URL(request.url).raw_host, None, type=socket.SOCK_STREAM
     )
-    # Deduplicate in order, without IPv6 zones such as `%eth0`.
-    addresses = dict.fromkeys(ip_address(sockaddr[0].partition("%")[0]) for *_, sockaddr in records)
-    allowed: list[str | None] = [str(address) for address in addresses if request.allow(address)]
+    addresses = []
+    for *_, socket_address in records:
+        without_zone = socket_address[0].partition("%")[0]  # IPv6 may add a zone, such as `%eth0`.
+        address = ip_address(without_zone)
+        if address not in addresses:
+            addresses.append(address)
+    allowed: list[_Address] = [str(address) for address in addresses if request.allow(address)]
     if not allowed:
         raise AddressRefused("its address is not allowed")
     return allowed
 
 
-def _build_request(request: HttpRequest, address: str | None) -> httpx.Request:
+def _build_request(request: HttpRequest, address: _Address) -> httpx.Request:
     method = "GET" if request.body is None else "POST"
     headers = {"accept": "*/*", "user-agent": "ppcfetch", **request.headers}
     prepared = httpx.Request(method, request.url, headers=headers, content=request.body)

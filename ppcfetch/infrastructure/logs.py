@@ -15,6 +15,7 @@ import structlog
 
 MAX_VALUE_LENGTH = 2_000
 WARNING = logging.WARNING
+"""A `level` for `configure`, so that its callers need not import `logging`."""
 _URL_CREDENTIALS_PATTERN = re.compile(r"(?<=://)[^/\s@]*:[^/\s@]*(?=@)")
 _SECRET_IN_PATH_PATTERN = re.compile(r"(?<=/reports/)[0-9a-f]{16,}|(?<=/mcp/)ppcfetch_[\w-]+")
 """Matches the secret in a report's URL, or the API key in an assistant's.
@@ -28,9 +29,10 @@ _ATOMIC_BYTES = 4096
 
 
 class _Batch(threading.local):
-    """This thread's buffered text for each stream inside `batched_logs`; otherwise None."""
+    """The log lines that this thread has not written yet."""
 
     buffers: dict[_SafeStream, str] | None = None
+    """The unwritten text for each stream. None outside a block of `batched_logs`."""
 
 
 _batch = _Batch()
@@ -88,15 +90,20 @@ class _SafeStream:
     def write(self, text: str) -> None:
         """Write and flush the text, or buffer it inside `batched_logs`."""
         buffers = _batch.buffers
-        if buffers is not None:
-            buffered = buffers.get(self, "")
-            if not buffered or len(buffered) + len(text) <= _ATOMIC_BYTES:
-                buffers[self] = buffered + text
-                return
-            # The buffer is full: write it now, and start a new buffer with the new text.
-            buffers[self], text = text, buffered
+        if buffers is None:
+            self._write_now(text)
+            return
+        buffered = buffers.get(self, "")
+        if buffered and len(buffered) + len(text) > _ATOMIC_BYTES:
+            buffers[self] = text
+            self._write_now(buffered)
+        else:
+            buffers[self] = buffered + text
+
+    def _write_now(self, text: str) -> None:
         if self._failures:
-            text = f"{_ENCODER.encode({'event': 'log.failed', 'times': self._failures})}\n{text}"
+            failure_line = _ENCODER.encode({"event": "log.failed", "times": self._failures})
+            text = f"{failure_line}\n{text}"
         try:
             self._stream.write(text)
             self._stream.flush()

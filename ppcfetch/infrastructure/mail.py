@@ -3,8 +3,7 @@
 A password is only sent over TLS, or to this machine. Certificates are checked, except that of a
 server on this machine that needs no password: a stock Postfix or Exim signs its own.
 
-When the server refuses a mail, its reply decides the exception: "550 5.1.1 User unknown" blames the
-recipient and is final, while "554 5.7.1 Relay access denied" blames our setup and allows a retry.
+The module `mail_refusals` decides what a refusal by the server means.
 """
 
 import os
@@ -31,6 +30,7 @@ from urllib.parse import unquote, urlsplit
 import idna
 
 from ppcfetch.errors import ConfigurationError, MessageNotSent, MessageRefused
+from ppcfetch.infrastructure.mail_refusals import refusal_error
 from ppcfetch.infrastructure.tls import client_context
 
 if TYPE_CHECKING:
@@ -42,95 +42,18 @@ PROBE_DEADLINE = timedelta(seconds=5)
 PORTS = {"smtp": 587, "smtps": 465}
 MAX_ADDRESS_LENGTH = 254
 MAX_SUBJECT_LENGTH = 200
-MAX_REPLY_LENGTH = 200
 MAX_HEADER_LENGTH = 998
-_FIRST_PERMANENT_CODE = 500
-"""SMTP reply codes from this one upwards are permanent failures (RFC 5321)."""
 
 _LOCAL_PART_PATTERN = re.compile(r'[^\s@"<>(),:;\\\[\]]+')
 _DOMAIN_PATTERN = re.compile(r"[\w-]+(?:\.[\w-]+)+|\[[0-9.]+\]", re.ASCII)
-_EMAIL_OR_URL_PATTERN = re.compile(r"\S+@\S+|https?://\S+")
-
-# The next patterns search a reply such as "550 5.1.1 User unknown". `\A... ` skips its basic code
-# (550) to reach the enhanced status code (5.1.1).
-_SENDER_FAULTS = (
-    r"\A53[0458] ",  # authentication is required, or has failed
-    # The status codes of RFC 3463 for the sender's address, a quota, and security. Servers give
-    # 5.7.1 for any reason.
-    r"\A... 5\.(?:1\.[78]|4\.5|2\.25\d|7\.(?!1 )\d+) ",
-    r"storedrv\.submission",  # Microsoft 365 refuses our submission
-    r"relay(?:ing| access)? (?:denied|not)|to relay",
-    r"authenticat",
-    r"\bsender\b|\bfrom.? (?:addr|head)",  # "From: address", "from header"
-    r"(?:not |un)verified|\b(?:spf|dkim|dmarc)\b",
-    r"(?:send|sending|daily|hourly) (?:limit|quota)",
-    # "your account is not ...", "SMTP user doesn't ..."
-    r"\b(?:your(?: \w+)?|sending|smtp|api) (?:user|account) (?:is |was |does ?)?n[o']t",
+_URL_ADVICE = (
+    "must be like smtp://user:password@mail.example:587 or smtps://…; in user and"
+    " password write @ as %40, / as %2F, # as %23, ? as %3F and % as %25"
 )
-_SENDER_FAULT_PATTERN = re.compile("|".join(_SENDER_FAULTS), re.IGNORECASE)
-"""Matches refusals that come after the recipient is named, but that are caused by our setup."""
-_UNKNOWN_USER_PATTERN = re.compile(
-    r"\A(?!.*sender).*(?:(?:user|recipient) unknown|(?:unknown|no such) (?:user|recipient))",
-    re.IGNORECASE,
-)
-"""Matches "user unknown", which some servers report with the status code of a policy refusal."""
-# "User" or "account", except in a reply about policy (5.7.x) or sending, where it may mean ours.
-_RECIPIENT_ACCOUNT = r"\A(?!... 5\.7\.|.*sending).*\b(?:user|account)"
-_NOT_FOUND = r"(?:(?:is |was )?not found|does(?: not|n't) exist)"
-_RECIPIENT_FAULTS = (
-    r"\A... #?[45]\.(?:1\.(?:[1236]|10)|2\.[12])\b",  # bad address; disabled or full mailbox
-    r"\A550 5\.4\.1 recipient",  # Microsoft 365's reply for an unknown address
-    r"unroute?able address",
-    r"(?:no such|unknown|invalid) (?:person|mailbox|recipient)",
-    r"(?:mailbox|recipient|user) (?:is )?over ?quota|mailbox quota",
-    r"(?:mailbox(?: for user)?|recipient) (?:is )?(?:full|busy|disabled)",
-    rf"(?:mailbox|recipient|{_RECIPIENT_ACCOUNT}) +{_NOT_FOUND}",
-    r"\bS2017062302\b",  # Outlook.com's code for an unknown mailbox
-)
-_RECIPIENT_FAULT_PATTERN = re.compile("|".join(_RECIPIENT_FAULTS), re.IGNORECASE)
-"""Matches a wrong address, or a closed or full mailbox. It omits "mailbox unavailable", which is
-the standard text for any 550."""
-_SENDER_ACCOUNT_PATTERN = re.compile(
-    r"\A554 access denied|your account|sending|quota|credits|(?<!size )limit"
-    r"|(?:not |un)authori[sz]ed",
-    re.IGNORECASE,
-)
-"""These words mean our account at a mail service, unless the reply blames the recipient."""
-_MAILBOX_BUSY_CODE = 450
-_ADVICE_BY_REPLY = {
-    r"\b5\.(?:2\.252|7\.60)\b|SendAsDenied": (
-        "Set PPCFETCH_MAIL_FROM to the mailbox that signs in, or give that one the Send As right."
-    ),
-    r"\b5\.7\.(?:30|57|139)\b|\A535 5\.7\.3 ": (
-        "Microsoft 365 has turned off SMTP with a password. Use a mail service, or have an"
-        " administrator turn it on again. Its SMTP relay needs a fixed IP address and an open port"
-        " 25: see docs/install.md."
-    ),
-    r"\b(?:5\.7\.6[48]|4\.4\.62)\b": (
-        "No connector of Microsoft 365 matches this server. Add one for its fixed IP address, and"
-        " send to your own domain's MX host, or use a mail service."
-    ),
-    r"\b5\.7\.606\b": (
-        "Microsoft blocks this server's IP address. Use a mail service, or ask for its removal at"
-        " https://sender.office.com"
-    ),
-    r"Application-specific password|Username and Password not accepted": (
-        "Gmail takes only an app password: turn on 2-Step Verification, then create one at"
-        " https://myaccount.google.com/apppasswords"
-    ),
-}
-"""Advice for the operator, by a regex that matches the mail server's reply."""
+_NOT_AN_ADDRESS = "is not an e-mail address such as ads@shop.example"
 _GREETING_SECONDS = 2
 _RELAY_PORT = 25
 """We never probe this port for TLS: its servers greet late, and block clients that speak first."""
-
-
-class MailboxUnavailable(MessageNotSent):
-    """Our server works, but this one recipient takes no mail at present."""
-
-
-class UnexplainedRefusal(MessageNotSent):
-    """The server's reply does not say whether it refuses this one recipient, or all our mail."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,12 +80,9 @@ class MailServer:
             parts = urlsplit(url)
             port = parts.port or PORTS[parts.scheme]
         except ValueError, KeyError:
-            parts, port = urlsplit(""), 0
+            raise ValueError(_URL_ADVICE) from None
         if not parts.hostname or parts.path.strip("/") or parts.query or parts.fragment:
-            raise ValueError(
-                "must be like smtp://user:password@mail.example:587 or smtps://…; in user and"
-                " password write @ as %40, / as %2F, # as %23, ? as %3F and % as %25"
-            )
+            raise ValueError(_URL_ADVICE)
         user, password = unquote(parts.username or ""), unquote(parts.password or "")
         if not (user + password).isascii():
             raise ValueError("may only have ASCII characters in user and password")
@@ -195,19 +115,25 @@ def parse_address(text: str) -> Address:
 
     Raises: ValueError, with a message for the user.
     """
-    name, spec = parseaddr(text) if text.isprintable() else ("", "")
-    local, _at, domain = spec.rpartition("@")
-    domain = ascii_domain(domain) if len(spec) <= MAX_ADDRESS_LENGTH else ""
+    if not text.isprintable():
+        raise ValueError(_NOT_AN_ADDRESS)
+    name, address = parseaddr(text)
+    if len(address) > MAX_ADDRESS_LENGTH:
+        raise ValueError(_NOT_AN_ADDRESS)
+    local, _at, domain = address.rpartition("@")
+    domain = ascii_domain(domain)
     is_well_formed = _DOMAIN_PATTERN.fullmatch(domain) and _LOCAL_PART_PATTERN.fullmatch(local)
     if not is_well_formed or "=?" in local:  # Mail programs decode =?…?= into another address.
-        raise ValueError("is not an e-mail address such as ads@shop.example")
+        raise ValueError(_NOT_AN_ADDRESS)
     return Address(name, local, domain)
 
 
 def ascii_domain(domain: str) -> str:
     """Return a domain in ASCII (Punycode), or unchanged if it cannot be encoded."""
+    if domain.isascii():
+        return domain
     try:
-        return domain if domain.isascii() else idna.encode(domain, uts46=True).decode()
+        return idna.encode(domain, uts46=True).decode()
     except UnicodeError:
         return domain
 
@@ -257,11 +183,15 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
                 session.quit()
     except smtplib.SMTPRecipientsRefused as error:
         code, reply = next(iter(error.recipients.values()))
-        raise _refusal(server, code, reply, may_be_final=True) from None
+        raise refusal_error(server.host, code, reply, may_be_final=True) from None
     except smtplib.SMTPDataError as error:
-        raise _refusal(server, error.smtp_code, error.smtp_error, may_be_final=True) from None
+        raise refusal_error(
+            server.host, error.smtp_code, error.smtp_error, may_be_final=True
+        ) from None
     except smtplib.SMTPResponseException as error:  # our login or sender is misconfigured
-        raise _refusal(server, error.smtp_code, error.smtp_error, may_be_final=False) from None
+        raise refusal_error(
+            server.host, error.smtp_code, error.smtp_error, may_be_final=False
+        ) from None
     except ConfigurationError as error:  # The mail can go once the operator has corrected it.
         raise MessageNotSent(str(error)) from None
     except ssl.SSLCertVerificationError as cause:
@@ -273,52 +203,23 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
         raise MessageNotSent(f"the mail server {server.host} failed: {reason}") from None
 
 
-def _refusal(
-    server: MailServer, code: int, reply: bytes | str, *, may_be_final: bool
-) -> MessageRefused | MessageNotSent:
-    """Return the exception for an SMTP error. Unless `may_be_final`, it always allows a retry."""
-    text = reply.decode("utf-8", "replace") if isinstance(reply, bytes) else reply
-    one_line = " ".join(text.replace("\0", " ").split())
-    response = f"{code} {one_line}"
-    problem = f"the mail server {server.host} refused it: {response[:MAX_REPLY_LENGTH]}"
-    for pattern, advice in _ADVICE_BY_REPLY.items():
-        if re.search(pattern, response):
-            return MessageNotSent(f"{problem.rstrip('.')}. {advice}")
-    error_class = _classify_refusal(code, response) if may_be_final else MessageNotSent
-    return error_class(problem)
-
-
-def _classify_refusal(code: int, reply: str) -> type[MessageRefused | MessageNotSent]:
-    """Return the exception class for a refused recipient or message.
-
-    The recipient is blamed only if the reply's text says so, never by its basic code alone.
-    """
-    text = _EMAIL_OR_URL_PATTERN.sub("", reply)  # An address may contain any of our keywords.
-    is_permanent = code >= _FIRST_PERMANENT_CODE
-    blames_sender = _SENDER_FAULT_PATTERN.search(text)
-    blames_recipient = _RECIPIENT_FAULT_PATTERN.search(text) and not blames_sender
-    if blames_recipient or _UNKNOWN_USER_PATTERN.search(text):
-        return MessageRefused if is_permanent else MailboxUnavailable
-    if blames_sender or _SENDER_ACCOUNT_PATTERN.search(text):
-        return MessageNotSent
-    return UnexplainedRefusal if is_permanent or code == _MAILBOX_BUSY_CODE else MessageNotSent
-
-
 class _HeaderPolicy(EmailPolicy):
-    """Avoids folding `List-*` headers, which would encode their URLs and break them."""
+    """Folds each header, that is, breaks it into lines, with options that suit that header."""
 
+    # These call the base class on the adjusted policy. Its own methods would recurse for ever.
     def fold(self, name: str, value: Any) -> str:
-        folded: str = super(_HeaderPolicy, self._for_header(name)).fold(name, value)
+        folded: str = EmailPolicy.fold(self._for_header(name), name, value)
         return folded
 
     def fold_binary(self, name: str, value: Any) -> bytes:
-        return super(_HeaderPolicy, self._for_header(name)).fold_binary(name, value)
+        return EmailPolicy.fold_binary(self._for_header(name), name, value)
 
     def _for_header(self, name: str) -> _HeaderPolicy:
         if name in {"From", "To"}:  # Addresses cannot be encoded; they are sent with SMTPUTF8.
             return self.clone(utf8=True)
-        has_links = name.lower().startswith("list-")
-        return self.clone(max_line_length=MAX_HEADER_LENGTH) if has_links else self
+        if name.lower().startswith("list-"):  # Folding would encode their URLs and break them.
+            return self.clone(max_line_length=MAX_HEADER_LENGTH)
+        return self
 
 
 def _compose(server: MailServer, mail: Mail) -> tuple[str, bytes]:
@@ -341,16 +242,20 @@ def _compose(server: MailServer, mail: Mail) -> tuple[str, bytes]:
     if mail.html is not None:
         message.add_alternative(mail.html, subtype="html")
     subject = " ".join(mail.subject.split())[:MAX_SUBJECT_LENGTH]
+    if not _is_plain(subject):
+        subject = _encode_header(subject)
     # Ordinary assignment would decode =?…?= in untrusted text, which may hide line breaks.
     message.set_raw("From", _format_mailbox(server.sender))
     message.set_raw("To", _format_mailbox(to))
-    message.set_raw("Subject", subject if _is_plain(subject) else _encode_header(subject))
+    message.set_raw("Subject", subject)
     return to.addr_spec, message.as_string().encode()
 
 
 def _format_mailbox(address: Address) -> str:
     name = address.display_name
-    return str(address) if _is_plain(name) else f"{_encode_header(name)} <{address.addr_spec}>"
+    if _is_plain(name):
+        return str(address)
+    return f"{_encode_header(name)} <{address.addr_spec}>"
 
 
 def _is_plain(text: str) -> bool:
@@ -409,9 +314,10 @@ class _SmtpSession(smtplib.SMTP):
         except ssl.SSLError as error:
             if error.reason not in {"WRONG_VERSION_NUMBER", "RECORD_LAYER_FAILURE"}:
                 raise
-        raise smtplib.SMTPException(
-            f"port {self._server.port} does not begin with TLS: use smtp://, not smtps://"
-        )
+            # OpenSSL gives these reasons when it receives a greeting in plain text.
+            raise smtplib.SMTPException(
+                f"port {self._server.port} does not begin with TLS: use smtp://, not smtps://"
+            ) from None
 
     def _begins_with_tls(self) -> bool:
         """Try a handshake on a second connection, since the server may be merely slow."""
@@ -419,8 +325,10 @@ class _SmtpSession(smtplib.SMTP):
         try:
             with socket.create_connection(address, _GREETING_SECONDS) as sock:
                 self._wrap_in_tls(sock).close()
-        except OSError as error:
-            return isinstance(error, ssl.SSLCertVerificationError)
+        except ssl.SSLCertVerificationError:
+            return True  # The certificate is bad, but only a TLS server would have sent one.
+        except OSError:
+            return False
         return True
 
     def handshake(self) -> None:
@@ -467,10 +375,10 @@ def _connect(host: str, port: int, timeout: float) -> socket.socket:
         # One error for each address: the last may only say that this machine has no IPv6.
         if errors.subgroup(TimeoutError) is None:
             raise errors.exceptions[-1] from None
-    raise smtplib.SMTPException(
-        f"timed out, probably because outgoing port {port} is blocked. Ask your hosting or internet"
-        " provider to open it, or use a mail service on another port; many offer 2525"
-    )
+        raise smtplib.SMTPException(
+            f"timed out, probably because outgoing port {port} is blocked. Ask your hosting or"
+            " internet provider to open it, or use a mail service on another port; many offer 2525"
+        ) from None
 
 
 def _sends_no_greeting(connection: socket.socket) -> bool:

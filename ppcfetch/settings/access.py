@@ -13,9 +13,8 @@ class AccessSettings(NamedTuple):
 
 def default_access(*, is_demo: bool, public: bool | None) -> AccessSettings:
     """Return the defaults: only the demo is open. `public` is the value of PPCFETCH_PUBLIC."""
-    return AccessSettings(
-        registration="open" if is_demo else "closed",
-        # A public site invites visitors to browse, so it also lets them read.
-        readers="everyone" if is_demo or public else "signed-in",
-        public=is_demo,
-    )
+    if is_demo:
+        return AccessSettings(registration="open", readers="everyone", public=True)
+    # A public site invites visitors to browse, so it also lets them read.
+    readers = "everyone" if public else "signed-in"
+    return AccessSettings(registration="closed", readers=readers, public=False)

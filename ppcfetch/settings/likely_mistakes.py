@@ -1,7 +1,7 @@
 """Find settings that are valid but probably not what the operator intended.
 
 For example, `PPCFETCH_KEEP_JOBS_DAYS=1.000` means one day, not a thousand. Such a mistake is never
-corrected, so that an upgrade changes neither spending nor the data folder. `definitions` warns
+corrected, so that an upgrade changes neither spending nor the data folder. `loading` warns
 about it, or refuses to start if the mistake would open the site to the public or lose data.
 """
 
@@ -22,6 +22,7 @@ from ppcfetch.settings.parsing import (
 )
 
 _DEFAULT_DATA_DIR = "var"
+_MIN_NAME_SIMILARITY = 0.85
 _THOUSANDS_PATTERN = re.compile(r"[1-9]\d{0,2}\.\d{3}")
 _THOUSANDS_SEPARATOR_PATTERN = re.compile(r"[.,' _](?=\d{3}\b)")  # as in "1.000" or "1 000"
 _SECOND_URL_PATTERN = re.compile(r"[,;\s](?:https?://|mailto:)")
@@ -40,11 +41,11 @@ class LikelyMistake:
     """A likely mistake in the setting `name`. The `message` never contains a secret."""
 
     name: str
-    intended: str | None
-    """The value that was probably intended; None if the actual value is harmless in any case."""
     message: str
-    is_unknown: bool = False
-    """Whether this is a valid assignment to a misspelt name, which is reported separately."""
+    intended: str | None = None
+    """The value that was probably intended. Without one, the mistake can only cause a warning."""
+    assigns_unknown_name: bool = False
+    """Whether the line assigns a misspelt name. `unknown_settings` already warns about that."""
 
 
 def find_likely_mistakes(
@@ -70,9 +71,10 @@ def find_likely_mistakes(
 
 
 def _check_spelling(line: SettingLine, known: Collection[str]) -> Iterator[LikelyMistake]:
-    for name in get_close_matches(line.name, known, n=1, cutoff=0.85):
+    """Yield a mistake if a line's unknown name resembles the name of a setting."""
+    for name in get_close_matches(line.name, known, n=1, cutoff=_MIN_NAME_SIMILARITY):
         message = f"{line.location}: did you mean PPCFETCH_{name.upper()}=…?"
-        yield LikelyMistake(name, line.value, message, is_unknown=line.is_read)
+        yield LikelyMistake(name, message, intended=line.value, assigns_unknown_name=line.is_read)
 
 
 def _check_line(
@@ -83,41 +85,55 @@ def _check_line(
     if not line.is_read:
         advice = f"write PPCFETCH_{line.name.upper()}=value on a line of its own"
         message = f"{label} is not read: {advice}, with paired quotes"
-        yield LikelyMistake(line.name, line.value, message)
+        yield LikelyMistake(line.name, message, intended=line.value)
         return
-    final = last_assignments[line.name]
-    takes_effect = line is final and environment.get(line.name, line.value) == line.value
-    if line.value and line.value != final.value:
-        # A later value is probably deliberate, but a later empty assignment is not.
-        intended = None if final.value else line.value
-        message = f"{label} is replaced by {final.location}: keep one line"
-        yield LikelyMistake(line.name, intended, message)
-    elif line.warning and takes_effect:
-        yield LikelyMistake(line.name, line.unexpanded, f"{label} {line.warning}")
+
+    last_line = last_assignments[line.name]
+    if line.value and line.value != last_line.value:
+        message = f"{label} is replaced by {last_line.location}: keep one line"
+        if last_line.value:  # Another value is probably deliberate.
+            yield LikelyMistake(line.name, message)
+        else:  # An empty assignment is probably not.
+            yield LikelyMistake(line.name, message, intended=line.value)
+        return
+
+    is_overridden = line.name in environment and environment[line.name] != line.value
+    if line.warning and line is last_line and not is_overridden:
+        yield LikelyMistake(line.name, f"{label} {line.warning}", intended=line.unexpanded)
 
 
 def _check_value(name: str, value: str, label: str) -> Iterator[LikelyMistake]:
     """Yield a mistake if a setting's effective value is suspicious. `label` begins the message."""
     if name == "data_dir":
-        folder, expanded = data_folder(Path(value)), expand_folder(Path(value))
-        if folder != expanded:
-            advice = f"To use {expanded}, stop ppcfetch and move that folder there"
-            message = f"{label} stays {folder.absolute()}, which holds data. {advice}"
-            yield LikelyMistake(name, None, message)
-        elif not _is_expanded(folder):
-            yield LikelyMistake(name, value, f"{label} names an unknown user or variable")
+        yield from _check_data_dir(value, label)
     elif _THOUSANDS_PATTERN.fullmatch(value):
         integer = value.replace(".", "")
         problem = f"is read as the small number {float(value):g}: for thousands, write {integer}"
-        yield LikelyMistake(name, integer, f"{label} {problem}")
+        yield LikelyMistake(name, f"{label} {problem}", intended=integer)
     elif _is_unexpected_list(name, value):
-        yield LikelyMistake(name, None, f"{label} takes one value, not a list")
+        yield LikelyMistake(name, f"{label} takes one value, not a list")
+
+
+def _check_data_dir(value: str, label: str) -> Iterator[LikelyMistake]:
+    """Yield a mistake if a `~` or a variable in the data folder's path is not expanded."""
+    folder_in_use = data_folder(Path(value))
+    expanded = expand_folder(Path(value))
+    if folder_in_use != expanded:
+        # A folder with the literal name, such as `./~/ads`, already holds data and so stays in use.
+        advice = f"To use {expanded}, stop ppcfetch and move that folder there"
+        message = f"{label} stays {folder_in_use.absolute()}, which holds data. {advice}"
+        yield LikelyMistake("data_dir", message)
+    elif not _is_expanded(folder_in_use):
+        message = f"{label} names an unknown user or variable"
+        yield LikelyMistake("data_dir", message, intended=value)
 
 
 def _is_unexpected_list(name: str, value: str) -> bool:
     if name == "mail_from":
         return len(mail_addresses(value)) > 1
-    return name != "proxies" and bool(_SECOND_URL_PATTERN.search(value))
+    if name == "proxies":  # This setting is a list of URLs.
+        return False
+    return bool(_SECOND_URL_PATTERN.search(value))
 
 
 def describe_harm(
@@ -144,19 +160,26 @@ def describe_harm(
 
 
 def _opens_site(name: str, settings: Mapping[str, Any], *, is_real: bool) -> bool:
-    defaults = default_access(is_demo=not is_real, public=settings["public"])
-    value = getattr(defaults, name) if settings[name] is None else settings[name]
+    value = settings[name]
+    if value is None:
+        defaults = default_access(is_demo=not is_real, public=settings["public"])
+        value = getattr(defaults, name)
     return str(value).lower() in _OPEN_VALUES[name]
 
 
 def _starts_empty_by_mistake(name: str, intended: str, settings: Mapping[str, Any]) -> bool:
     """Return whether the operator meant to name existing data, but would get an empty folder."""
     folder = settings["data_dir"]
-    has_default = str(settings[name]) in {"None", _DEFAULT_DATA_DIR}
+    if settings["database_url"] is not None or is_in_use(folder):
+        return False
+    if intended.removeprefix("./") == _DEFAULT_DATA_DIR:  # The mistake changes nothing.
+        return False
+    if name == "database_url":  # The operator named a database, but none is in effect.
+        return True
+    # The operator named a folder, but it was not read, or a variable in its path is not set.
+    is_folder_unset = str(folder) in {_DEFAULT_DATA_DIR, "None"}
     has_unset_variable = not _is_expanded(folder) or "${" in intended
-    wants_default = intended.removeprefix("./") == _DEFAULT_DATA_DIR
-    is_empty = settings["database_url"] is None and not is_in_use(folder)
-    return is_empty and (has_default or has_unset_variable) and not wants_default
+    return is_folder_unset or has_unset_variable
 
 
 def _is_expanded(folder: Path) -> bool:

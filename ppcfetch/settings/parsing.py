@@ -1,8 +1,11 @@
 """Parse settings files, and hand-typed values such as folders and lists of addresses.
 
+An operator who types `PPCFETCH_PORT=80` *assigns* a setting. One who types `PPCFETCH_PORT: 80` only
+*mentions* it: the line has no effect. `read_lines` returns both kinds, so that `likely_mistakes`
+can warn about the second.
+
 A file is either a `.env` in dotenv syntax or, with `is_server_file`, an installed server's file in
-systemd's syntax (see `server_settings`). Lines that mention a setting without assigning it are
-returned too, so that `likely_mistakes` can warn about them.
+systemd's syntax (see `server_settings`).
 
 A health check also imports this module, so it avoids pydantic and most of ppcfetch.
 """
@@ -13,6 +16,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from io import StringIO
 from pathlib import Path
+from typing import NamedTuple
 
 from dotenv import dotenv_values
 from dotenv.parser import parse_stream
@@ -35,15 +39,22 @@ _LIBRARY_VARIABLES = ("SSL_CERT_FILE", "TESSDATA_PREFIX")
 """These variables belong to OpenSSL and the OCR engine, but a settings file may set them too."""
 _QUOTES = "\"'`“”„\u2018’«» \t"
 _SETTING_NAME_PATTERN = re.compile(r"PPCFETCH_(\w+)", re.IGNORECASE | re.ASCII)
-_PREFIX = r"(?<![\w$/{])PPC[_-]?FETCH[_ .-]+"
-"""Matches `PPCFETCH_` and variants such as `ppc-fetch.`, but not inside a path or a `$VARIABLE`."""
-_NO_PREFIX = r"^\s*(?=(?:readers|registration|only_country)\s*[:=])"
-"""Three critical settings are recognised even without the prefix."""
-_NAME = r"([a-z][\w-]*)"
-_VALUE_AHEAD = r"(?=[\"']?(?:\s*[:=]|\s|$)[\s:=]*(.*))"
-"""Captures the rest of the line without consuming it, since it may mention another setting."""
 _MENTION_PATTERN = re.compile(
-    f"(?:{_PREFIX}|{_NO_PREFIX}){_NAME}{_VALUE_AHEAD}", re.IGNORECASE | re.ASCII
+    r"""
+    (?:
+        # PPCFETCH_ or a variant such as `ppc-fetch.`, but not inside a path or a $VARIABLE.
+        (?<![\w$/{]) PPC[_-]?FETCH[_ .-]+
+        # Three critical settings are recognised even without the prefix.
+        | ^\s* (?=(?:readers|registration|only_country)\s*[:=])
+    )
+    (?P<name>[a-z][\w-]*)
+    # Only look ahead at the rest of the line, since it may mention another setting.
+    (?=
+        ["']? (?:\s*[:=]|\s|$)      # the end of the name
+        [\s:=]* (?P<value>.*)
+    )
+    """,
+    re.VERBOSE | re.IGNORECASE | re.ASCII,
 )
 """Captures a setting's name and value even in the wrong syntax, such as `ppcfetch.port: 80`."""
 _EMAIL_PATTERN = re.compile(r'[^\s,;<>"\[\]]+@[^\s,;<>"\[\]]+')
@@ -66,6 +77,14 @@ class SettingLine:
     """A problem with the value, such as "names a variable that is not set"; empty if none."""
     unexpanded: str | None = None
     """The value as typed, if a variable in it is not set and was left out."""
+
+
+class _Value(NamedTuple):
+    """An assigned value. `SettingLine` explains the last two fields."""
+
+    text: str
+    warning: str = ""
+    unexpanded: str | None = None
 
 
 def read_env_variables() -> dict[str, str | None]:
@@ -92,7 +111,9 @@ def _open_env_file(file: Path) -> StringIO:
 def entries_of(file: Path, *, is_server_file: bool) -> list[EnvFileEntry]:
     """Return the lines of a `.env` or of a server's file. Raises: ConfigurationError, OSError."""
     try:
-        return read_entries(file) if is_server_file else _read_dotenv_entries(file)
+        if is_server_file:
+            return read_entries(file)
+        return _read_dotenv_entries(file)
     except UnreadableSettings as error:
         raise ConfigurationError(str(error)) from None
 
@@ -100,39 +121,49 @@ def entries_of(file: Path, *, is_server_file: bool) -> list[EnvFileEntry]:
 def _read_dotenv_entries(file: Path) -> list[EnvFileEntry]:
     entries = []
     for binding in parse_stream(_open_env_file(file)):
-        # dotenv includes preceding blank lines in a binding; give them a separate entry.
-        raw_text, line = binding.original
+        # dotenv includes the preceding blank lines in a binding. Give them an entry of their own,
+        # so that an assignment has its true line number, and can be replaced without them.
+        raw_text, first_line = binding.original
         text = raw_text.lstrip()
         whitespace = raw_text.removesuffix(text)
-        name = "" if binding.value is None else (binding.key or "")
-        entries.append(EnvFileEntry(line, whitespace))
-        entries.append(EnvFileEntry(line + whitespace.count("\n"), text, name, binding.value or ""))
+        entries.append(EnvFileEntry(first_line, whitespace))
+        line = first_line + whitespace.count("\n")
+        if binding.value is None:  # The line assigns nothing.
+            entries.append(EnvFileEntry(line, text))
+        else:
+            entries.append(EnvFileEntry(line, text, binding.key or "", binding.value))
     return entries
 
 
 def read_lines(file: Path, *, is_server_file: bool = False) -> list[SettingLine]:
-    """Return every mention of a setting outside comments. Raises: ConfigurationError."""
+    """Return every assignment and mention outside comments. Raises: ConfigurationError."""
     if not _is_readable(file):
         return []
     lines: list[SettingLine] = []
     variables = dict(os.environ)
     for entry in entries_of(file, is_server_file=is_server_file):
         if is_server_file:
-            value, unexpanded = entry.value, None
-            warning = _shell_syntax_warning(entry.unquoted)
+            value = _Value(entry.value, warning=_shell_syntax_warning(entry.unquoted))
         else:
-            value, unexpanded = _expand_variables(entry.value, variables)
-            warning = "names a variable that is not set" if unexpanded else ""
-            variables[entry.name] = value
+            value = _expand_variables(entry.value, variables)
+            variables[entry.name] = value.text  # Later lines may refer to this variable.
+
         mentions = list(_find_mentions(file, entry))
-        if setting := _SETTING_NAME_PATTERN.fullmatch(entry.name):
-            location, name = f"{file}, line {entry.line}", setting[1].lower()
-            assignment = SettingLine(
-                location, name, value, is_read=True, warning=warning, unexpanded=unexpanded
-            )
-            lines += [assignment, *mentions[1:]]  # The first mention is the assignment itself.
-        else:
+        setting = _SETTING_NAME_PATTERN.fullmatch(entry.name)
+        if setting is None:
             lines += mentions
+            continue
+        assignment = SettingLine(
+            location=f"{file}, line {entry.line}",
+            name=setting[1].lower(),
+            value=value.text,
+            is_read=True,
+            warning=value.warning,
+            unexpanded=value.unexpanded,
+        )
+        lines.append(assignment)
+        # The first mention is the assignment itself. A second is in `PPCFETCH_A=1 PPCFETCH_B=2`.
+        lines += mentions[1:]
     return lines
 
 
@@ -155,18 +186,20 @@ def _is_readable(file: Path) -> bool:
 
 def _find_mentions(file: Path, entry: EnvFileEntry) -> Iterator[SettingLine]:
     for number, text in enumerate(LINE_BREAK.split(entry.text), entry.line):
-        for name, raw_value in _MENTION_PATTERN.findall(COMMENT.sub("", text)):
-            setting, value = name.lower().replace("-", "_"), raw_value.strip(f"{_QUOTES},;")
-            yield SettingLine(f"{file}, line {number}", setting, value, is_read=False)
+        for mention in _MENTION_PATTERN.finditer(COMMENT.sub("", text)):
+            name = mention["name"].lower().replace("-", "_")
+            value = mention["value"].strip(f"{_QUOTES},;")
+            yield SettingLine(f"{file}, line {number}", name, value, is_read=False)
 
 
-def _expand_variables(raw_value: str, variables: dict[str, str]) -> tuple[str, str | None]:
-    """Return the value with each `${NAME}` expanded, and its `SettingLine.unexpanded`."""
+def _expand_variables(raw_value: str, variables: dict[str, str]) -> _Value:
+    """Expand each `${NAME}` in a value of `.env`, and warn if one has neither value nor default."""
     parts = list(parse_variables(raw_value))
-    required = {part.name for part in parts if isinstance(part, Variable) and part.default is None}
-    value = "".join(part.resolve(variables) for part in parts)
-    is_complete = required <= variables.keys()
-    return value, (None if is_complete else raw_value)
+    text = "".join(part.resolve(variables) for part in parts)
+    for part in parts:
+        if isinstance(part, Variable) and part.default is None and part.name not in variables:
+            return _Value(text, warning="names a variable that is not set", unexpanded=raw_value)
+    return _Value(text)
 
 
 def _shell_syntax_warning(unquoted: str) -> str:
@@ -185,7 +218,9 @@ def expand_folder(typed: Path) -> Path:
 
 def data_folder(typed: Path) -> Path:
     """Return the expanded path, unless a folder with the literal name already holds data."""
-    return typed if is_in_use(typed) else expand_folder(typed)
+    if is_in_use(typed):
+        return typed
+    return expand_folder(typed)
 
 
 def is_in_use(folder: Path) -> bool:
@@ -197,9 +232,15 @@ def is_in_use(folder: Path) -> bool:
 
 
 def mail_addresses(typed: str) -> list[str]:
-    """Split a list of e-mail addresses; text with fewer than two stays a single item."""
+    """Split a list of e-mail addresses.
+
+    Text with fewer than two addresses is returned whole. So `Ada <ada@shop.example>` keeps its
+    name, and text without any address reaches the validation that rejects it.
+    """
     addresses = list(dict.fromkeys(_EMAIL_PATTERN.findall(typed)))  # without duplicates
-    return addresses if len(addresses) > 1 else [typed]
+    if len(addresses) > 1:
+        return addresses
+    return [typed]
 
 
 def host_names(typed: str) -> str:

@@ -26,15 +26,49 @@ COMMENT = re.compile(r"(?:^|[\s\ufeff])#.*|^\s*(?:;|//|rem\s).*", re.IGNORECASE)
 """Matches from a `#` that begins a word, or a whole line that begins with `;`, `//` or `rem`."""
 LINE_BREAK = re.compile(r"\r\n?|\n")
 
-_QUOTED_PATTERN = re.compile(r"""(?:'([^']*)'|"((?:[^"\\]|\\.)*)")[ \t]*""", re.DOTALL)
 _BLANK = r"[ \t\xa0\u200b\ufeff]"  # also no-break space, zero-width space, byte order mark
-# In `export A="b c"d`, the group `left` is `export A`, `quoted` is `"b c"`, and `bare` is `d`.
-_LEFT_SIDE = rf"(?P<left>{_BLANK}*(?P<export>export{_BLANK}+)?(?P<name>[A-Za-z_]\w*){_BLANK}*)"
-_VALUE = rf"(?P<quoted>(?:{_QUOTED_PATTERN.pattern})*)(?P<bare>(?:[^\\\r\n]|\\.?)*)"
-_ASSIGNMENT = rf"{_LEFT_SIDE}=[ \t]*{_VALUE}"
-_OTHER_LINE = r"[^\r\n]*"
-_LINE_END = rf"(?:{LINE_BREAK.pattern}|\Z)"
-_ENTRY_PATTERN = re.compile(f"(?:{_ASSIGNMENT}|{_OTHER_LINE}){_LINE_END}", re.ASCII | re.DOTALL)
+_QUOTED_PATTERN = re.compile(
+    r"""
+    (?: '(?P<single_quoted>[^']*)'
+      | "(?P<double_quoted>(?:[^"\\]|\\.)*)"    # may contain \"
+    ) [ \t]*
+    """,
+    re.VERBOSE | re.DOTALL,
+)
+# Matches one entry of a file. The comments show the groups for `export A="b c"d`.
+_ENTRY_PATTERN = re.compile(
+    rf"""
+    (?:
+        (?P<left_side>
+            {_BLANK}* (?P<export>export{_BLANK}+)?
+            (?P<name>[A-Za-z_]\w*) {_BLANK}*            # A
+        )
+        = [ \t]*
+        (?P<quoted>(?:{_QUOTED_PATTERN.pattern})*)      # "b c"
+        (?P<unquoted>(?:[^\\\r\n]|\\.?)*)               # d; a backslash may continue the line
+    |
+        [^\r\n]*                                        # or a line that assigns nothing
+    )
+    (?:{LINE_BREAK.pattern}|\Z)
+    """,
+    re.VERBOSE | re.ASCII | re.DOTALL,
+)
+# A match of the next two patterns is replaced by its group `kept`, or by nothing if it has none.
+_DOUBLE_QUOTED_ESCAPE_PATTERN = re.compile(
+    r"""
+    \\ (?P<kept>["\\`$])    # Only these four characters can be escaped.
+    | \\ \n                 # a continued line
+    """,
+    re.VERBOSE,
+)
+_UNQUOTED_ESCAPE_PATTERN = re.compile(
+    r"""
+    \\ [\r\n]               # a continued line
+    | \\ (?P<kept>.?)       # Any character can be escaped.
+    | [ \t]+ \Z             # trailing blanks
+    """,
+    re.VERBOSE,
+)
 # Matches a later setting that an open quote or a trailing backslash has pulled into a value.
 _RUNAWAY_VALUE_PATTERN = re.compile(r"[\r\n]\s*(?:export\s+)?PPCFETCH_\w+\s*=", re.IGNORECASE)
 _SECRET_KEY_NAME = "PPCFETCH_SECRET_KEY"  # noqa: S105 - its name
@@ -55,12 +89,13 @@ class EnvFileEntry(NamedTuple):
     unquoted: str = ""
     """The part of the value outside quotes, as typed."""
     is_dropped_by_systemd: bool = False
+    """Whether systemd would ignore this assignment, as it ignores `export A=b`. We read it."""
 
 
 def is_present(path: Path) -> bool:
     """Return whether anything has this name, even a link that leads nowhere. Raises: OSError.
 
-    `Path.exists` also says no if it may not look, so settings would be ignored without an error.
+    `Path.exists` returns False if permission is denied, so settings would be ignored silently.
     """
     try:
         path.lstat()
@@ -87,35 +122,46 @@ def read_text(file: Path) -> str:
 def read_entries(file: Path) -> list[EnvFileEntry]:
     """Return all lines of a file. Raises: UnreadableSettings, OSError."""
     entries = list(_parse_entries(read_text(file), file))
-    keys = [entry for entry in entries if entry.name == _SECRET_KEY_NAME]
-    systemd_finds_key = any(key.value and not key.is_dropped_by_systemd for key in keys)
-    if not systemd_finds_key:
+    if not _systemd_finds_secret_key(entries):
         return entries
-    # Changing the secret key would sign all users out, so ignore the keys that systemd drops.
-    ignored = [key for key in keys if key.is_dropped_by_systemd]
-    return [
-        EnvFileEntry(entry.line, entry.text) if entry in ignored else entry for entry in entries
-    ]
+    # A site may have been running with the secret key that systemd finds. Another key would sign
+    # all users out, so treat the key lines that systemd drops as if they assigned nothing.
+    for index, entry in enumerate(entries):
+        if entry.name == _SECRET_KEY_NAME and entry.is_dropped_by_systemd:
+            entries[index] = EnvFileEntry(entry.line, entry.text)
+    return entries
+
+
+def _systemd_finds_secret_key(entries: Sequence[EnvFileEntry]) -> bool:
+    for entry in entries:
+        if entry.name == _SECRET_KEY_NAME and entry.value and not entry.is_dropped_by_systemd:
+            return True
+    return False
 
 
 def with_lines(entries: Sequence[EnvFileEntry], lines: Mapping[str, str]) -> str:
     """Return a file's text with assignments replaced or appended.
 
-    `lines` maps each variable to its whole new line; an empty string removes the variable.
+    `lines` maps each variable to its whole new line; an empty string removes the variable. The new
+    line replaces the variable's first assignment, and any later assignments are removed.
     """
-    remaining = dict(lines)
-    texts = [
-        remaining.pop(entry.name, "") if entry.name in lines else entry.text for entry in entries
-    ]
-    content = "".join(texts)
-    # End the last line, and any backslash continuation, before appending.
-    while content and (content.endswith("\\\n") or not content.endswith("\n")):
+    unwritten = dict(lines)
+    content = ""
+    for entry in entries:
+        if entry.name not in lines:
+            content += entry.text
+        elif entry.name in unwritten:
+            content += unwritten.pop(entry.name)
+    if content and not content.endswith("\n"):
         content += "\n"
-    return content + "".join(remaining.values())
+    if content.endswith("\\\n"):  # The backslash would join the next line to the last value.
+        content += "\n"
+    return content + "".join(unwritten.values())
 
 
 def _parse_entries(text: str, file: Path) -> Iterator[EnvFileEntry]:
-    line, continues_comment = 1, False
+    line = 1
+    continues_comment = False
     for match in _ENTRY_PATTERN.finditer(text):
         _reject_malformed(match, location=f"{file}, line {line}")
         yield _build_entry(match, line, continues_comment=continues_comment)
@@ -127,7 +173,8 @@ def _parse_entries(text: str, file: Path) -> Iterator[EnvFileEntry]:
 def _reject_malformed(match: re.Match[str], *, location: str) -> None:
     if "\0" in match[0]:
         raise UnreadableSettings(f"{location}: this is not text: save it as UTF-8")
-    has_open_quote = (match["bare"] or "").startswith(("'", '"'))
+    # The pattern leaves a quote that is never closed at the start of the unquoted part.
+    has_open_quote = (match["unquoted"] or "").startswith(("'", '"'))
     if has_open_quote or _RUNAWAY_VALUE_PATTERN.search(match[0]):
         raise UnreadableSettings(
             f"{location}: the value of {match['name'] or ''} runs into the next lines: close its"
@@ -136,32 +183,48 @@ def _reject_malformed(match: re.Match[str], *, location: str) -> None:
 
 
 def _build_entry(match: re.Match[str], line: int, *, continues_comment: bool) -> EnvFileEntry:
-    text, name, quoted, unquoted = match.group(0, "name", "quoted", "bare")
+    """Turn a match of `_ENTRY_PATTERN` into an entry."""
+    text, name = match[0], match["name"]
     if not name:
         return EnvFileEntry(line, text)
+    quoted, unquoted = match["quoted"], match["unquoted"]
     is_setting = name.upper().startswith("PPCFETCH_")
-    if match["export"]:
-        # The line was written for a shell, where a `#` after a blank begins a comment. That blank
-        # may come just before the unquoted part, as in `export A="b" # comment`.
-        preceding = match.string[match.start("bare") - 1]
-        unquoted = re.sub(r"(?<=[ \t])#.*", "", preceding + unquoted).removeprefix(preceding)
+    if match["export"]:  # The line was written for a shell.
+        unquoted = _without_shell_comment(match)
         if not is_setting and "$" in quoted + unquoted:
             return EnvFileEntry(line, text)  # A literal `export PATH=$PATH:/opt` would do harm.
+
     # systemd accepts only spaces and tabs around the name, so no `export`, for example.
-    is_dropped = continues_comment or match["left"].strip(" \t") != name
-    variable = name.upper() if is_setting else name
-    value = _unescape_value(quoted, unquoted)
-    return EnvFileEntry(line, text, variable, value, unquoted, is_dropped_by_systemd=is_dropped)
+    is_dropped = continues_comment or match["left_side"].strip(" \t") != name
+    if is_setting:
+        name = name.upper()
+    value = _unescape_quoted(quoted) + _unescape_unquoted(unquoted)
+    return EnvFileEntry(line, text, name, value, unquoted, is_dropped_by_systemd=is_dropped)
 
 
-def _unescape_value(quoted: str, unquoted: str) -> str:
-    """Join the quoted and unquoted parts of a value, removing quotes and escapes like systemd."""
+def _without_shell_comment(match: re.Match[str]) -> str:
+    """Return an entry's unquoted part without a shell's comment, which is a `#` after a blank."""
+    unquoted = match["unquoted"]
+    # In `export A="b" # comment`, the blank comes just before the unquoted part.
+    previous_character = match.string[match.start("unquoted") - 1]
+    if previous_character in " \t":
+        unquoted = re.sub(r"\A#.*", "", unquoted)
+    return re.sub(r"(?<=[ \t])#.*", "", unquoted)
+
+
+def _unescape_quoted(quoted: str) -> str:
+    """Join the quoted strings at the start of a value, removing quotes and escapes like systemd."""
     value = ""
-    for single_quoted, double_quoted in _QUOTED_PATTERN.findall(quoted):
-        # Only in double quotes does a backslash escape anything: " \ ` $ and a line break.
-        value += single_quoted or re.sub(r'\\(?:(["\\`$])|\n)', r"\1", double_quoted)
-    # Outside quotes, a backslash escapes any character, and trailing blanks are dropped.
-    return value + re.sub(r"\\(?:[\r\n]|(.?))|[ \t]+\Z", r"\1", unquoted)
+    for match in _QUOTED_PATTERN.finditer(quoted):
+        if match["single_quoted"] is not None:
+            value += match["single_quoted"]
+        else:
+            value += _DOUBLE_QUOTED_ESCAPE_PATTERN.sub(r"\g<kept>", match["double_quoted"])
+    return value
+
+
+def _unescape_unquoted(unquoted: str) -> str:
+    return _UNQUOTED_ESCAPE_PATTERN.sub(r"\g<kept>", unquoted)
 
 
 def _files_to_read(files: Sequence[str]) -> list[Path]:
@@ -171,8 +234,19 @@ def _files_to_read(files: Sequence[str]) -> list[Path]:
 
 
 def _read_variables(files: Sequence[str]) -> dict[str, str]:
-    entries = (entry for file in _files_to_read(files) for entry in read_entries(file))
-    return {entry.name: entry.value for entry in entries if entry.name}
+    variables = {}
+    for file in _files_to_read(files):
+        for entry in read_entries(file):
+            if entry.name:
+                variables[entry.name] = entry.value
+    return variables
+
+
+def _print_dropped_lines(files: Sequence[str]) -> None:
+    for file in _files_to_read(files):
+        for entry in read_entries(file):
+            if entry.is_dropped_by_systemd:
+                sys.stdout.write(f"{file}, line {entry.line}: {entry.name}\n")
 
 
 def _format_assignment(name: str, value: str) -> str:
@@ -212,12 +286,7 @@ def _main(arguments: list[str]) -> None:
             text = with_lines(entries, {name: _format_assignment(name, sys.stdin.read())})
             _write_privately(Path(file).resolve(), text)
         case ["dropped", *files]:
-            sys.stdout.writelines(
-                f"{path}, line {entry.line}: {entry.name}\n"
-                for path in _files_to_read(files)
-                for entry in read_entries(path)
-                if entry.is_dropped_by_systemd
-            )
+            _print_dropped_lines(files)
         case _:
             sys.exit(__doc__)
 

@@ -12,6 +12,7 @@ An execution with a long array still gets its own plan.
 """
 
 from collections.abc import Mapping
+from enum import Enum
 from functools import cache
 from typing import Any, Self
 
@@ -23,10 +24,6 @@ from ppcfetch.infrastructure.database.connection import GuardedConnection
 from ppcfetch.infrastructure.database.driver import array
 
 PLAN_ONCE_MARKER = "/* planned once */"
-_SET_PLAN_MODE = {
-    True: b"SET plan_cache_mode = force_generic_plan",
-    False: b"RESET plan_cache_mode",
-}
 _MAX_ARRAY_LENGTH = 200
 """A generic plan assumes arrays of ten elements, and may compare each row with every element."""
 
@@ -37,8 +34,18 @@ def planned_once(statement: str) -> TextClause:
     return text(f"{PLAN_ONCE_MARKER} {statement}")
 
 
+class _PlanMode(Enum):
+    """The values of `plan_cache_mode` that we use, each as the statement that sets it."""
+
+    GENERIC = b"SET plan_cache_mode = force_generic_plan"
+    DEFAULT = b"RESET plan_cache_mode"
+
+
 class _Cursor(psycopg.Cursor[Any]):
-    """Prepares only the statements with the marker; any other is planned for its values."""
+    """Prepares only the statements with the marker; any other is planned for its values.
+
+    Every statement of a web page passes through here, so it also has two shortcuts for speed.
+    """
 
     def execute(self, query: Any, params: Any = None, **options: Any) -> Self:
         connection = self.connection
@@ -48,17 +55,13 @@ class _Cursor(psycopg.Cursor[Any]):
             if params:  # Without parameters, the mode changes nothing.
                 connection.force_generic_plans(use_generic_plan)
             options.setdefault("prepare", use_generic_plan)
-        # Formatting lists of strings as array literals is much faster than psycopg's adapter.
         if isinstance(params, Mapping):
-            params = {
-                name: array(value) if _is_str_list(value) else value
-                for name, value in params.items()
-            }
+            params = _with_array_literals(params)
         return super().execute(query, params, **options)
 
     @property
     def description(self) -> Any:
-        """The name and type of each column, which is all that SQLAlchemy uses."""
+        """Each column's name and type. SQLAlchemy uses no more, so psycopg's details are waste."""
         result = self.pgresult
         if result is None or not result.nfields:
             return super().description
@@ -69,8 +72,13 @@ class _Cursor(psycopg.Cursor[Any]):
         ]
 
 
-def _is_str_list(value: object) -> bool:
-    return isinstance(value, list) and set(map(type, value)) == {str}
+def _with_array_literals(parameters: Mapping[str, object]) -> dict[str, object]:
+    """Format each list of strings as an array literal, which is much faster than psycopg's way."""
+    formatted = dict(parameters)
+    for name, value in parameters.items():
+        if isinstance(value, list) and set(map(type, value)) == {str}:
+            formatted[name] = array(value)
+    return formatted
 
 
 def _has_long_array(values: Mapping[str, object]) -> bool:
@@ -82,8 +90,8 @@ def _has_long_array(values: Mapping[str, object]) -> bool:
 class ReadingConnection(GuardedConnection):
     """A read-only engine's connection. Behind a pooler such as PgBouncer, it caches no plans."""
 
-    _forces_generic_plans: bool | None = False
-    """Whether generic plans are forced; None if unknown, because a rollback undoes SET."""
+    _plan_mode: _PlanMode | None = _PlanMode.DEFAULT
+    """The session's current mode; None if it is unknown."""
 
     def __init__(self, *args: Any, **options: Any) -> None:
         super().__init__(*args, **options)
@@ -91,15 +99,20 @@ class ReadingConnection(GuardedConnection):
 
     def force_generic_plans(self, is_wanted: bool) -> None:  # noqa: FBT001 - its name says what it is
         """Turn forced generic plans on or off for the following statements."""
-        if self._forces_generic_plans is not is_wanted:
-            psycopg.Cursor(self).execute(_SET_PLAN_MODE[is_wanted], prepare=False)
-            self._forces_generic_plans = is_wanted
+        mode = _PlanMode.GENERIC if is_wanted else _PlanMode.DEFAULT
+        if mode is not self._plan_mode:
+            psycopg.Cursor(self).execute(mode.value, prepare=False)
+            self._plan_mode = mode
 
     def rollback(self) -> None:
-        """End the transaction, by a commit if possible: a rollback drops prepared statements."""
+        """End the transaction, by a commit if possible.
+
+        psycopg drops its prepared statements at a rollback, and their cached plans with them. A
+        commit is harmless, because this connection cannot have written anything.
+        """
         status = self.pgconn.transaction_status
         if status == TransactionStatus.INTRANS:
             self.commit()
         elif status != TransactionStatus.IDLE:
-            self._forces_generic_plans = None
+            self._plan_mode = None  # The rollback undoes any SET in this transaction.
             super().rollback()

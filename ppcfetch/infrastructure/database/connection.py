@@ -18,6 +18,8 @@ from psycopg import _queries, sql
 from psycopg.abc import PQGen
 from psycopg.pq import TransactionStatus
 
+from ppcfetch.infrastructure.database import host_health
+
 # psycopg caches the placeholders of its 128 latest statements, but parses a statement of over 4,096
 # bytes on every execution. Several of ours are longer, even without their comments. The limit has
 # no public setting. It guards against generated lists of values, whereas we pass lists as arrays.
@@ -59,11 +61,6 @@ SELECT least(
 ) FROM pg_stat_activity WHERE datid IS NOT NULL
 """
 
-_host_failed_at: dict[tuple[str, str], float] = {}
-"""When each (host, port) last failed. All pools share it: trying a frozen host costs seconds."""
-_pending_waits: dict[int, tuple[float, str]] = {}
-"""The start time and host of each wait for a response, by the connection's `id()`."""
-
 
 class NoAnswer(psycopg.OperationalError):
     """The server did not respond in time, and the connection was closed."""
@@ -81,6 +78,7 @@ class GuardedConnection(psycopg.Connection[Any]):
     channels: frozenset[str] = frozenset()
     """The channels on which this connection has run LISTEN."""
     _transaction_settings_sql = b""
+    """Behind a pooler, the statement that applies our settings to a transaction; else empty."""
     _server_started_at: object = None
     _parameters: Mapping[str, Any]
 
@@ -114,12 +112,16 @@ class GuardedConnection(psycopg.Connection[Any]):
     def pipeline(self) -> Iterator[psycopg.Pipeline]:
         """Start a pipeline. Settings go first: inside one, `cursor` sees a stale status."""
         if self._transaction_settings_sql:
-            self.cursor().close()
+            self.cursor().close()  # Opening a cursor applies the settings.
         with super().pipeline() as pipeline:
             yield pipeline
 
     def wait[Result](self, gen: PQGen[Result], *args: Any, **options: Any) -> Result:
-        """Add the timeout to psycopg's wait, which all its calls use. Raises: NoAnswer."""
+        """Add the timeout to psycopg's wait, which all its calls use. Raises: NoAnswer.
+
+        psycopg writes each operation as a generator, which yields whenever it must wait for the
+        socket. Its first step runs here, so an operation that never waits needs no wrapper.
+        """
         try:
             wait_state = next(gen)
         except StopIteration as stop:  # as for most rows of a COPY, which have already arrived
@@ -127,11 +129,11 @@ class GuardedConnection(psycopg.Connection[Any]):
         try:
             return super().wait(self._with_deadline(gen, wait_state), *args, **options)
         except NoAnswer:
-            _host_failed_at[self._host] = monotonic()
+            host_health.record_failure(self._host)
             self.pgconn.finish()
             raise
         finally:
-            _pending_waits.pop(id(self), None)
+            host_health.end_wait(self)
 
     def ping(self) -> None:
         """Raise a psycopg error unless the server responds within `SHORT_TIMEOUT_SECONDS`."""
@@ -146,23 +148,23 @@ class GuardedConnection(psycopg.Connection[Any]):
     @classmethod
     def _connect_to_any_host(cls, parameters: Mapping[str, Any]) -> GuardedConnection:
         """Connect to the first suitable host, and remember the hosts that failed."""
-        hosts = _hosts_to_try(parameters)
+        hosts = host_health.hosts_to_try(parameters)
         ordered = dict(parameters)
         if hosts:
-            ordered["host"] = ",".join(name for name, _ in hosts)
-            ordered["port"] = ",".join(port for _, port in hosts)
+            ordered["host"] = ",".join(host.name for host in hosts)
+            ordered["port"] = ",".join(host.port for host in hosts)
         connection = cls.connect(**ordered, autocommit=True)
         connection._parameters = parameters  # noqa: SLF001 - our own class
         connected_host = connection._host  # noqa: SLF001 - our own class
         if connected_host in hosts:
             # Hosts are tried in order, so all before the connected one have failed.
             failed_hosts = hosts[: hosts.index(connected_host)]
-            _host_failed_at.update(dict.fromkeys(failed_hosts, monotonic()))
+            host_health.record_failure(*failed_hosts)
         return connection
 
     @property
-    def _host(self) -> tuple[str, str]:
-        return self.info.host, str(self.info.port)
+    def _host(self) -> host_health.Host:
+        return host_health.Host(self.info.host, str(self.info.port))
 
     def _configure(self, settings: Mapping[str, str]) -> None:
         """Apply the settings, or behind a pooler save their SQL for each transaction."""
@@ -207,12 +209,11 @@ class GuardedConnection(psycopg.Connection[Any]):
                     silent_since = None
                 elif silent_since is None:
                     silent_since = monotonic()
-                    _pending_waits[id(self)] = silent_since, ":".join(self._host)
+                    host_health.begin_wait(self, self._host, silent_since)
                 elif monotonic() - silent_since > self.max_silence:
                     is_still_working = self.waits_while_active and self._is_backend_active()
                     if not is_still_working:
-                        host = ":".join(self._host)
-                        raise NoAnswer(f"{host} was silent for {self.max_silence:g} s")
+                        raise NoAnswer(f"{self._host} was silent for {self.max_silence:g} s")
                     silent_since = None
                 wait_state = steps.send(ready)
         except StopIteration as stop:
@@ -230,22 +231,6 @@ class GuardedConnection(psycopg.Connection[Any]):
                 return bool(probe.execute(_IS_BACKEND_ACTIVE, parameters).fetchall()[0][0])
         except psycopg.OperationalError as error:
             return is_server_full(error)
-
-
-def _hosts_to_try(parameters: Mapping[str, Any]) -> list[tuple[str, str]]:
-    """Return each (host, port), ordered by its last failure; [] if there is nothing to reorder."""
-    names = str(parameters.get("host", "")).split(",")
-    ports = str(parameters.get("port", "")).split(",")
-    if len(names) == 1 or len(names) != len(ports) or "hostaddr" in parameters:
-        return []
-    hosts = [(name, port or "5432") for name, port in zip(names, ports, strict=True)]
-    return sorted(hosts, key=lambda host: _host_failed_at.get(host, 0))
-
-
-def longest_wait() -> str:
-    """Describe this process's longest pending wait for a server; empty if there is none."""
-    since, host = min(_pending_waits.copy().values(), default=(0, ""))
-    return f"{host} has not answered for {monotonic() - since:.0f} s" if host else ""
 
 
 def is_server_full(error: Exception) -> bool:

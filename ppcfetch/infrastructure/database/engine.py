@@ -20,12 +20,9 @@ from sqlalchemy.pool import ConnectionPoolEntry
 
 from ppcfetch.errors import ConfigurationError, DatabaseFull, DatabaseUnavailable, DatabaseUnfit
 from ppcfetch.infrastructure.database.cached_plans import ReadingConnection
-from ppcfetch.infrastructure.database.connection import (
-    SHORT_TIMEOUT_SECONDS,
-    GuardedConnection,
-    longest_wait,
-)
+from ppcfetch.infrastructure.database.connection import SHORT_TIMEOUT_SECONDS, GuardedConnection
 from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS, ElasticPool
+from ppcfetch.infrastructure.database.host_health import longest_wait
 from ppcfetch.infrastructure.database.read_only_spells import replace_read_only_sessions
 from ppcfetch.infrastructure.database.sql import run_sql
 

@@ -1,9 +1,13 @@
 """Make a database safe to use after a restore, and tell operators which changes to repeat.
 
+An operator restores Monday's backup on Wednesday. An account that was disabled on Tuesday is now
+enabled again. So the site lets nobody in until the operator has seen a checklist of such changes.
+
 Two rows of the key-value table `facts` record a restore. `restore notice` exists until an operator
 dismisses the notice. Meanwhile the site is *closed*: nobody gets in, no job runs, and mail waits.
 `drill` marks a rehearsal: a copy that must send no mail or requests, as `ppcfetch.wiring.drill`
-describes. A drill is not closed until it goes live.
+describes. A drill is open. If it *goes live*, that is, becomes the real site, it is closed like any
+other restored database.
 
 A restored database never reuses a number. Programs, links and bookmarks remember the IDs of lists,
 checks and so on, and API clients remember the last *position*, the serial number of a news event.
@@ -25,11 +29,13 @@ from ppcfetch.infrastructure.database.sql import run_sql
 type AuditWriter = Callable[[Connection, str], None]
 """A callback that writes an audit entry for the given target, in the connection's transaction."""
 
-_NOTICE, _DRILL = "restore notice", "drill"
+_NOTICE = "restore notice"
+_DRILL = "drill"
 
 IS_CLOSED_SQL = t"""EXISTS (
-    SELECT FROM facts WHERE CASE WHEN name = 'restore notice'
-        THEN CAST(value AS json) ->> 'closes_site' = 'true' END
+    SELECT FROM facts
+    -- CASE, unlike AND, ensures that no other fact is cast. Not all of them are JSON.
+    WHERE CASE WHEN name = 'restore notice' THEN CAST(value AS json) ->> 'closes_site' = 'true' END
 )"""
 """The SQL condition that the site is closed."""
 CLOSED_PROBLEM = _("The site is closed after a restore.")
@@ -49,21 +55,26 @@ class RestoreNotice:
     @classmethod
     def parse(cls, fact: str | None) -> RestoreNotice | None:
         """Decode the JSON value of a row of `facts`; return None if the row is missing."""
-        return None if fact is None else msgspec.json.decode(fact, type=cls)
+        if fact is None:
+            return None
+        return msgspec.json.decode(fact, type=cls)
 
     @property
     def summary(self) -> str:
         """Both times and the backup's age, in sentences."""
-        times = _format_time(self.made_at), _format_time(self.restored_at)
+        made_at = _format_time(self.made_at)
+        restored_at = _format_time(self.restored_at)
         if not self.is_age_known:
-            return _("The database was returned to older data on {}.").format(times[1])
+            return _("The database was returned to older data on {}.").format(restored_at)
         if self.restored_at < self.made_at:
             return _(
                 "A backup of {} was restored on {}, so a clock is wrong. If it is the database’s,"
                 " correct it and restore again, or programs may miss news."
-            ).format(*times)
+            ).format(made_at, restored_at)
         age = duration(self.restored_at - self.made_at)
-        return _("A backup of {} was restored on {}, when it was {} old.").format(*times, age)
+        return _("A backup of {} was restored on {}, when it was {} old.").format(
+            made_at, restored_at, age
+        )
 
     @property
     def request(self) -> str:
@@ -103,8 +114,9 @@ class RestoreNotice:
             _("All sessions and open password links were ended: repeat open invitations."),
             _("News from after the backup may be sent again."),
         )
-        closure = _("The site is closed: nobody gets in, and no job runs.")
-        return (*effects, closure) if self.closes_site else effects
+        if not self.closes_site:
+            return effects
+        return (*effects, _("The site is closed: nobody gets in, and no job runs."))
 
     @property
     def last_step(self) -> str:
@@ -118,7 +130,7 @@ class RestoreNotice:
 
 
 def record_restore(
-    connection: Connection, made_at: datetime | None, record: AuditWriter, *, as_drill: bool
+    connection: Connection, made_at: datetime | None, write_audit: AuditWriter, *, as_drill: bool
 ) -> RestoreNotice:
     """Make older data safe to use, and close the site unless the copy is for a drill.
 
@@ -126,7 +138,7 @@ def record_restore(
     """
     # The workers that ran when the data was copied are gone, but count as neither alive nor
     # crashed.
-    query = t"""
+    forget_workers = t"""
         WITH registrations AS (DELETE FROM workers),
             runs AS (DELETE FROM worker_runs WHERE died_at IS NULL)
         -- Requeue their jobs as a worker does when it is stopped: `starts` counts only crashes.
@@ -134,12 +146,12 @@ def record_restore(
             starts = CASE WHEN start_given_back THEN starts ELSE greatest(starts - 1, 0) END
         WHERE state = 'running'
     """
-    run_sql(connection, query)
-    return _store_notice(connection, made_at, record, as_drill=as_drill)
+    run_sql(connection, forget_workers)
+    return _begin_with_older_data(connection, made_at, write_audit, as_drill=as_drill)
 
 
 def go_live(
-    connection: Connection, record: AuditWriter, *, is_restored: bool = False
+    connection: Connection, write_audit: AuditWriter, *, is_restored: bool = False
 ) -> RestoreNotice | None:
     """Give the database a new epoch and later numbers. Return the notice if this closes the site.
 
@@ -147,17 +159,18 @@ def go_live(
     holds older data. Otherwise, as after a failover, nothing is closed or revoked.
     """
     drill = RestoreNotice.parse(read_fact(connection, _DRILL))
-    if drill is not None:  # Its workers keep running.
-        return _store_notice(connection, drill.made_at, record, as_drill=False)
+    if drill is not None:
+        # Unlike `record_restore`, leave the workers' rows alone: a drill's workers keep running.
+        return _begin_with_older_data(connection, drill.made_at, write_audit, as_drill=False)
     if is_restored:
-        return record_restore(connection, None, record, as_drill=False)
+        return record_restore(connection, None, write_audit, as_drill=False)
     _start_new_history(connection)
-    record(connection, "database")
+    write_audit(connection, "database")
     return None
 
 
-def _store_notice(
-    connection: Connection, made_at: datetime | None, record: AuditWriter, *, as_drill: bool
+def _begin_with_older_data(
+    connection: Connection, made_at: datetime | None, write_audit: AuditWriter, *, as_drill: bool
 ) -> RestoreNotice:
     """Revoke sessions and password links, start a new history, and store and audit the notice."""
     revoke = t"""
@@ -168,14 +181,17 @@ def _store_notice(
     _start_new_history(connection)
     now = run_sql(connection, t"SELECT clock_timestamp()").scalar_one()
     notice = RestoreNotice(
-        made_at or now, now, closes_site=not as_drill, is_age_known=made_at is not None
+        made_at=made_at or now,
+        restored_at=now,
+        closes_site=not as_drill,
+        is_age_known=made_at is not None,
     )
     delete_fact(connection, _DRILL)  # The data may be that of a drill.
     encoded = msgspec.json.encode(notice).decode()
     write_fact(connection, _NOTICE, encoded)
     if as_drill:
         write_fact(connection, _DRILL, encoded)
-    record(connection, _audit_target(notice))
+    write_audit(connection, _audit_target(notice))
     return notice
 
 
@@ -194,6 +210,7 @@ def _start_new_history(connection: Connection) -> None:
     advance_ids = t"""
         SELECT setval(sequence, greatest(nextval(sequence), {unused_number}))
         FROM unnest(CAST({our_tables} AS text[])) AS our_table
+        -- Each identity column of the table, and the sequence that numbers it.
         JOIN pg_attribute ON attrelid = to_regclass(our_table) AND attidentity <> ''
         CROSS JOIN pg_get_serial_sequence(our_table, attname) AS sequence
     """
@@ -216,16 +233,20 @@ def is_closed_after_restore(connection: Connection) -> bool:
     return bool(run_sql(connection, t"SELECT {IS_CLOSED_SQL}").scalar())
 
 
-def dismiss_restore_notice(connection: Connection, record: AuditWriter) -> RestoreNotice | None:
+def dismiss_restore_notice(
+    connection: Connection, write_audit: AuditWriter
+) -> RestoreNotice | None:
     """Remove and return the notice, if any; a drill stays. `accounts.reopening` does the rest."""
     notice = RestoreNotice.parse(delete_fact(connection, _NOTICE))
     if notice:
-        record(connection, _audit_target(notice))
+        write_audit(connection, _audit_target(notice))
     return notice
 
 
 def _audit_target(notice: RestoreNotice) -> str:
-    return f"backup of {_format_time(notice.made_at)}" if notice.is_age_known else "older data"
+    if notice.is_age_known:
+        return f"backup of {_format_time(notice.made_at)}"
+    return "older data"
 
 
 def _format_time(moment: datetime) -> str:

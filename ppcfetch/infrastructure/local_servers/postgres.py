@@ -66,7 +66,8 @@ class EmbeddedPostgres(EmbeddedServer):
     The folder contains ``data``, ``password``, ``server.log``, ``lock`` and ``socket``.
 
     When we are root, the server runs as ``postgres`` or ``nobody``. If that user cannot reach the
-    folder or the wheel, the module ``system_user`` puts the data and the programs elsewhere.
+    folder or the wheel, the module ``system_user`` puts the data and the programs elsewhere. The
+    *data root* is the folder that contains ``data``, wherever that is.
 
     ``durable=False`` is for tests: the data survives a killed server, but not a crashed machine.
 
@@ -88,8 +89,10 @@ class EmbeddedPostgres(EmbeddedServer):
         self._durable = durable
         self._process_table = process_table
         self._installed = installed
-        self._data = self.folder / "data"
-        self._data_dir = folder.parent  # `self.folder` may have followed a link out of it.
+        self._pgdata = self.folder / "data"
+        """PostgreSQL's own data folder. `_prepare` corrects this path if the data is elsewhere."""
+        self._site_data_dir = folder.parent
+        """PPCFETCH_DATA_DIR, with the backups. `self.folder` may have followed a link out of it."""
 
     def destroy(self) -> None:
         """Stop the server and delete all its data, also outside the folder."""
@@ -109,12 +112,13 @@ class EmbeddedPostgres(EmbeddedServer):
 
     def _usable_servers(self, account: SystemUser, major: str | None = None) -> list[Installed]:
         """Return the installed servers that a user can run, of one major version or of any."""
-        return [
-            server
-            for server in self._installed
-            if major in {None, str(server.version[0])}
-            and system_user.reachable(server.program, account)
-        ]
+        usable = []
+        for server in self._installed:
+            if major is not None and str(server.version[0]) != major:
+                continue
+            if system_user.reachable(server.program, account):
+                usable.append(server)
+        return usable
 
     def _prepare(self) -> LaunchSpec:
         # When we are root, the server's user must be able to enter the folder, but not list it.
@@ -122,28 +126,33 @@ class EmbeddedPostgres(EmbeddedServer):
         self.folder.mkdir(mode=mode, parents=True, exist_ok=True)
         self._lock_folder(self.folder)
         data_root = system_user.find_data_root(self.folder)
-        # Existing data must be run by the system user who owns it. New data gets a suitable user.
-        if data_root is not None and (data_root / "data").exists():
-            account = account_of(data_root / "data")
+        if data_root is None:
+            account = new_account()
+            data_root = system_user.create_data_root(self.folder, account)
+        elif (data_root / "data").exists():
+            account = account_of(data_root / "data")  # Only its owner can run existing data.
         else:
             account = new_account()
-        if data_root is None:
-            data_root = system_user.create_data_root(self.folder, account)
         self._lock_folder(data_root)
-        self._data = data_root / "data"
-        bin_dir = (
-            self._open_existing_data(account) if self._data.exists() else self._create_data(account)
-        )
+
+        self._pgdata = data_root / "data"
+        if self._pgdata.exists():
+            bin_dir = self._open_existing_data(account)
+        else:
+            bin_dir = self._create_data(account)
         self._socket_dir = files.socket_folder(self.folder, uid=account.uid)
         return self._build_launch(bin_dir / "postgres", account, self._socket_dir)
 
     def _run(self, launch: LaunchSpec) -> None:
         """Start the server unless another one may be using its data."""
         socket_file = (self._socket_dir or self.folder) / _SOCKET_NAME
-        # `start` has already searched for leftover processes, but only if /proc works.
+        # `start` has already searched /proc for leftover servers. That search proves nothing if
+        # /proc does not even show our own process.
         has_searched_proc = (launch.process_table / "self" / "cwd").is_symlink()
         try:
-            with sole_server(self._data, socket_file, has_searched_proc=has_searched_proc) as lock:
+            with sole_server(
+                self._pgdata, socket_file, has_searched_proc=has_searched_proc
+            ) as lock:
                 super()._run(replace(launch, inherited=(lock,)))
         except DataInUse:
             self._socket_dir = None  # Otherwise `stop` would delete the other server's socket.
@@ -174,16 +183,18 @@ class EmbeddedPostgres(EmbeddedServer):
                 "PPCFETCH_DATA_DIR"
             )
         self._password = password
-        version = files.read(self._data / "PG_VERSION")
-        if servers := self._usable_servers(account, version or "unknown"):
+        version = files.read(self._pgdata / "PG_VERSION")
+        if not version:
+            raise self._missing_version_error(version)
+        if servers := self._usable_servers(account, version):
             return servers[0].program.parent
         if version != wheels.POSTGRES_MAJOR or not wheels.has_wheel(wheels.POSTGRES_PACKAGE):
             raise self._missing_version_error(version)
         return _wheel_bin_dir(account)
 
     def _missing_version_error(self, version: str | None) -> ConfigurationError:
-        problem = f"{self._data} was created by PostgreSQL {version}, which is not installed here"
-        backups = list_backups(backup_folder(self._data_dir))
+        problem = f"{self._pgdata} was created by PostgreSQL {version}, which is not installed here"
+        backups = list_backups(backup_folder(self._site_data_dir))
         if backups:
             return ConfigurationError(
                 f"{problem}: install it. Or restore the newest backup, {backups[0].path}, into an"
@@ -197,10 +208,10 @@ class EmbeddedPostgres(EmbeddedServer):
 
     def _init_atomically(self, initdb: Path, major: int, account: SystemUser) -> None:
         """Run initdb in a staging folder and rename that, so an interruption does no harm."""
-        staging = self._data.with_name("data.new")
+        staging = self._pgdata.with_name("data.new")
         shutil.rmtree(staging, ignore_errors=True)
         staging.mkdir(mode=0o700)
-        pwfile = self._data.with_name("secret")
+        pwfile = self._pgdata.with_name("secret")
         files.write(pwfile, self._password)
         try:
             for path in (staging, pwfile):
@@ -212,7 +223,7 @@ class EmbeddedPostgres(EmbeddedServer):
             self._run_initdb(command, staging, account)
         finally:
             pwfile.unlink(missing_ok=True)
-        staging.rename(self._data)
+        staging.rename(self._pgdata)
 
     def _run_initdb(self, command: list[str], staging: Path, account: SystemUser) -> None:
         log = self._open_log()
@@ -225,7 +236,7 @@ class EmbeddedPostgres(EmbeddedServer):
 
     def _initdb_error(self) -> ConfigurationError:
         return ConfigurationError(
-            f"PostgreSQL could not create {self._data}: {self._failure_reason()}"
+            f"PostgreSQL could not create {self._pgdata}: {self._failure_reason()}"
         )
 
     def _build_launch(self, program: Path, account: SystemUser, socket_dir: Path) -> LaunchSpec:
@@ -233,12 +244,12 @@ class EmbeddedPostgres(EmbeddedServer):
         settings["listen_addresses"] = ""  # No TCP, only the Unix socket.
         settings["port"] = str(_SOCKET_PORT)
         settings["unix_socket_directories"] = str(socket_dir)
-        command = [str(program), "-D", str(self._data)]
+        command = [str(program), "-D", str(self._pgdata)]
         for name, value in settings.items():
             command += ["-c", f"{name}={value}"]
         return LaunchSpec(
             command,
-            self._data,
+            self._pgdata,
             account,
             signal.SIGINT,  # PostgreSQL's "fast" shutdown
             force_signal=signal.SIGQUIT,  # its "immediate" shutdown, if the fast one times out
@@ -246,7 +257,7 @@ class EmbeddedPostgres(EmbeddedServer):
         )
 
     def _is_ready(self, pid: int) -> bool:
-        lines = (files.read(self._data / "postmaster.pid") or "").splitlines()
+        lines = (files.read(self._pgdata / "postmaster.pid") or "").splitlines()
         if len(lines) <= _STATUS_LINE or lines[0] != str(pid):
             return False
         return lines[_STATUS_LINE].strip() == "ready" and self._responds()

@@ -43,7 +43,9 @@ def sole_server(data: Path, socket_file: Path, *, has_searched_proc: bool) -> It
         is_free = _acquire_lock(lock) and not _accepts_connections(socket_file)
         pid, identity = _read_pid_file(pid_file)
         if not is_free:
-            processes = f"process {pid} and its children" if pid else "its processes"
+            processes = "its processes"
+            if pid:
+                processes = f"process {pid} and its children"
             raise DataInUse(f"an earlier PostgreSQL still uses {data}: stop {processes}")
         # The PID file is stale if /proc shows no server, or if it is garbled or from our last run.
         if has_searched_proc or pid is None or identity == files.read(started_file):

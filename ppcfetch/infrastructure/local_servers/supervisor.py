@@ -109,7 +109,9 @@ class Supervisor:
             if full_disk := describe_full_disk(program.log.parent):
                 raise error_class(full_disk)
             message = f"the {program.name} failed (see {program.log})"
-            raise error_class(f"{message}: {lines[-1]}" if lines else message)
+            if lines:
+                message += f": {lines[-1]}"
+            raise error_class(message)
         return lines
 
     def watch(self, on_poll: Callable[[], None]) -> None:
@@ -213,8 +215,11 @@ def _send_signal(process: subprocess.Popen[bytes] | Forked, number: signal.Signa
 
 def _schedule_restart(child: Child, *, reset_backoff: bool) -> None:
     """Schedule a restart after twice the previous delay, or the minimum with `reset_backoff`."""
-    doubled = min(max(child.restart_delay * 2, MIN_BACKOFF_SECONDS), MAX_BACKOFF_SECONDS)
-    child.restart_delay = MIN_BACKOFF_SECONDS if reset_backoff else doubled
+    if reset_backoff:
+        child.restart_delay = MIN_BACKOFF_SECONDS
+    else:
+        doubled = max(child.restart_delay * 2, MIN_BACKOFF_SECONDS)
+        child.restart_delay = min(doubled, MAX_BACKOFF_SECONDS)
     child.restart_at = time.monotonic() + child.restart_delay
 
 

@@ -101,7 +101,9 @@ def find_data_root(folder: Path) -> Path | None:
     """
     stored_path = files.read(folder / "place")
     if stored_path is None:
-        return folder if (folder / "data").exists() else None
+        if (folder / "data").exists():
+            return folder
+        return None
     path = Path(stored_path)
     if path.parent not in FALLBACK_DIRS or not path.name.startswith(_DATA_PREFIX):
         raise ConfigurationError(f"{folder / 'place'} names {path}, which ppcfetch did not create")

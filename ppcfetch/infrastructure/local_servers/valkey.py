@@ -27,9 +27,15 @@ class EmbeddedValkey(EmbeddedServer):
     """Valkey with its data in one folder, protected by a password.
 
     The folder contains ``data`` (the append-only file), ``password``, ``valkey.conf``,
-    ``server.log``, ``lock`` and ``socket``. ``binary`` runs another program instead of the wheel's.
-    Without it, a new folder gets the first of the ``installed`` servers, and keeps it. Data that
-    the server cannot load is moved to ``data.damaged``, and it starts empty.
+    ``server.log``, ``lock`` and ``socket``. If the server cannot load its data, the data is moved
+    to ``data.damaged``, and the server starts empty.
+
+    The program to run is the first of these that is available:
+
+    1. ``binary``, if the caller gives one;
+    2. the program that wrote the existing data, since others may not know its format;
+    3. the first of the ``installed`` servers;
+    4. the wheel's program.
     """
 
     name: ClassVar[str] = "Valkey"
@@ -43,12 +49,12 @@ class EmbeddedValkey(EmbeddedServer):
 
     def falls_back_on_wheel(self) -> bool:
         """Return whether `start` would choose the wheel only because it has no other server."""
-        return not (self._binary or self._choose_program())
+        return self._choose_program() is None
 
     def _prepare(self) -> LaunchSpec:
         self.folder.mkdir(mode=0o700, parents=True, exist_ok=True)
         self._lock_folder(self.folder)
-        program = self._binary or self._choose_program() or wheels.valkey_program()
+        program = self._choose_program() or wheels.valkey_program()
         if not program.is_file():
             raise ConfigurationError(f"there is no server program {program}: install it")
         account = own_account()
@@ -63,36 +69,43 @@ class EmbeddedValkey(EmbeddedServer):
 
     def _run(self, launch: LaunchSpec) -> None:
         """Start the server. If it exits during start-up, set its data aside and try again."""
-        data, damaged = launch.working_dir, self.folder / "data.damaged"
         try:
             super()._run(launch)
         except ConfigurationError:
-            if self.alive() or not any(data.iterdir()):
+            # The data is not the cause if the server is merely slow, or if there is no data.
+            if self.alive() or not any(launch.working_dir.iterdir()):
                 raise
-            shutil.rmtree(damaged, ignore_errors=True)
-            data.rename(damaged)
-            data.mkdir(mode=0o700)
-            try:
-                super()._run(launch)
-            except ConfigurationError:  # The data was not the cause.
-                shutil.rmtree(data)
-                damaged.rename(data)
-                raise
-            self.loss = f"{self.name} could not load its data (now in {damaged}) and starts empty."
+            self._run_without_data(launch)
+
+    def _run_without_data(self, launch: LaunchSpec) -> None:
+        """Set the data aside and start empty. If that fails too, put the data back."""
+        data = launch.working_dir
+        damaged = self.folder / "data.damaged"
+        shutil.rmtree(damaged, ignore_errors=True)
+        data.rename(damaged)
+        data.mkdir(mode=0o700)
+        try:
+            super()._run(launch)
+        except ConfigurationError:  # The data was not the cause.
+            shutil.rmtree(data)
+            damaged.rename(data)
+            raise
+        # The base class keeps `loss` for the user to be told.
+        self.loss = f"{self.name} could not load its data (now in {damaged}) and starts empty."
 
     def _choose_program(self) -> Path | None:
-        """Return the executable that wrote the data, since others may not know its format.
-
-        If that executable is gone, choose as for a new folder. `_run` sets the data aside if the
-        new server cannot load it. Return None if no server is installed either.
-        """
+        """Return the program to run, or None if only the wheel's is left as a last resort."""
+        if self._binary:
+            return self._binary
         if (self.folder / "data").exists():
             last_program = files.read(self.folder / PROGRAM_FILE)
             if last_program is None and wheels.has_wheel(wheels.VALKEY_PACKAGE):
                 return wheels.valkey_program()  # Data without that file comes from the wheel.
             if last_program is not None and os.access(last_program, os.X_OK):
                 return Path(last_program)
-        return self._installed[0] if self._installed else None
+        if self._installed:
+            return self._installed[0]
+        return None
 
     def _config_text(self, data: Path, socket_dir: Path) -> str:
         lines = [

@@ -5,7 +5,7 @@ a socket timeout above the blocking time, or every read of an empty stream would
 """
 
 import ssl
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import timedelta
@@ -122,11 +122,14 @@ def _make_client(url: str, *, timeout: timedelta, connect_timeout: timedelta) ->
 
 def make_pool(url: str, *, timeout: timedelta, connect_timeout: timedelta) -> ConnectionPool:
     """Return a connection pool. Raises: ConfigurationError if the URL is invalid."""
-    has_sentinels = url.startswith(sentinel.SCHEMES)
-    if not has_sentinels:
+    create_pool: Callable[..., ConnectionPool]
+    if url.startswith(sentinel.SCHEMES):
+        allowed_options = _URL_OPTIONS | sentinel.OPTIONS
+        create_pool = sentinel.sentinel_pool
+    else:
         _validate_database_number(url)
-    allowed_options = _URL_OPTIONS | sentinel.OPTIONS if has_sentinels else _URL_OPTIONS
-    create_pool = sentinel.sentinel_pool if has_sentinels else ConnectionPool.from_url
+        allowed_options = _URL_OPTIONS
+        create_pool = ConnectionPool.from_url
     try:
         _validate_options(url, allowed_options)
         pool = create_pool(

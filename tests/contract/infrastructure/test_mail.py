@@ -14,12 +14,11 @@ import pytest
 from ppcfetch.errors import MessageNotSent, MessageRefused
 from ppcfetch.infrastructure.mail import (
     Mail,
-    MailboxUnavailable,
     MailServer,
-    UnexplainedRefusal,
     parse_address,
     send,
 )
+from ppcfetch.infrastructure.mail_refusals import MailboxUnavailable, UnexplainedRefusal
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.connections import make_alarm_sender
 from tests.support.servers.mail import CERTIFICATE, PASSWORD, USER, mailbox

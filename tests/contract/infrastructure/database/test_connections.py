@@ -9,7 +9,7 @@ import pytest
 from sqlalchemy import exc, text
 
 from ppcfetch.errors import ConfigurationError, DatabaseUnavailable
-from ppcfetch.infrastructure.database.connection import is_server_full, longest_wait
+from ppcfetch.infrastructure.database.connection import is_server_full
 from ppcfetch.infrastructure.database.driver import borrow_raw, driver, extended_timeout
 from ppcfetch.infrastructure.database.engine import (
     maintenance_engine,
@@ -18,6 +18,7 @@ from ppcfetch.infrastructure.database.engine import (
     settings_not_in_force,
     translate_db_errors,
 )
+from ppcfetch.infrastructure.database.host_health import longest_wait
 from ppcfetch.infrastructure.database.notifications import wait_for_notification
 from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.operations.servers.new_connections import ConnectionProbe
