@@ -1,23 +1,29 @@
 """The worker job that sends one notification by e-mail or webhook; see `send_notification`.
 
-The job first saves the content (a `Notice`) in its checkpoint, so retries send the same content
-under the same ID. After sending, it advances the subscription's `told_position`, the serial number
-of the last reported event. A duplicate arrives only if success is never recorded: the response is
-lost, or the worker dies or loses its lease just after sending.
+Suppose that the mail server is down when Monday's e-mail is due. The job has saved the content (a
+`Notice`) in its checkpoint, so each retry sends the same content under the same ID. The news is
+marked as reported only after it was sent. A duplicate arrives only if success is never recorded:
+the response is lost, or the worker dies or loses its lease just after sending.
+
+Three columns of `subscriptions` say how far a subscription has been reported:
+
+- `told_position` is the serial number of the last event, such as a price cut.
+- `told_notice` is the serial number of the last report about a watch, such as a late check.
+- `told_until` is the time up to which the last notification covered the news.
 """
 
 import secrets
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
-from functools import partial
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.accounts.mail_blame import is_recipients_fault
 from ppcfetch.errors import MessageNotSent, MessageRefused, NotAllowedNow
 from ppcfetch.formatting import _, format_moment
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.mail import Mail, MailServer, send
 from ppcfetch.notifications.chat import service_of
 from ppcfetch.notifications.deferred_events import store_deferred_events
@@ -37,56 +43,17 @@ from ppcfetch.queue.worker_ports import JobRun
 FIRST_RETRY_DELAY = timedelta(minutes=1)
 MAX_RETRY_DELAY = timedelta(hours=1)
 """The cap on the exponential backoff. `ATTEMPTS_IN_OUTAGE` attempts then span two days."""
+_MAX_DOUBLINGS = 10  # Keeps the uncapped delay from overflowing.
 
-# Records that news is reported up to a time (`told_until`) and an event (`told_position`).
-# `skipped_domains`, whose old news an upgrade has muted, is cleared once that period has passed.
-_ADVANCE_POSITION = text("""
-UPDATE subscriptions SET told_until = :until, told_position = greatest(told_position, :position),
-    skipped_domains = CASE WHEN :until < skipped_until THEN skipped_domains ELSE '{}' END
-WHERE id = :id
-""")
-# `told_notice` is the same kind of cursor for status reports, such as "checks have stopped".
-_ADVANCE_WATCH_POSITION = text("""
-UPDATE subscriptions SET told_notice = greatest(told_notice, :position) WHERE id = :id
-""")
-_RECORD_SUCCESS = text("""
-UPDATE subscriptions SET problem = NULL, mail_failing_since = NULL,
-    sent_at = CASE WHEN :sent THEN clock_timestamp() ELSE sent_at END
-WHERE id = :id
-""")
-# Some notices in queued jobs have a time but no position. This derives the position.
-_SELECT_POSITION_AT = text("""
-SELECT coalesce(min(position) - 1, last_position()) FROM (
-    SELECT position, known_at FROM events
-    UNION ALL SELECT position, found_at FROM brand_ads
-    UNION ALL SELECT position, found_at FROM brand_findings
-) news
-WHERE known_at > :until AND position > (SELECT told_position FROM subscriptions WHERE id = :id)
-""")
-_SET_MAIL_FAILING = text("""
-UPDATE subscriptions
-SET mail_failing_since = CASE WHEN :is_failing THEN coalesce(mail_failing_since, now()) END
-WHERE id = :id
-""")
-_SELECT_QUEUED_AT = text("SELECT created_at FROM jobs WHERE id = :job")
-_RECORD_PROBLEM = text("UPDATE subscriptions SET problem = :problem WHERE id = :id")
-_PAUSE_SUBSCRIPTION = text(
-    "UPDATE subscriptions SET problem = :problem, next_at = NULL WHERE id = :id"
-)
-# Delay "at once" subscriptions by a day, or a refusing receiver would be tried every ten minutes.
-_RECORD_DEAD_JOBS = text("""
-UPDATE subscriptions SET problem = jobs.error,
-    next_at = CASE WHEN rhythm = 'at once' AND next_at IS NOT NULL
-        THEN clock_timestamp() + interval '1 day' ELSE next_at END
-FROM jobs
-WHERE jobs.id = ANY(:jobs) AND jobs.state = 'dead'
-    AND subscriptions.id = CAST(jobs.task ->> 'subscription' AS bigint)
-""")
-_SELECT_IS_SUPERSEDED = text("""
-SELECT told_until >= CAST(jobs.checkpoint ->> 'until' AS timestamptz)
-FROM jobs JOIN subscriptions ON subscriptions.id = CAST(jobs.task ->> 'subscription' AS bigint)
-WHERE jobs.id = :job
-""")
+
+@dataclass(frozen=True, slots=True)
+class _Progress:
+    """How much of a subscription's news one notification has dealt with."""
+
+    until: datetime
+    position: int | None  # Of the last event. Some notices in queued jobs have none.
+    deferred_ids: Sequence[int]  # The events that are kept for a later notification.
+    watch_position: int = 0  # Of the last report about a watch.
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,9 +98,13 @@ def send_notification(
     """Prepare and save a notification, yield to the worker, then send it.
 
     The task has the keys `subscription` (its ID) and `test` (whether the user asked for a test
-    notification). Between preparing and sending, the checkpoint has `notice` (the content), `until`
-    (the time up to which it covers the news), `held` (the IDs of the events that are deferred to a
-    later notification), `id` (the message ID, which every retry reuses) and `audience` (see below).
+    notification). Between preparing and sending, the checkpoint has these keys:
+
+    - `notice`: the content.
+    - `until`: the time up to which the content covers the news.
+    - `held`: the IDs of the events that are deferred to a later notification.
+    - `id`: the message ID, which every retry reuses.
+    - `audience`: the list and the kind of receiver for which the content was written.
 
     The job ends early if there is nothing to report, or the subscription is paused or deleted.
 
@@ -151,15 +122,23 @@ def send_notification(
     audience = {"list": subscription.choice.list_id, "is_program": subscription.is_json_webhook}
     if "notice" not in saved or saved.get("audience", audience) != audience:
         prepared = prepare_notification(database, subscription, is_test=task["test"])
-        notice, until, position, deferred = prepared
-        if notice is None:
-            record = partial(
-                _record_reported, subscription.id, until, position, sent=False, deferred=deferred
-            )
-            steps.save(run, {}, write=record, ended=True)
+        if prepared.notice is None:
+
+            def record_nothing_to_send(connection: Connection) -> None:
+                _clear_problem(connection, subscription.id, was_sent=False)
+                progress = _Progress(prepared.until, prepared.position, prepared.deferred_ids)
+                _mark_reported(connection, subscription.id, progress)
+
+            steps.save(run, {}, write=record_nothing_to_send, ended=True)
             return
-        checkpoint = {"notice": notice.to_json(), "until": until.isoformat(), "held": deferred}
-        steps.save(run, {**checkpoint, "id": secrets.token_hex(12), "audience": audience})
+        checkpoint = {
+            "notice": prepared.notice.to_json(),
+            "until": prepared.until.isoformat(),
+            "held": prepared.deferred_ids,
+            "id": secrets.token_hex(12),
+            "audience": audience,
+        }
+        steps.save(run, checkpoint)
         yield
     _send_saved_notice(run, subscription, database=database, steps=steps, outlet=outlet)
 
@@ -174,8 +153,15 @@ def _send_saved_notice(
 ) -> None:
     """Send the checkpoint's notice. On failure, record the problem or raise to be retried."""
     checkpoint, is_test = run.lease.job.checkpoint, run.lease.job.task["test"]
-    until = None if is_test else datetime.fromisoformat(checkpoint["until"])
     notice = Notice.from_json(checkpoint["notice"])
+    progress = None  # A test leaves the news unreported.
+    if not is_test:
+        progress = _Progress(
+            until=datetime.fromisoformat(checkpoint["until"]),
+            position=notice.position,
+            deferred_ids=checkpoint.get("held", ()),
+            watch_position=notice.watch_position,
+        )
     if since := subscription.mail_failing_since:
         note = _("This site could not send you e-mail from {} until now.").format(
             format_moment(since)
@@ -186,16 +172,13 @@ def _send_saved_notice(
     except (MessageNotSent, MessageRefused) as error:
         _handle_failure(run, subscription, error, database=database, steps=steps)
         return
-    record = partial(
-        _record_reported,
-        subscription.id,
-        until,
-        notice.position,
-        sent=True,
-        watch_position=notice.watch_position,
-        deferred=checkpoint.get("held", ()),
-    )
-    steps.save(run, {}, write=record, ended=True)
+
+    def record_success(connection: Connection) -> None:
+        _clear_problem(connection, subscription.id, was_sent=True)
+        if progress is not None:
+            _mark_reported(connection, subscription.id, progress)
+
+    steps.save(run, {}, write=record_success, ended=True)
 
 
 def _handle_failure(
@@ -207,52 +190,93 @@ def _handle_failure(
     steps: JobStepStore,
 ) -> None:
     """End the job and record why it could not send, or raise MessageNotSent to have it retried."""
-    job = run.lease.job
-    is_test = job.task["test"]
+    job, problem = run.lease.job, str(error)
+    if job.task["test"]:  # The user can simply repeat a failed test.
+        record = t"UPDATE subscriptions SET problem = {problem} WHERE id = {subscription.id}"
+        steps.save(run, {}, write=lambda connection: run_sql(connection, record), ended=True)
+        return
+
     # If the site's mail server is to blame, keep retrying instead of pausing the subscription.
     is_our_fault = False
-    if subscription.channel is Channel.MAIL and not is_test:
+    if subscription.channel is Channel.MAIL:
         with translate_db_errors(), database.begin() as connection:
-            queued_at = connection.execute(_SELECT_QUEUED_AT, {"job": job.id}).one().created_at
+            select_job = t"SELECT created_at FROM jobs WHERE id = {job.id}"
+            queued_at = run_sql(connection, select_job).one().created_at
             is_our_fault = not is_recipients_fault(connection, error, queued_at)
-            connection.execute(
-                _SET_MAIL_FAILING, {"id": subscription.id, "is_failing": is_our_fault}
-            )
-    # Only the subscriber can fix a broken receiver, so end the job normally and raise no operator
-    # alarm. The news stays unreported. A user can simply repeat a failed test.
+            record_outage = t"""
+                UPDATE subscriptions
+                SET mail_failing_since =
+                    CASE WHEN {is_our_fault} THEN coalesce(mail_failing_since, now()) END
+                WHERE id = {subscription.id}
+            """
+            run_sql(connection, record_outage)
+
+    # Only the subscriber can fix a broken receiver, so pause the subscription and end the job
+    # normally, which raises no operator alarm. The news stays unreported.
     is_final = isinstance(error, MessageRefused) or job.attempts + 1 >= ATTEMPTS_IN_OUTAGE
-    if is_test or (is_final and not is_our_fault):
-        statement = _RECORD_PROBLEM if is_test else _PAUSE_SUBSCRIPTION
-        parameters = {"id": subscription.id, "problem": str(error)}
-        steps.save(
-            run, {}, write=lambda connection: connection.execute(statement, parameters), ended=True
-        )
+    if is_final and not is_our_fault:
+        pause = t"""
+            UPDATE subscriptions SET problem = {problem}, next_at = NULL
+            WHERE id = {subscription.id}
+        """
+        steps.save(run, {}, write=lambda connection: run_sql(connection, pause), ended=True)
         return
-    delay = min(FIRST_RETRY_DELAY * 2 ** min(job.attempts, 10), MAX_RETRY_DELAY)
+
+    delay = min(FIRST_RETRY_DELAY * 2 ** min(job.attempts, _MAX_DOUBLINGS), MAX_RETRY_DELAY)
     if isinstance(error, MessageNotSent) and error.retry_after:
         delay = max(delay, error.retry_after)
-    raise MessageNotSent(str(error), retry_after=delay) from error
+    raise MessageNotSent(problem, retry_after=delay) from error
 
 
-def _record_reported(
-    subscription_id: int,
-    until: datetime | None,
-    position: int | None,
-    connection: Connection,
-    *,
-    sent: bool,
-    deferred: Sequence[int],
-    watch_position: int = 0,
-) -> None:
-    """Clear the subscription's problem. Advance its position unless `until` is None (a test)."""
-    parameters = {"id": subscription_id, "until": until, "sent": sent}
-    connection.execute(_RECORD_SUCCESS, parameters)
-    if until is not None:
-        if position is None:
-            position = connection.scalar(_SELECT_POSITION_AT, parameters)
-        connection.execute(_ADVANCE_POSITION, parameters | {"position": position})
-        connection.execute(_ADVANCE_WATCH_POSITION, parameters | {"position": watch_position})
-        store_deferred_events(connection, subscription_id, deferred)
+def _clear_problem(connection: Connection, subscription_id: int, *, was_sent: bool) -> None:
+    update = t"""
+        UPDATE subscriptions
+        SET problem = NULL,
+            mail_failing_since = NULL,
+            sent_at = CASE WHEN {was_sent} THEN clock_timestamp() ELSE sent_at END
+        WHERE id = {subscription_id}
+    """
+    run_sql(connection, update)
+
+
+def _mark_reported(connection: Connection, subscription_id: int, progress: _Progress) -> None:
+    """Advance a subscription, so that its next notification begins where this one has ended."""
+    position = progress.position
+    if position is None:
+        position = _read_position_at(connection, subscription_id, progress.until)
+    advance_news = t"""
+        UPDATE subscriptions
+        SET told_until = {progress.until},
+            told_position = greatest(told_position, {position}),
+            -- An upgrade can add domains, whose news up to `skipped_until` must not be sent. Once
+            -- the notifications have passed that time, the list of those domains is emptied.
+            skipped_domains =
+                CASE WHEN {progress.until} < skipped_until THEN skipped_domains ELSE '{{}}' END
+        WHERE id = {subscription_id}
+    """
+    run_sql(connection, advance_news)
+    advance_watch_reports = t"""
+        UPDATE subscriptions SET told_notice = greatest(told_notice, {progress.watch_position})
+        WHERE id = {subscription_id}
+    """
+    run_sql(connection, advance_watch_reports)
+    store_deferred_events(connection, subscription_id, progress.deferred_ids)
+
+
+def _read_position_at(connection: Connection, subscription_id: int, until: datetime) -> int:
+    """Return the position just before the first unreported news that became known after `until`."""
+    select_position = t"""
+        SELECT coalesce(min(position) - 1, last_position())
+        FROM (
+            SELECT position, known_at FROM events
+            UNION ALL SELECT position, found_at FROM brand_ads
+            UNION ALL SELECT position, found_at FROM brand_findings
+        ) news
+        WHERE known_at > {until}
+            AND position > (SELECT told_position FROM subscriptions WHERE id = {subscription_id})
+    """
+    position: int = run_sql(connection, select_position).scalar_one()
+    return position
 
 
 class NotificationJobs:
@@ -260,9 +284,28 @@ class NotificationJobs:
 
     def ended(self, connection: Connection, job_ids: Sequence[int]) -> None:
         """Copy the errors of dead jobs to their subscriptions, where users can see them."""
-        connection.execute(_RECORD_DEAD_JOBS, {"jobs": list(job_ids)})
+        copy_errors = t"""
+            UPDATE subscriptions
+            SET problem = jobs.error,
+                -- Delay "at once" by a day, or a refusing receiver is tried every ten minutes.
+                next_at = CASE
+                    WHEN rhythm = 'at once' AND next_at IS NOT NULL
+                        THEN clock_timestamp() + interval '1 day'
+                    ELSE next_at
+                END
+            FROM jobs
+            WHERE jobs.id = ANY({list(job_ids)}) AND jobs.state = 'dead'
+                AND subscriptions.id = CAST(jobs.task ->> 'subscription' AS bigint)
+        """
+        run_sql(connection, copy_errors)
 
     def reopened(self, connection: Connection, job_id: int) -> None:
         """Refuse to retry a job whose news a later notification has already covered."""
-        if connection.scalar(_SELECT_IS_SUPERSEDED, {"job": job_id}):
+        is_superseded = t"""
+            SELECT told_until >= CAST(jobs.checkpoint ->> 'until' AS timestamptz)
+            FROM jobs
+            JOIN subscriptions ON subscriptions.id = CAST(jobs.task ->> 'subscription' AS bigint)
+            WHERE jobs.id = {job_id}
+        """
+        if run_sql(connection, is_superseded).scalar():
             raise NotAllowedNow("a later message has said the same")

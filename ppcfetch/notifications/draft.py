@@ -18,7 +18,7 @@ from ppcfetch.notifications.introductions import (
     introduce,
     read_existing_advertisers,
 )
-from ppcfetch.notifications.layout import NotificationItem
+from ppcfetch.notifications.items import NotificationItem
 from ppcfetch.notifications.period import Period, read_period
 from ppcfetch.notifications.subscriptions import Subscription
 from ppcfetch.notifications.unreported_news import UnreportedNews, read_unreported_news

@@ -1,18 +1,23 @@
 """Queue a job for each subscription whose notification is due. Workers call this periodically.
 
-The job is inserted in the same transaction that advances the subscription's due time, `next_at`.
-While a job is being retried, its subscription gets no second job; news that arrives meanwhile goes
-into the next notification.
+For example, a user wants an e-mail every Monday at 8:00. Soon after that time, `queue_due` inserts
+the job that sends it, and moves the subscription's due time, `next_at`, to the next Monday. Both
+happen in one transaction. While a job is being retried, its subscription gets no second job; news
+that arrives meanwhile goes into the next notification.
+
+In `subscriptions`, `rhythm` is the frequency. News has been reported up to the time `told_until`,
+and up to the event with the serial number `told_position`.
 """
 
 from collections.abc import Sequence
 from datetime import timedelta
 from typing import Any
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.notifications.due_facts import read_candidates, read_due_facts
 from ppcfetch.notifications.due_rule import Candidate, DueAction, decide, is_quiet
 from ppcfetch.notifications.frequency import BATCHING_DELAY, Frequency, next_time
@@ -26,60 +31,6 @@ from ppcfetch.watches.lateness.stoppages import why_checks_stopped
 MESSAGE = "message"
 """The kind of job that sends a notification."""
 MAX_PER_ROUND = 200
-
-# Subscriptions with times too far in the future, which means that the clock was set back. 169 and
-# 25 hours are a week and a day, plus the extra hour when daylight saving ends.
-_LOCK_AHEAD_OF_CLOCK = text("""
-SELECT subscriptions.id, rhythm, weekday, hour, time_zone, now, is_planned_too_late
-FROM subscriptions JOIN users ON users.id = user_id, clock_timestamp() AS now, LATERAL (
-    SELECT next_at > now + CASE rhythm
-        WHEN 'weekly' THEN interval '169 hours' WHEN 'daily' THEN interval '25 hours'
-        ELSE 2 * CAST(:pause AS interval)
-    END AS is_planned_too_late
-) planned
-WHERE is_planned_too_late OR told_until > now
-FOR UPDATE OF subscriptions SKIP LOCKED
-""")
-# Moves a future `told_until` back to now. A subscription's domains count as new while `chosen_at`,
-# when the user chose them, is not before `told_until`. The CASE preserves that: a future
-# `chosen_at` becomes just after now if the domains were new, and NULL otherwise.
-_CORRECT_TIMES = text("""
-UPDATE subscriptions SET told_until = least(told_until, clock_timestamp()),
-    chosen_at = CASE WHEN chosen_at <= clock_timestamp() THEN chosen_at
-        WHEN chosen_at >= told_until THEN clock_timestamp() + interval '1 second' END
-WHERE told_until > clock_timestamp()
-""")
-
-# Candidates are read without a lock. A row that has changed since (`xmin`) waits for the next call.
-_LOCK_UNCHANGED = text("""
-SELECT subscriptions.id, user_id, rhythm, weekday, hour, time_zone, clock_timestamp() AS now
-FROM subscriptions JOIN users ON users.id = user_id
-WHERE subscriptions.id || '/' || subscriptions.xmin = ANY(:versions)
-ORDER BY next_at, subscriptions.id LIMIT :count
-FOR UPDATE OF subscriptions SKIP LOCKED
-""")
-_SKIP_QUIET_DAYS = text("""
-UPDATE subscriptions SET told_until = now(), told_position = greatest(told_position, :position)
-WHERE id IN (
-    SELECT id FROM subscriptions WHERE id || '/' || xmin = ANY(:versions)
-    LIMIT :count FOR UPDATE SKIP LOCKED
-)
-""")
-_SET_NEXT_TIME = text("UPDATE subscriptions SET next_at = :next WHERE id = :id")
-_BEGIN_WAITING = text("UPDATE subscriptions SET waiting_since = :now WHERE id = :id")
-
-# Notification jobs stuck in the bulk pool, which is paused or has no workers. They move to the
-# interactive pool, or the notification about that very outage would be stuck too.
-_SELECT_STRANDED_JOBS = text("""
-SELECT id, requester FROM jobs
-WHERE kind = 'message' AND state = 'queued' AND pool = 'bulk' AND due_at <= clock_timestamp()
-    AND NOT EXISTS (SELECT FROM pauses WHERE pool = 'interactive')
-    AND (EXISTS (SELECT FROM pauses WHERE pool = 'bulk') OR (
-        SELECT bool_and(consumer LIKE 'interactive.%') FROM workers
-        WHERE expires_at > now() AND consumer ~ '^(bulk|interactive)[.]'
-    ))
-ORDER BY id
-""")
 
 
 def queue_due(engine: Engine, every: timedelta | None = None) -> int:
@@ -95,13 +46,12 @@ def queue_due(engine: Engine, every: timedelta | None = None) -> int:
         record_late_watches(connection, every)
     with translate_db_errors(), engine.begin() as connection:
         record_late_reasons(connection)
-        _correct_times(connection)
+        _repair_future_times(connection)
         if is_closed_after_restore(connection):
             return 0
         queued_count = _queue_due_jobs(connection)
     with translate_db_errors(), engine.begin() as connection:
-        for job in connection.execute(_SELECT_STRANDED_JOBS).all():
-            promote(connection, job.id, job.requester)
+        _promote_stranded_jobs(connection)
     return queued_count
 
 
@@ -109,56 +59,145 @@ def _queue_due_jobs(connection: Connection) -> int:
     """Queue each due notification, or let it wait for checks. Return the number of jobs."""
     # Decide without locks whether each subscription is sent, starts to wait or is left alone.
     candidates = read_candidates(connection)
-    facts = read_due_facts(connection, [sub.id for sub in candidates])
+    facts = read_due_facts(connection, [candidate.id for candidate in candidates])
     # Skip subscriptions deleted since the previous query.
-    candidates = [sub for sub in candidates if sub.id in facts]
-    is_any_at_once = any(sub.frequency == Frequency.AT_ONCE for sub in candidates)
+    candidates = [candidate for candidate in candidates if candidate.id in facts]
+    is_any_at_once = any(candidate.frequency == Frequency.AT_ONCE for candidate in candidates)
     checks_stopped = is_any_at_once and bool(why_checks_stopped(connection))
-    actions = {sub.id: decide(sub, facts[sub.id], has_stopped=checks_stopped) for sub in candidates}
+    actions = {}
+    to_update, quiet = [], []
+    for candidate in candidates:
+        action = decide(candidate, facts[candidate.id], has_stopped=checks_stopped)
+        actions[candidate.id] = action
+        if action is not DueAction.NOTHING:
+            to_update.append(candidate)
+        if is_quiet(candidate, facts[candidate.id]):
+            quiet.append(candidate)
+
     # Apply the decisions, but only to subscriptions that nobody has changed meanwhile.
-    to_update = [sub for sub in candidates if actions[sub.id] is not DueAction.NOTHING]
     locked = _lock_unchanged(connection, to_update)
-    _skip_quiet_days(connection, [sub for sub in candidates if is_quiet(sub, facts[sub.id])])
+    _skip_quiet_days(connection, quiet)
+    queued_count = 0
     for row in locked:
         if actions[row.id] is DueAction.BEGIN_WAITING:
-            connection.execute(_BEGIN_WAITING, {"id": row.id, "now": row.now})
+            begin_wait = t"UPDATE subscriptions SET waiting_since = {row.now} WHERE id = {row.id}"
+            run_sql(connection, begin_wait)
         else:
             _schedule_next(connection, row)
             queue_notification(connection, row.id, row.user_id)
-    return sum(actions[row.id] is DueAction.SEND for row in locked)
-
-
-def _correct_times(connection: Connection) -> None:
-    """Repair subscription times after the system clock was set back."""
-    ahead_of_clock = connection.execute(_LOCK_AHEAD_OF_CLOCK, {"pause": BATCHING_DELAY}).all()
-    if ahead_of_clock:
-        connection.execute(_CORRECT_TIMES)
-    for row in ahead_of_clock:
-        if row.is_planned_too_late:
-            _schedule_next(connection, row)
+            queued_count += 1
+    return queued_count
 
 
 def _lock_unchanged(connection: Connection, candidates: Sequence[Candidate]) -> Sequence[Row[Any]]:
-    parameters = {"versions": [sub.version for sub in candidates], "count": MAX_PER_ROUND}
-    return connection.execute(_LOCK_UNCHANGED, parameters).all() if candidates else ()
+    """Lock the subscriptions that are unchanged since they were read. Others wait for next time."""
+    if not candidates:
+        return ()
+    versions = [candidate.version for candidate in candidates]
+    unchanged = t"""
+        SELECT subscriptions.id, user_id, rhythm, weekday, hour, time_zone, clock_timestamp() AS now
+        FROM subscriptions JOIN users ON users.id = user_id
+        -- A version is the row's ID with its `xmin`, which PostgreSQL changes on every update.
+        WHERE subscriptions.id || '/' || subscriptions.xmin = ANY({versions})
+        ORDER BY next_at, subscriptions.id
+        LIMIT {MAX_PER_ROUND}
+        FOR UPDATE OF subscriptions SKIP LOCKED
+    """
+    return run_sql(connection, unchanged).all()
 
 
 def _skip_quiet_days(connection: Connection, quiet: Sequence[Candidate]) -> None:
-    """Mark subscriptions without news as reported up to now.
+    """Mark subscriptions without news as reported up to now, unless they have changed meanwhile.
 
     Otherwise, a domain added after months without news would bring the news of all those months.
     """
-    if quiet:
-        parameters = {"versions": [sub.version for sub in quiet], "count": MAX_PER_ROUND}
-        # `last_position` numbers the site's newest event, so it is the same for all candidates.
-        connection.execute(_SKIP_QUIET_DAYS, {**parameters, "position": quiet[0].last_position})
+    if not quiet:
+        return
+    versions = [candidate.version for candidate in quiet]
+    newest_event = quiet[0].last_position  # It is the same for all candidates.
+    mark_reported = t"""
+        UPDATE subscriptions
+        SET told_until = now(), told_position = greatest(told_position, {newest_event})
+        WHERE id IN (
+            SELECT id FROM subscriptions
+            WHERE id || '/' || xmin = ANY({versions})
+            LIMIT {MAX_PER_ROUND}
+            FOR UPDATE SKIP LOCKED
+        )
+    """
+    run_sql(connection, mark_reported)
 
 
 def _schedule_next(connection: Connection, row: Row[Any]) -> None:
     next_at = next_time(
         Frequency(row.rhythm), row.now, weekday=row.weekday, hour=row.hour, time_zone=row.time_zone
     )
-    connection.execute(_SET_NEXT_TIME, {"id": row.id, "next": next_at})
+    run_sql(connection, t"UPDATE subscriptions SET next_at = {next_at} WHERE id = {row.id}")
+
+
+def _repair_future_times(connection: Connection) -> None:
+    """Repair the times that lie too far in the future because the system clock was set back."""
+    ahead_of_clock = t"""
+        SELECT subscriptions.id, rhythm, weekday, hour, time_zone, clock.now, is_planned_too_late
+        FROM subscriptions
+        JOIN users ON users.id = user_id,
+        clock_timestamp() AS clock (now),
+        LATERAL (
+            -- A week or a day has an extra hour when daylight saving ends.
+            SELECT next_at > clock.now + CASE rhythm
+                WHEN 'weekly' THEN interval '169 hours'
+                WHEN 'daily' THEN interval '25 hours'
+                ELSE 2 * CAST({BATCHING_DELAY} AS interval)
+            END AS is_planned_too_late
+        ) planned
+        WHERE is_planned_too_late OR told_until > clock.now
+        FOR UPDATE OF subscriptions SKIP LOCKED
+    """
+    rows = run_sql(connection, ahead_of_clock).all()
+    if not rows:
+        return
+    move_back_to_now = t"""
+        UPDATE subscriptions
+        SET told_until = least(told_until, clock_timestamp()),
+            -- `chosen_at` is when the user chose the subscription's list. Its domains count as new
+            -- until `told_until` has passed that time, and the repair must not change that.
+            chosen_at = CASE
+                -- The time is in the past, and needs no repair.
+                WHEN chosen_at <= clock_timestamp() THEN chosen_at
+                -- The domains are still new, so stay just ahead of `told_until`.
+                WHEN chosen_at >= told_until THEN clock_timestamp() + interval '1 second'
+                ELSE NULL
+            END
+        WHERE told_until > clock_timestamp()
+    """
+    run_sql(connection, move_back_to_now)
+    for row in rows:
+        if row.is_planned_too_late:
+            _schedule_next(connection, row)
+
+
+def _promote_stranded_jobs(connection: Connection) -> None:
+    """Move notification jobs to the interactive pool if the bulk pool cannot run them.
+
+    Otherwise, the notification about that very outage would be stuck too.
+    """
+    stranded_jobs = t"""
+        SELECT id, requester FROM jobs
+        WHERE kind = 'message' AND state = 'queued' AND pool = 'bulk'
+            AND due_at <= clock_timestamp()
+            AND NOT EXISTS (SELECT FROM pauses WHERE pool = 'interactive')
+            AND (
+                EXISTS (SELECT FROM pauses WHERE pool = 'bulk')
+                OR (
+                    -- The two pools have live workers, but all of them are interactive.
+                    SELECT bool_and(consumer LIKE 'interactive.%') FROM workers
+                    WHERE expires_at > now() AND consumer ~ '^(bulk|interactive)[.]'
+                )
+            )
+        ORDER BY id
+    """
+    for job in run_sql(connection, stranded_jobs).all():
+        promote(connection, job.id, job.requester)
 
 
 def queue_notification(

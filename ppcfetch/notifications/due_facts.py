@@ -1,9 +1,20 @@
-"""Read the inputs from which `due_rule` decides whether a subscription's notification is due.
+"""Read the facts from which `due_rule` decides whether a subscription's notification is due.
 
-The package's docstring explains the columns `rhythm`, `told_position` and `told_until`.
+For example, a user wants news "at once", and a check has just found new ads for one of the user's
+domains. The facts say that there is something to report, but that the ads' text is still being
+read. `due_rule` then waits a little, so that the e-mail can quote the ads.
+
+These columns of `subscriptions` matter here:
+
+- `rhythm` is the frequency: "at once", "daily" or "weekly".
+- `told_until` is the time up to which news has been reported.
+- `told_position` is the serial number (`position`) of the last event that was reported.
+- `chosen_at` is when the user last chose another domain list for the subscription.
+- `held_events` has the IDs of the events that were deferred to a later notification.
 """
 
 from collections.abc import Mapping, Sequence
+from string.templatelib import Template
 
 from sqlalchemy import Connection
 
@@ -18,145 +29,220 @@ from ppcfetch.notifications.due_rule import QUIET_AFTER, Candidate, Subscription
 
 
 def read_candidates(connection: Connection) -> Sequence[Candidate]:
-    """Return the subscriptions that may be due. They are not locked."""
-    # One row per subscription that has reached `next_at` and has no notification job in progress.
-    query = t"""
-        SELECT sub.id, sub.id || '/' || sub.xmin AS version, now, (SELECT last_position()), rhythm,
-            next_at, told_until, sent_at, waiting_since, disabled_at IS NOT NULL AS is_disabled,
-            -- A status report about a watch, such as that its checks have stopped, waits to be
-            -- sent.
+    """Return the subscriptions that have reached `next_at` and have no job. They are not locked."""
+    candidates = t"""
+        SELECT subscriptions.id,
+            -- PostgreSQL changes `xmin` whenever the row is updated.
+            subscriptions.id || '/' || subscriptions.xmin AS version,
+            clock.now,
+            (SELECT last_position()) AS last_position,
+            rhythm AS frequency,
+            told_until AS notified_until,
+            next_at, sent_at, waiting_since,
+            users.disabled_at IS NOT NULL AS is_disabled,
             rhythm = 'at once' AND EXISTS (
+                -- A report about a watch, such as that its checks have stopped, waits to be sent.
                 SELECT FROM watch_notices
-                WHERE user_id = sub.user_id AND position > told_notice
-                    AND (kind <> 'cost' OR since > sub.created_at)
-                    AND (ended_at < sub.created_at) IS NOT true
-                    AND (sub.list_id IS NULL OR domain IN (
-                        SELECT domain FROM ({listed_domains_sql(t"sub.user_id")}) listed
-                        WHERE list_id = sub.list_id
+                WHERE watch_notices.user_id = subscriptions.user_id
+                    AND watch_notices.position > subscriptions.told_notice
+                    -- Skip cost increases and resolved problems that predate the subscription.
+                    AND (kind <> 'cost' OR watch_notices.since > subscriptions.created_at)
+                    AND (watch_notices.ended_at < subscriptions.created_at) IS NOT true
+                    AND (subscriptions.list_id IS NULL OR watch_notices.domain IN (
+                        SELECT domain FROM ({listed_domains_sql(t"subscriptions.user_id")}) listed
+                        WHERE listed.list_id = subscriptions.list_id
                     ))
-            ) AS has_notices
-        FROM subscriptions sub JOIN users ON users.id = user_id, clock_timestamp() AS now
-        WHERE next_at <= now
-            -- Disabled users are sent nothing. They are included only to skip their days without
-            -- news.
-            AND (disabled_at IS NULL
-                OR rhythm = 'at once' AND told_until < now - CAST({QUIET_AFTER} AS interval))
+            ) AS has_watch_notices
+        FROM subscriptions
+        JOIN users ON users.id = subscriptions.user_id,
+        clock_timestamp() AS clock (now)
+        WHERE next_at <= clock.now
+            -- Disabled users are sent nothing. They are included only to skip their quiet days.
+            AND (
+                users.disabled_at IS NULL
+                OR (rhythm = 'at once' AND told_until < clock.now - CAST({QUIET_AFTER} AS interval))
+            )
             AND NOT EXISTS (
-                SELECT FROM jobs WHERE kind = 'message' AND subject = 'message ' || sub.id
+                SELECT FROM jobs
+                WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
                     AND state IN ('queued', 'running')
             )
             -- Nobody is due while ad texts that were queued before an upgrade are still being
             -- stored, because their events get earlier positions.
             AND NOT EXISTS (SELECT FROM wording_queue WHERE retry_at IS NULL AND is_inherited)
     """
-    return [Candidate(*row) for row in run_sql(connection, query)]
+    return [Candidate(**row) for row in run_sql(connection, candidates).mappings()]
 
 
 def read_due_facts(connection: Connection, ids: Sequence[int]) -> Mapping[int, SubscriptionFacts]:
-    """Return the facts by subscription ID. Those that its frequency ignores are false or None."""
+    """Return the facts by subscription ID. Facts that a frequency ignores are false or None."""
     if not ids:
         return {}
-    # One row per subscription: its ID, and the fields of `SubscriptionFacts`. They are aggregated
-    # from three flags per domain, `is_unreported`, `is_being_read` and `is_busy`, which the joins
-    # compute.
-    query = t"""
-        SELECT sub.id, count(domain) > 0 AS has_domains,
-            count(*) FILTER (WHERE is_unreported) > 0 AS has_unreported,
-            count(*) FILTER (WHERE is_unreported AND is_being_read) > 0 AS is_being_read,
-            min(attempt_ended_at) FILTER (WHERE is_unreported) AS first_check_at,
-            max(attempt_ended_at) FILTER (WHERE is_unreported) AS last_check_at,
-            rhythm = 'at once' AND EXISTS (
-                SELECT FROM brand_alerts alert
-                LEFT JOIN LATERAL ({list_entry_sql(t"sub.list_id", t"alert.domain")}) listed
-                    ON true,
-                LATERAL (
-                    -- An alert that is new to the subscription is reported from the beginning.
-                    SELECT CASE WHEN greatest(chosen_at, added_at) >= told_until THEN 0
-                        ELSE told_position END AS after
-                ) reported
-                WHERE alert.id = ANY(ARRAY({user_alerts_sql(t"sub.user_id")}))
-                    AND (sub.list_id IS NULL OR list_id IS NOT NULL AND count(followed.domain) > 0)
-                    AND (EXISTS (
-                        SELECT FROM brand_ads WHERE alert_id = alert.id AND position > after
-                    )
-                    OR EXISTS (
-                        SELECT FROM brand_findings WHERE alert_id = alert.id AND position > after
-                    ))
-            ) AS has_findings,
-            count(*) FILTER (WHERE is_busy) > 0 AS has_checks,
-            count(*) FILTER (WHERE (checked_at > told_until) IS NOT true AND is_busy) > 0
-                AS has_missed_checks,
-            -- An upgrade is re-evaluating an unreported copy change. If it fails, the wait ends in
-            -- a day.
-            count(*) FILTER (WHERE domain IN (
-                SELECT domain FROM phrase_rules JOIN event_queue USING (domain)
-                WHERE is_upgrading AND task = 'endings' AND queued_at > now() - interval '1 day'
-            ) AND EXISTS (
-                SELECT FROM events
-                WHERE domain = followed.domain AND position > told_position AND move IS NOT NULL
-                UNION ALL SELECT FROM events
-                WHERE id = ANY(held_events) AND domain = followed.domain
-            )) > 0 AS awaits_new_rules
-        FROM subscriptions sub
-        LEFT JOIN LATERAL ({followed_domains_sql(t"sub.user_id", t"sub.list_id")}) followed ON true
-        LEFT JOIN LATERAL (
-            SELECT checked_at, check_ended_at, attempt_ended_at, rhythm = 'at once' AND (
-                -- The domain has a new event, or the ad of a rival mentions it.
-                EXISTS (
-                    SELECT FROM events WHERE domain = domains.domain AND position > told_position
-                )
-                OR EXISTS (
-                    SELECT FROM mentions WHERE client = domains.domain AND position > told_position
-                )
-                -- It joined the subscription after the last notification.
-                OR checked_at IS NOT NULL AND greatest(since, chosen_at) >= told_until
-                -- It has a new check, and every check is to be reported, or this one was incomplete
-                -- or lost nearly all ads.
-                OR attempt_ended_at > told_until AND (
-                    even_if_nothing OR attempted_at IS DISTINCT FROM checked_at
-                    OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
-                )
-                -- A new check may have confirmed a deferred event.
-                OR held_events <> '{{}}' AND EXISTS (
-                    SELECT FROM events WHERE id = ANY(held_events) AND domain = domains.domain
-                ) AND check_ended_at > told_until
-            ) AS is_unreported
-            FROM (
-                -- The domain's times are those of its result, which a delayed check dates before
-                -- its end.
-                SELECT domain, checked_at, attempted_at, complete_fetch_id,
-                    greatest(checked_at, ended.finished_at) AS check_ended_at,
-                    greatest(attempted_at, ended.finished_at) AS attempt_ended_at
-                FROM domains LEFT JOIN LATERAL (
-                    SELECT finished_at FROM fetches
-                    WHERE id = complete_fetch_id AND as_of IS NOT NULL
-                ) ended ON true
-                -- OFFSET 0 stops the planner from scanning all domains for each subscription.
-                WHERE domain = followed.domain OFFSET 0
-            ) domains
-        ) stored ON true
+    followed_domains = followed_domains_sql(t"subscriptions.user_id", t"subscriptions.list_id")
+    # The joins give one row per subscription and domain, which are summed up per subscription.
+    facts_per_subscription = t"""
+        SELECT subscriptions.id,
+            count(followed.domain) > 0 AS has_domains,
+            count(*) FILTER (WHERE checks.is_unreported) > 0 AS has_unreported_changes,
+            count(*) FILTER (WHERE checks.is_unreported AND reading.is_running) > 0
+                AS is_being_read,
+            min(checks.attempt_ended_at) FILTER (WHERE checks.is_unreported) AS first_check_at,
+            max(checks.attempt_ended_at) FILTER (WHERE checks.is_unreported) AS last_check_at,
+            subscriptions.rhythm = 'at once'
+                -- A list that is no longer shared has no domains, and reports no alerts either.
+                AND (subscriptions.list_id IS NULL OR count(followed.domain) > 0)
+                AND {_has_unreported_findings()} AS has_findings,
+            count(*) FILTER (WHERE checking.is_running) > 0 AS has_running_checks,
+            count(*) FILTER (
+                WHERE (checks.checked_at > subscriptions.told_until) IS NOT true
+                    AND checking.is_running
+            ) > 0 AS would_miss_checks,
+            count(*) FILTER (WHERE {_awaits_new_rules(t"followed.domain")}) > 0 AS awaits_new_rules
+        FROM subscriptions
+        LEFT JOIN LATERAL ({followed_domains}) followed ON true
+        LEFT JOIN LATERAL ({_latest_checks(t"followed.domain", t"followed.since")}) checks ON true
+        CROSS JOIN LATERAL (SELECT {_is_being_read(t"followed.domain")} AS is_running) reading
         CROSS JOIN LATERAL (
-            -- The ads of the domain are still being downloaded or analysed.
-            SELECT EXISTS (
-                    SELECT FROM jobs WHERE kind = 'previews' AND subject = followed.domain
-                        AND state IN ('queued', 'running')
-                ) OR EXISTS (SELECT FROM preview_backlog WHERE domain = followed.domain AND ads > 0)
-                OR EXISTS (
-                    SELECT FROM event_queue
-                    WHERE domain = followed.domain AND task IN ('activity', 'summary')
-                )
-                OR EXISTS (SELECT FROM wording_queue WHERE domain = followed.domain)
-                    AS is_being_read
-        ) reading
-        CROSS JOIN LATERAL (
-            -- A check is in progress, for which a digest may wait.
-            SELECT rhythm <> 'at once' AND (
+            -- A daily or weekly notification may wait for an active check. It may also wait while
+            -- the ads are read after a check that ended when the notification was already due.
+            SELECT subscriptions.rhythm <> 'at once' AND (
                 EXISTS (SELECT FROM fetches WHERE domain = followed.domain AND state = 'active')
-                OR check_ended_at > next_at AND is_being_read
-            ) AS is_busy
+                OR (checks.check_ended_at > subscriptions.next_at AND reading.is_running)
+            ) AS is_running
         ) checking
-        WHERE sub.id = ANY({ids}) GROUP BY sub.id
+        WHERE subscriptions.id = ANY({ids})
+        GROUP BY subscriptions.id
     """
-    rows = run_sql(connection, query).all()
-    # As for `Candidate`, the columns must be in the order of the fields.
-    return {row.id: SubscriptionFacts(*row[1:]) for row in rows}
+    facts = {}
+    for row in run_sql(connection, facts_per_subscription).mappings():
+        columns = dict(row)
+        subscription_id = columns.pop("id")
+        facts[subscription_id] = SubscriptionFacts(**columns)
+    return facts
+
+
+# The functions below return parts of that statement, and may refer to its row of `subscriptions`.
+
+
+def _latest_checks(domain: Template, followed_since: Template) -> Template:
+    """Return a query of one row: when a domain's checks ended, and whether it has news to report.
+
+    `checked_at` is the time that the last complete check describes, and `check_ended_at` is when
+    that check ended. They differ if the check was delayed. `attempt_ended_at` is when the last
+    check ended, even if it failed.
+    """
+    return t"""
+        SELECT checked_at, check_ended_at, attempt_ended_at,
+            subscriptions.rhythm = 'at once' AND (
+                -- The domain has a new event.
+                EXISTS (
+                    SELECT FROM events
+                    WHERE events.domain = latest.domain AND position > subscriptions.told_position
+                )
+                -- A rival's ad has begun to mention the domain.
+                OR EXISTS (
+                    SELECT FROM mentions
+                    WHERE client = latest.domain AND position > subscriptions.told_position
+                )
+                -- The domain joined the subscription after the last notification.
+                OR (
+                    checked_at IS NOT NULL
+                    AND greatest({followed_since}, subscriptions.chosen_at)
+                        >= subscriptions.told_until
+                )
+                -- There is a new check, and one of three reasons to report the check itself.
+                OR (attempt_ended_at > subscriptions.told_until AND (
+                    -- The user wants to hear of every check.
+                    subscriptions.even_if_nothing
+                    -- The check was incomplete.
+                    OR attempted_at IS DISTINCT FROM checked_at
+                    -- Nearly all of the ads have vanished.
+                    OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
+                ))
+                -- A new check may have confirmed a deferred event.
+                OR (
+                    subscriptions.held_events <> '{{}}'
+                    AND EXISTS (
+                        SELECT FROM events
+                        WHERE id = ANY(subscriptions.held_events) AND events.domain = latest.domain
+                    )
+                    AND check_ended_at > subscriptions.told_until
+                )
+            ) AS is_unreported
+        FROM (
+            SELECT domain, checked_at, attempted_at, complete_fetch_id,
+                greatest(checked_at, delayed_check.finished_at) AS check_ended_at,
+                greatest(attempted_at, delayed_check.finished_at) AS attempt_ended_at
+            FROM domains
+            LEFT JOIN LATERAL (
+                SELECT finished_at FROM fetches
+                WHERE fetches.id = domains.complete_fetch_id AND as_of IS NOT NULL
+            ) delayed_check ON true
+            WHERE domains.domain = {domain}
+            OFFSET 0  -- Stops the planner from scanning all domains for each subscription.
+        ) latest
+    """
+
+
+def _is_being_read(domain: Template) -> Template:
+    """Return the condition that a domain's ads are still being downloaded or analysed."""
+    return t"""(
+        EXISTS (
+            SELECT FROM jobs
+            WHERE kind = 'previews' AND subject = {domain} AND state IN ('queued', 'running')
+        )
+        OR EXISTS (SELECT FROM preview_backlog WHERE domain = {domain} AND ads > 0)
+        OR EXISTS (
+            SELECT FROM event_queue WHERE domain = {domain} AND task IN ('activity', 'summary')
+        )
+        OR EXISTS (SELECT FROM wording_queue WHERE domain = {domain})
+    )"""
+
+
+def _has_unreported_findings() -> Template:
+    """Return the condition that one of the subscription's brand alerts has found something new."""
+    list_entry = list_entry_sql(t"subscriptions.list_id", t"brand_alerts.domain")
+    return t"""EXISTS (
+        SELECT FROM brand_alerts
+        LEFT JOIN LATERAL ({list_entry}) list_entry ON true,
+        LATERAL (
+            -- An alert that is new to the subscription is reported from the beginning.
+            SELECT CASE
+                WHEN greatest(subscriptions.chosen_at, list_entry.added_at)
+                    >= subscriptions.told_until THEN 0
+                ELSE subscriptions.told_position
+            END AS position
+        ) reported
+        WHERE brand_alerts.id = ANY(ARRAY({user_alerts_sql(t"subscriptions.user_id")}))
+            -- A subscription to a list covers only the alerts for that list's domains.
+            AND (subscriptions.list_id IS NULL OR list_entry.list_id IS NOT NULL)
+            AND (
+                EXISTS (
+                    SELECT FROM brand_ads
+                    WHERE alert_id = brand_alerts.id AND brand_ads.position > reported.position
+                )
+                OR EXISTS (
+                    SELECT FROM brand_findings
+                    WHERE alert_id = brand_alerts.id AND brand_findings.position > reported.position
+                )
+            )
+    )"""
+
+
+def _awaits_new_rules(domain: Template) -> Template:
+    """Return the condition that an upgrade is re-evaluating a domain's unreported copy changes."""
+    return t"""(
+        {domain} IN (
+            SELECT domain FROM phrase_rules JOIN event_queue USING (domain)
+            WHERE is_upgrading AND task = 'endings'
+                AND queued_at > now() - interval '1 day'  -- If the upgrade fails, stop waiting.
+        )
+        AND EXISTS (
+            -- Only a copy change, such as a price cut, has a `move`.
+            SELECT FROM events
+            WHERE domain = {domain} AND position > subscriptions.told_position AND move IS NOT NULL
+            UNION ALL
+            SELECT FROM events
+            WHERE id = ANY(subscriptions.held_events) AND domain = {domain}
+        )
+    )"""

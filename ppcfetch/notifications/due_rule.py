@@ -1,7 +1,10 @@
-"""Decide whether to send a subscription's notification now. Pure functions, called by `due`.
+"""Decide whether to send a subscription's notification now, or to wait a little.
 
-The ads' text is downloaded and analysed (*read*) only after a check, so a short wait often gives a
-better notification. `due_facts` loads the inputs from the database.
+Suppose that Monday's e-mail is due at 8:00, while one of its domains is being checked. A few
+minutes later it could report that domain's news, instead of calling the domain unchecked. The same
+goes for the ads' text, which is downloaded and analysed (*read*) only after a check.
+
+These functions are pure. `due_facts` loads their inputs, and `due` acts on the decisions.
 """
 
 from datetime import datetime, timedelta
@@ -33,7 +36,7 @@ class Candidate(NamedTuple):
     sent_at: datetime | None = None
     waiting_since: datetime | None = None  # When it began to wait for running checks.
     is_disabled: bool = False
-    has_notices: bool = False
+    has_watch_notices: bool = False
     """Whether a watch has an unreported change of status, such as that its checks have stopped."""
 
 
@@ -41,17 +44,18 @@ class SubscriptionFacts(NamedTuple):
     """The state of a subscription's domains and brand alerts."""
 
     has_domains: bool = False
-    has_unreported: bool = False
+    has_unreported_changes: bool = False
     """Whether any domain has unreported changes, even if they prove too minor to send."""
     is_being_read: bool = False
     """Whether the ads of a changed domain are still being read."""
     first_check_at: datetime | None = None
-    """The earliest of the changed domains' latest check times."""
+    """When a changed domain's last check ended. If several have changed, the earliest such time."""
     last_check_at: datetime | None = None
+    """Like `first_check_at`, but the latest such time."""
     has_findings: bool = False  # Whether a brand alert has unreported results.
-    has_checks: bool = False
+    has_running_checks: bool = False
     """Whether a domain is being checked, or is being read after a check later than `next_at`."""
-    has_missed_checks: bool = False
+    would_miss_checks: bool = False
     """Whether a domain that is being checked would be reported as unchecked if we sent now."""
     awaits_new_rules: bool = False
     """Whether an ongoing upgrade of the detection rules may invalidate an unreported change."""
@@ -59,7 +63,7 @@ class SubscriptionFacts(NamedTuple):
     @property
     def has_unreported_news(self) -> bool:
         """Whether an "at once" subscription has unreported changes or brand alert findings."""
-        return self.has_unreported or self.has_findings
+        return self.has_unreported_changes or self.has_findings
 
 
 class DueAction(Enum):
@@ -80,8 +84,9 @@ def decide(candidate: Candidate, facts: SubscriptionFacts, *, has_stopped: bool)
         candidate.sent_at is not None and candidate.sent_at > candidate.now - REMIND_EVERY
     )
     needs_reminder = has_stopped and facts.has_domains and not was_reminded
-    is_due = candidate.has_notices or needs_reminder or _is_ready(facts, candidate.now)
-    return DueAction.SEND if is_due else DueAction.NOTHING
+    if candidate.has_watch_notices or needs_reminder or _is_ready(facts, candidate.now):
+        return DueAction.SEND
+    return DueAction.NOTHING
 
 
 def _is_ready(facts: SubscriptionFacts, now: datetime) -> bool:
@@ -93,8 +98,10 @@ def _is_ready(facts: SubscriptionFacts, now: datetime) -> bool:
     """
     if not facts.is_being_read:
         return facts.has_unreported_news
-    check_times = filter(None, (facts.first_check_at, facts.last_check_at))
-    return any(not now - BATCHING_DELAY <= checked_at <= now for checked_at in check_times)
+    for checked_at in (facts.first_check_at, facts.last_check_at):
+        if checked_at and (checked_at < now - BATCHING_DELAY or checked_at > now):
+            return True
+    return False
 
 
 def _decide_digest(candidate: Candidate, facts: SubscriptionFacts) -> DueAction:
@@ -107,11 +114,16 @@ def _decide_digest(candidate: Candidate, facts: SubscriptionFacts) -> DueAction:
     if wait_start and not candidate.next_at <= wait_start <= candidate.now:
         wait_start = None  # Left over from another notification.
     is_late = (wait_start or candidate.now) > candidate.next_at + BATCHING_DELAY
-    if not (facts.has_checks if is_late else facts.has_missed_checks):
+    should_wait = facts.would_miss_checks
+    if is_late:
+        should_wait = facts.has_running_checks
+    if not should_wait:
         return DueAction.SEND
     if wait_start is None:
         return DueAction.BEGIN_WAITING
-    return DueAction.SEND if candidate.now - wait_start >= MAX_WAIT else DueAction.NOTHING
+    if candidate.now - wait_start >= MAX_WAIT:
+        return DueAction.SEND
+    return DueAction.NOTHING
 
 
 def is_quiet(candidate: Candidate, facts: SubscriptionFacts) -> bool:

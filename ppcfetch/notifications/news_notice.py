@@ -13,13 +13,20 @@ from ppcfetch.news.queries.selection import with_details
 from ppcfetch.notifications import layout
 from ppcfetch.notifications.coverage import SubscriptionCoverage
 from ppcfetch.notifications.draft import Draft
-from ppcfetch.notifications.layout import NotificationItem, ShownItem
+from ppcfetch.notifications.items import (
+    NotificationItem,
+    ShownItem,
+    describe_left_out,
+    describe_minor_news,
+    select_items,
+    with_item_text,
+)
 from ppcfetch.notifications.notice import Notice
 
 
 def write_news_notice(draft: Draft, coverage: SubscriptionCoverage) -> Notice:
     """Return the subject, opening sentence, sections and closing notes."""
-    chosen = layout.select_items(draft.items)
+    chosen = select_items(draft.items)
     chosen_ids = set(map(id, chosen))  # Items cannot be hashed.
     omitted = [item for item in draft.items if id(item) not in chosen_ids]
     omitted_news = [item.event for item in omitted if not item.is_introduction]
@@ -46,11 +53,11 @@ def write_news_notice(draft: Draft, coverage: SubscriptionCoverage) -> Notice:
 def _count_omitted(
     omitted: Sequence[NotificationItem], shown: Sequence[NotificationItem]
 ) -> Iterator[str]:
-    yield from layout.describe_left_out(omitted)  # "2 more advertisers are not reviewed."
+    yield from describe_left_out(omitted)  # "2 more advertisers are not reviewed."
     events = [item.event for item in omitted]
     if any(is_update(item.event) for item in shown):  # Beside updates, new ads are not mentioned.
         events = [event for event in events if not is_routine(event)]
-    if sentence := layout.describe_minor_news(events):  # "Your inbox also has …"
+    if sentence := describe_minor_news(events):  # "Your inbox also has …"
         yield sentence
 
 
@@ -60,6 +67,6 @@ def _write_sentences(draft: Draft, items: Sequence[NotificationItem]) -> list[Sh
     domains = [event.domain for event in events]
     rivals = read_rivals(draft.connection, draft.subscription.user_id, domains)
     return [
-        layout.with_item_text(item, event, draft.period.now, is_rival=event.domain in rivals)
+        with_item_text(item, event, draft.period.now, is_rival=event.domain in rivals)
         for item, event in zip(items, events, strict=True)
     ]

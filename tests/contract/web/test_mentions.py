@@ -88,9 +88,9 @@ def test_it_makes_a_subscription_due_and_is_sent(site, ada):
         " VALUES (7, 'mail', 'at once', now(), '', 'x', NULL) RETURNING id"
     )
     with site.engine.connect() as connection:
-        assert not read_due_facts(connection, [key])[key].has_unreported
+        assert not read_due_facts(connection, [key])[key].has_unreported_changes
         say(site, 1)
-        assert read_due_facts(connection, [key])[key].has_unreported
+        assert read_due_facts(connection, [key])[key].has_unreported_changes
         subscription = read_subscription(connection, key)
 
     [finding] = prepare_notification(site.engine, subscription, is_test=False).notice.findings

@@ -20,11 +20,11 @@ NOW = datetime(2026, 3, 2, 8, tzinfo=UTC)
 SECOND = timedelta(seconds=1)
 NOTHING_NEW = SubscriptionFacts(has_domains=True)
 UNTOLD = SubscriptionFacts(
-    has_domains=True, has_unreported=True, first_check_at=NOW, last_check_at=NOW
+    has_domains=True, has_unreported_changes=True, first_check_at=NOW, last_check_at=NOW
 )
 BEING_READ = UNTOLD._replace(is_being_read=True)
-CHECKING = SubscriptionFacts(has_domains=True, has_checks=True)
-MISSING_A_CHECK = CHECKING._replace(has_missed_checks=True)
+CHECKING = SubscriptionFacts(has_domains=True, has_running_checks=True)
+MISSING_A_CHECK = CHECKING._replace(would_miss_checks=True)
 
 periodic = pytest.mark.parametrize("frequency", [Frequency.DAILY, Frequency.WEEKLY])
 
@@ -43,7 +43,7 @@ def step(news, frequency=Frequency.AT_ONCE, *, has_stopped=False, **facts):
         (NOTHING_NEW, DueAction.NOTHING),
         (UNTOLD, DueAction.SEND),
         (SubscriptionFacts(has_findings=True), DueAction.SEND),
-        (UNTOLD._replace(has_checks=True, has_missed_checks=True), DueAction.SEND),
+        (UNTOLD._replace(has_running_checks=True, would_miss_checks=True), DueAction.SEND),
     ],
 )
 def test_at_once_is_sent_when_something_is_new(news, expected):
@@ -67,8 +67,8 @@ def test_at_once_waits_briefly_for_ads_to_be_read(facts, expected):
 
 @pytest.mark.parametrize("news", [SubscriptionFacts(), BEING_READ])
 def test_a_notice_about_a_watch_is_sent_at_once(news):
-    assert step(news, has_notices=True) is DueAction.SEND
-    assert step(news, has_notices=False) is DueAction.NOTHING
+    assert step(news, has_watch_notices=True) is DueAction.SEND
+    assert step(news, has_watch_notices=False) is DueAction.NOTHING
 
 
 @pytest.mark.parametrize(
@@ -87,7 +87,7 @@ def test_who_follows_a_domain_is_reminded_daily_that_checks_have_stopped(news, s
 
 @pytest.mark.parametrize("frequency", Frequency)
 def test_a_disabled_account_and_new_rules_hold_everything_back(frequency):
-    urgent = {"has_notices": True, "has_stopped": True}
+    urgent = {"has_watch_notices": True, "has_stopped": True}
 
     assert step(UNTOLD, frequency, **urgent) is DueAction.SEND
     assert step(UNTOLD, frequency, **urgent, is_disabled=True) is DueAction.NOTHING

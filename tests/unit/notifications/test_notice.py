@@ -12,7 +12,8 @@ from ppcfetch.news.event import DetailedRow
 from ppcfetch.news_kinds import Kind
 from ppcfetch.notifications.coverage import SubscriptionCoverage
 from ppcfetch.notifications.frequency import Frequency
-from ppcfetch.notifications.layout import NotificationItem, lay_out, with_item_text
+from ppcfetch.notifications.items import NotificationItem, with_item_text
+from ppcfetch.notifications.layout import lay_out
 from ppcfetch.notifications.notice import Notice
 from ppcfetch.notifications.writing import NoticeUrls, write_json, write_text
 from ppcfetch.verdicts import Verdict

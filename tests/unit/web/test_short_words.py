@@ -5,7 +5,7 @@ from datetime import date
 import pytest
 
 from ppcfetch.formatting import days_in_words, sanitise_text
-from ppcfetch.notifications.layout import _truncate
+from ppcfetch.notifications.subject_line import _truncate
 
 
 @pytest.mark.parametrize(
