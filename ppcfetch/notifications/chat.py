@@ -29,8 +29,10 @@ _TEAMS_CONNECTORS = (".webhook.office.com", ".webhook.office365.us")
 SAFE_BRACKETS = str.maketrans("<>", "\u2039\u203a")
 """Replaces angle brackets, so that an untrusted name such as <!channel> cannot ping everybody."""
 
-MAX_LEAD_LENGTH, MAX_LINE_LENGTH = 450, 1400
-"""Even at twice these lengths, the opening sentence fits Discord and a line a Slack block."""
+MAX_LEAD_LENGTH = 450
+"""The opening sentence fits a Discord message, even if escaping doubles its length."""
+MAX_LINE_LENGTH = 1400
+"""A line fits a Slack block, even if escaping doubles its length."""
 DISCORD_CHARACTERS = 2000
 MATTERMOST_CHARACTERS = 16_383
 GOOGLE_CHAT_CHARACTERS = 4000
@@ -71,21 +73,23 @@ class Service(StrEnum):
     OTHER = "json"
 
 
+_TEAMS_HOST_PATTERN = "|".join(re.escape(host) for host in TEAMS_HOSTS + _TEAMS_CONNECTORS)
 _URL_PATTERNS = {
-    Service.SLACK: r"hooks\.slack(-gov)?\.com/(services/.*)?|.*/services/T\w+/B\w+/\w+",
-    Service.TEAMS: rf"[^/]*({'|'.join(map(re.escape, TEAMS_HOSTS + _TEAMS_CONNECTORS))})/.*",
-    Service.DISCORD: (
-        r"(\w+\.)?discord(app)?\.com/(?!.*/slack\Z).*|.*/api/(v\d+/)?webhooks/\d{17,}/[\w-]+"
-    ),
-    Service.GOOGLE_CHAT: r"chat\.googleapis\.com/.*|.*/v1/spaces/[\w-]+/messages",
-    Service.MATTERMOST: r".*/hooks/[a-z0-9]{26}",
+    Service.SLACK: [r"hooks\.slack(-gov)?\.com/(services/.*)?", r".*/services/T\w+/B\w+/\w+"],
+    Service.TEAMS: [rf"[^/]*({_TEAMS_HOST_PATTERN})/.*"],
+    Service.DISCORD: [
+        r"(\w+\.)?discord(app)?\.com/(?!.*/slack\Z).*",  # Unless the path ends in "/slack".
+        r".*/api/(v\d+/)?webhooks/\d{17,}/[\w-]+",
+    ],
+    Service.GOOGLE_CHAT: [r"chat\.googleapis\.com/.*", r".*/v1/spaces/[\w-]+/messages"],
+    Service.MATTERMOST: [r".*/hooks/[a-z0-9]{26}"],
 }
 """Patterns for "host/path". The path alone identifies a self-hosted or proxied service."""
 
 
 @dataclass(frozen=True, slots=True)
 class RankedLine:
-    """A line under a heading. If a message is too long, the highest `rank` is left out first."""
+    """A line under a heading. Rank 0 is the most important, and the last to be left out."""
 
     text: str
     rank: int
@@ -105,7 +109,7 @@ class ChatMessage:
     notes: Sequence[str] = ()
     links: Sequence[tuple[str, str]] = ()
     """Pairs of (label, URL)."""
-    rest: str = ""
+    more_url: str = ""
     """The URL of a page that shows the dropped lines."""
     ranked: Sequence[RankedLine] = ()
     """Shown after `lines`. Warnings among them are dropped only after the notes."""
@@ -127,8 +131,8 @@ def service_of(url: str) -> Service:
     if parts.fragment in set(Service):
         return Service(parts.fragment)
     host_and_path = f"{parts.hostname}/{parts.path.strip('/')}"
-    for service, pattern in _URL_PATTERNS.items():
-        if re.fullmatch(pattern, host_and_path):
+    for service, patterns in _URL_PATTERNS.items():
+        if any(re.fullmatch(pattern, host_and_path) for pattern in patterns):
             return service
     return Service.OTHER
 
@@ -163,30 +167,35 @@ def _neutralise_cached(text: str) -> str:
 def _shorter_versions(message: ChatMessage) -> Iterator[ChatMessage]:
     """Yield the message, then ever shorter ones that say how much they leave out."""
     lead = _clean_line(message.lead, MAX_LEAD_LENGTH)
-    ranked = [
-        *(RankedLine(_clean_line(text), rank=0) for text in message.lines),
-        *(replace(line, text=_clean_line(line.text)) for line in message.ranked),
-    ]
+    lines = [RankedLine(_clean_line(text), rank=0) for text in message.lines]
+    lines += [replace(line, text=_clean_line(line.text)) for line in message.ranked]
     notes = [_clean_line(note) for note in message.notes]
-    shorter = replace(message, lead=lead, lines=(), ranked=ranked, notes=notes)
-    yield shorter
-    warnings = sum(line.is_warning for line in ranked)
-    for dropped in range(1, len(ranked) + len(notes) + 1):
-        more = plural(dropped, "{} more line did not fit", "{} more lines did not fit")
-        shorter = _drop_least_important(shorter)
-        if dropped_warnings := warnings - sum(line.is_warning for line in shorter.ranked):
-            more += plural(dropped_warnings, ", with {} warning", ", with {} warnings")
-        shorter = replace(shorter, links=[*message.links, (more, message.rest)])
-        yield shorter
+    whole = replace(message, lead=lead, lines=(), ranked=tuple(lines), notes=tuple(notes))
+    yield whole
+
+    dropped_count = dropped_warnings = 0
+    while lines or notes:
+        # Drop the least important line. Notes are kept longer, but they go before any warning.
+        line = _least_important(lines)
+        if line is None or (line.is_warning and notes):
+            notes.pop()
+        else:
+            lines = [other for other in lines if other is not line]
+            if line.is_warning:
+                dropped_warnings += 1
+        dropped_count += 1
+
+        label = plural(dropped_count, "{} more line did not fit", "{} more lines did not fit")
+        if dropped_warnings:
+            label += plural(dropped_warnings, ", with {} warning", ", with {} warnings")
+        links = [*message.links, (label, message.more_url)]
+        yield replace(whole, ranked=tuple(lines), notes=tuple(notes), links=links)
     yield ChatMessage(lead)
 
 
-def _drop_least_important(message: ChatMessage) -> ChatMessage:
-    """Drop the line with the largest `rank` number, but drop notes before any warning."""
-    last = max(reversed(message.ranked), key=lambda line: line.rank, default=None)
-    if last is None or (last.is_warning and message.notes):
-        return replace(message, notes=message.notes[:-1])
-    return replace(message, ranked=[line for line in message.ranked if line is not last])
+def _least_important(lines: Sequence[RankedLine]) -> RankedLine | None:
+    """Return the line with the largest `rank` number; the last of them if there are several."""
+    return max(reversed(lines), key=lambda line: line.rank, default=None)
 
 
 def _clean_line(text: str, max_length: int = MAX_LINE_LENGTH) -> str:
@@ -246,8 +255,9 @@ def _mattermost_payload(message: ChatMessage) -> tuple[_Json, bool]:
 
 
 def _google_chat_payload(message: ChatMessage) -> tuple[_Json, bool]:
-    lines = map(_escape_google_chat, message.paragraphs)
-    text = "\n".join([*lines, *(f"<{url}|{neutralise(label)}>" for label, url in message.links)])
+    lines = [_escape_google_chat(paragraph) for paragraph in message.paragraphs]
+    lines += [f"<{url}|{neutralise(label)}>" for label, url in message.links]
+    text = "\n".join(lines)
     return {"text": text}, len(text) <= GOOGLE_CHAT_CHARACTERS
 
 
@@ -262,8 +272,9 @@ def _escape_markdown(text: str) -> str:
 
 
 def _render_markdown(message: ChatMessage) -> str:
-    links = (f"[{_escape_markdown(label)}]({url})" for label, url in message.links)
-    return "\n".join([*map(_escape_markdown, message.paragraphs), *links])
+    lines = [_escape_markdown(paragraph) for paragraph in message.paragraphs]
+    lines += [f"[{_escape_markdown(label)}]({url})" for label, url in message.links]
+    return "\n".join(lines)
 
 
 def _encode_json(payload: Mapping[str, object]) -> bytes:

@@ -2,6 +2,14 @@
 
 Without these sentences, a reader could mistake a missed or failed check for "nothing happened". An
 example is "Not checked since 3 May: Oak; Elm."
+
+Each domain belongs to the first of these categories that applies:
+
+1. *failing*: its checks fail.
+2. It has news, or its watch is late. Other parts of the notification say so.
+3. *unchecked*: it had no check since the previous notification.
+4. *unread*: it was checked, but the text of some ads has not been read yet.
+5. *quiet*: it was checked, and has no news.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -85,12 +93,13 @@ class SubscriptionCoverage:
             lead = _("{} cannot be checked.").format(isolate_bidi(self.newly_failing[0]))
             return Notice(lead.removesuffix("."), lead, notes=self.notes())
         lead = self._describe_checks()
-        subject = self.neutral_subject if self.has_checks else lead.removesuffix(".")
         notes = self.notes()
-        if self.has_checks and self.known_until:
+        if not self.has_checks:
+            return Notice(lead.removesuffix("."), lead, notes=notes)
+        if self.known_until:
             known_until = day_in_words(self.known_until, archive_day(self.now))
             notes = (_("This covers what Google had listed by {}.").format(known_until), *notes)
-        return Notice(subject, lead, notes=notes)
+        return Notice(self.neutral_subject, lead, notes=notes)
 
     def _describe_gaps(self) -> Iterator[str]:
         if self.unchecked:
@@ -117,11 +126,16 @@ class SubscriptionCoverage:
         days: dict[str, str | None] = {}
         for name in self.unchecked:
             checked_at = self.last_checks.get(name, self.since)
-            days[isolate_bidi(name)] = self._format_day(checked_at) if checked_at else None
+            days[isolate_bidi(name)] = None
+            if checked_at:
+                days[isolate_bidi(name)] = self._format_day(checked_at)
         if len(set(days.values())) > 1:
-            entries = [
-                _("{} since {}").format(name, day) if day else name for name, day in days.items()
-            ]
+            entries = []
+            for name, day in days.items():
+                if day:
+                    entries.append(_("{} since {}").format(name, day))
+                else:
+                    entries.append(name)
             return _("Not checked: {}.").format(_join_names(entries))
         names = _join_names(list(days))
         if day := next(iter(days.values())):
@@ -160,21 +174,23 @@ class SubscriptionCoverage:
 
 
 def read_coverage(draft: Draft) -> SubscriptionCoverage:
-    """Put each of a subscription's domains into one category, so that it is mentioned only once."""
+    """Sort a subscription's domains into the categories that the module's docstring lists."""
     subscription, period, followed = draft.subscription, draft.period, draft.followed
     failing = set(followed.failing_since)
     with_news = set(draft.reported_domains) - failing
-    late = set(draft.watch_notes.late)  # Another note says why their checks are late.
-    unchecked = set(followed.unchecked) - failing - with_news - late
-    unread = set(followed.unread) - failing - with_news - late
-    not_quiet = failing | with_news | late | unchecked | unread
+    late = set(draft.watch_notes.late)
+    mentioned = failing | with_news | late
+    unchecked = set(followed.unchecked) - mentioned
+    unread = set(followed.unread) - mentioned
 
     titles = read_titles(draft.connection, failing | unchecked | unread)
-    zone = subscription.time_zone
-    only_failures = SubscriptionCoverage(
+    zone = ZoneInfo("UTC")
+    if is_time_zone(subscription.time_zone):
+        zone = ZoneInfo(subscription.time_zone)
+    coverage = SubscriptionCoverage(
         since=period.since,
         now=period.now,
-        zone=ZoneInfo(zone if is_time_zone(zone) else "UTC"),
+        zone=zone,
         followed=followed.total,
         has_advertisers=followed.advertisers > 0,
         failing={titles[domain]: began for domain, began in followed.failing_since.items()},
@@ -182,28 +198,43 @@ def read_coverage(draft: Draft) -> SubscriptionCoverage:
             titles[domain]: followed.failing_known_until[domain] for domain in failing
         },
     )
+    # An "at once" notification with something to say is about the latest checks, not about all
+    # domains. It mentions only the failures.
     if subscription.is_at_once and (draft.items or draft.watch_notes.sentences):
-        return only_failures  # This notification is about the latest checks, not about all domains.
-    busy_advertisers = sum(bool(domain.advertiser_id) for domain in not_quiet)
-    quiet_advertisers = followed.advertisers - busy_advertisers
-    # Other notes give the last check of these domains, but do not say that it has missed ads.
-    explained = {domain.name for domain in (failing | late | unchecked) - set(followed.with_gap)}
-    explained.update(domain.name for domain in followed.without_complete_check)
-    others = [name for name in followed.names if name not in explained]
+        return coverage
+
+    not_quiet = mentioned | unchecked | unread
+    quiet_count = followed.total - len(not_quiet)
+    not_quiet_advertisers = [domain for domain in not_quiet if domain.advertiser_id]
+    quiet_advertisers = followed.advertisers - len(not_quiet_advertisers)
+
+    # Warn of any other domain whose news may be missing. A domain whose last check is given needs
+    # no warning, unless its checks have also missed ads (a gap), which that sentence does not say.
+    with_last_check_given = failing | late | unchecked
+    without_warning = with_last_check_given - set(followed.with_gap)
+    without_warning.update(followed.without_complete_check)
+    skipped_names = {domain.name for domain in without_warning}
     limits = read_news_limits(
-        draft.connection, others, archive_day(period.since), archive_day(period.now)
+        draft.connection,
+        [name for name in followed.names if name not in skipped_names],
+        archive_day(period.since),
+        archive_day(period.now),
     )
+
+    frequency = subscription.choice.frequency
+    if period.is_test:
+        frequency = Frequency.WEEKLY  # A test covers the last week.
     return replace(
-        only_failures,
+        coverage,
         warnings=limits.warnings,
         known_until=limits.known_until,
         last_checks={titles[domain]: followed.unchecked[domain] for domain in unchecked},
-        quiet_domains=followed.total - len(not_quiet) - quiet_advertisers,
+        quiet_domains=quiet_count - quiet_advertisers,
         quiet_advertisers=quiet_advertisers,
         unchecked=sorted(titles[domain] for domain in unchecked),
         unread=sorted(titles[domain] for domain in unread),
         checked_with_news=len(with_news.difference(followed.unchecked)),
-        frequency=Frequency.WEEKLY if period.is_test else subscription.choice.frequency,
+        frequency=frequency,
     )
 
 

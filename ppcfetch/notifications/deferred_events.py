@@ -4,8 +4,9 @@ Suppose that Oak starts 25 ads with a new slogan. The slogan is a *copy change* 
 quickly. The launch is a *volume change* and takes days to confirm. Waiting gives the user one
 e-mail instead of two. These events are deferred:
 
-- A copy change that a volume change will probably cover. A new phrase is sent after all if its ads
-  prove not to be a launch, and an offer's end if other ads begin.
+- A new phrase that seems to belong to a launch. If no launch is confirmed, the phrase is sent.
+- The end of an offer, if the ads seem to be stopping altogether. If other ads begin instead, the
+  end of the offer is sent.
 - Text that one ad showed on a single day. It is sent if it is shown again.
 - A rival's new advertiser whose ads look like a launch.
 
@@ -13,6 +14,7 @@ Their IDs are stored in `subscriptions.held_events`, and each notification re-ev
 offer's end is never sent if the offer returns, or if the newer ads' text stays unread for 30 days.
 """
 
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import replace
 
@@ -32,68 +34,92 @@ from ppcfetch.notifications.scope import COVERED_DOMAINS
 
 def read_deferred_events(connection: Connection, subscription_id: int, viewer: int) -> list[Event]:
     """Return the events that the previous notification deferred, if they still apply."""
-    # One row per deferred event that still applies. For an ended offer, `away_since` is its last
-    # day. If `offer_runs` shows the offer after that day, it had only paused, and the event is
-    # dropped. `is_unread` means that this is still unknown, because the newest ads have not all
-    # been analysed.
-    query = t"""
-        SELECT events.id, away_since IS NOT NULL AND (
-            EXISTS (SELECT FROM offer_queue WHERE domain = events.domain) OR NOT EXISTS (
-                SELECT FROM phrase_rules JOIN domain_activity USING (domain)
-                WHERE domain = events.domain AND all_read_on >= checked_on
-            )
-        ) AS is_unread
-        FROM subscriptions JOIN events ON events.id = ANY(held_events)
-        WHERE subscriptions.id = {subscription_id} AND NOT is_withdrawn
-            AND known_at > told_until - {LOOKBACK_DAYS:literal} * interval '1 day'
+    # One row per deferred event. For the end of an offer, `away_since` is the offer's last day.
+    deferred = t"""
+        SELECT events.id,
+            -- The offer may have returned in ads whose text has not been analysed yet.
+            events.away_since IS NOT NULL AND (
+                EXISTS (SELECT FROM offer_queue WHERE domain = events.domain)
+                OR NOT EXISTS (
+                    -- The text of all ads has been read up to the day of the last check.
+                    SELECT FROM phrase_rules JOIN domain_activity USING (domain)
+                    WHERE domain = events.domain AND all_read_on >= checked_on
+                )
+            ) AS may_have_returned
+        FROM subscriptions
+        JOIN events ON events.id = ANY(subscriptions.held_events)
+        WHERE subscriptions.id = {subscription_id}
+            AND NOT events.is_withdrawn
+            -- Give up on an event that was already old at the previous notification.
+            AND events.known_at
+                > subscriptions.told_until - {LOOKBACK_DAYS:literal} * interval '1 day'
+            -- The subscription still includes the domain.
             AND events.domain IN (SELECT domain FROM ({COVERED_DOMAINS}) followed)
+            -- An offer that was shown again after its "last" day had only paused.
             AND NOT EXISTS (
                 SELECT FROM offer_runs
-                WHERE domain = events.domain AND topic = CAST(events.move ->> 'topic' AS integer)
+                WHERE domain = events.domain
+                    AND topic = CAST(events.move ->> 'topic' AS integer)
                     AND last_day > events.away_since
             )
     """
-    is_unread = {row.id: row.is_unread for row in run_sql(connection, query)}
-    events = read_events_by_id(connection, is_unread, viewer) if is_unread else []
+    may_have_returned = {row.id: row.may_have_returned for row in run_sql(connection, deferred)}
+    if not may_have_returned:
+        return []
     return [
-        replace(event, is_uncertain=is_unread[event.id] or event.is_single_day) for event in events
+        replace(event, is_uncertain=may_have_returned[event.id] or event.is_single_day)
+        for event in read_events_by_id(connection, may_have_returned, viewer)
     ]
 
 
 def select_changes_to_defer(
     connection: Connection, events: Sequence[Event], viewer: int
 ) -> list[int]:
-    """Return the IDs of the copy changes whose launch, stop or second day may still come."""
-    deferrable = (event for event in events if _may_be_reported_later(event))
-    copy_changes = [
-        event for event in deferrable if event.copy_change and not event.copy_change.is_minor
-    ]
+    """Return the IDs of those unreported `events` that are copy changes worth waiting for."""
+    copy_changes = [event for event in events if _is_unconfirmed_copy_change(event)]
     if not copy_changes:
         return []
+    # A confirmed launch, stop or takedown covers the copy changes within a window of days around
+    # it. Those changes have nothing more to wait for.
     domains = {event.domain for event in copy_changes}
     kinds = {*VOLUME_CHANGE_KINDS, Kind.TAKEN_DOWN}
-    volume_changes = read_events(connection, domains, EventFilter(), viewer, kinds=kinds)
-    # A confirmed volume change covers the copy changes within its dates, which wait no longer.
-    windows = [
-        (event.domain, window) for event in volume_changes if (window := nesting_window(event))
-    ]
+    windows_by_domain = defaultdict(list)
+    for volume_change in read_events(connection, domains, EventFilter(), viewer, kinds=kinds):
+        if window := nesting_window(volume_change):
+            windows_by_domain[volume_change.domain].append(window)
 
-    def is_covered(event: Event) -> bool:
-        return any(domain == event.domain and window.includes(event) for domain, window in windows)
+    deferred_ids = []
+    for event in copy_changes:
+        is_covered = any(window.includes(event) for window in windows_by_domain[event.domain])
+        if not is_covered:
+            deferred_ids.append(event.id)
+    return deferred_ids
 
-    return [event.id for event in copy_changes if not is_covered(event)]
+
+def _is_unconfirmed_copy_change(event: Event) -> bool:
+    """Return whether an event is a notable copy change that later checks may confirm or explain."""
+    if not event.copy_change or event.copy_change.is_minor:
+        return False
+    if event.is_single_day:
+        has_ended = bool(event.away_since)
+        return not has_ended
+    # It gets no row of its own, because it seems to belong to a volume change or is uncertain.
+    return event.is_hidden
 
 
 def select_arrivals_to_defer(connection: Connection, rows: Sequence[Event]) -> list[int]:
     """Return the IDs of events about rivals' new advertisers whose launch is not confirmed yet."""
-    launching = {row.domain for row in rows if row.volume_change and row.volume_change.started}
-    arrivals = [row for row in rows if _is_large_arrival(row) and row.domain not in launching]
-    activities = read_activity(connection, {row.domain for row in arrivals}) if arrivals else {}
-    return [
-        row.id
-        for row in arrivals
-        if (activity := activities.get(row.domain.name)) and activity.may_be_launching(row.day)
-    ]
+    with_launch = {row.domain for row in rows if row.volume_change and row.volume_change.started}
+    arrivals = [row for row in rows if _is_large_arrival(row) and row.domain not in with_launch]
+    if not arrivals:
+        return []
+    activities = read_activity(connection, {arrival.domain for arrival in arrivals})
+    deferred_ids = []
+    for arrival in arrivals:
+        activity = activities.get(arrival.domain.name)
+        if activity and activity.may_be_launching(arrival.day):
+            deferred_ids.append(arrival.id)
+    return deferred_ids
 
 
 def _is_large_arrival(event: Event) -> bool:
@@ -101,15 +127,8 @@ def _is_large_arrival(event: Event) -> bool:
     if event.kind is not Kind.ADVERTISER_ACTIVE or not event.is_at_rival:
         return False
     is_ordinary_update = is_update(event) and not is_warning(event)
-    has_returned = bool(event.away_since)
+    has_returned = bool(event.away_since)  # The advertiser was active before, and then absent.
     return event.ads >= MIN_CHANGE_ADS and is_ordinary_update and not has_returned
-
-
-def _may_be_reported_later(event: Event) -> bool:
-    """Return whether the event is new text seen on one day, or has no row of its own yet."""
-    if event.is_single_day:
-        return not event.away_since
-    return event.is_hidden
 
 
 def store_deferred_events(connection: Connection, subscription_id: int, ids: Sequence[int]) -> None:

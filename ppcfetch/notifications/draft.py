@@ -1,4 +1,9 @@
-"""Gather everything that a subscription's next notification may say. `preparation` then chooses."""
+"""Gather everything that a subscription's next notification may say. `preparation` then chooses.
+
+For Monday's e-mail, that is the week's news, the findings of brand alerts, the state of each
+domain, and sentences about late checks. A domain that is new to the subscription also gets
+*introductions*, which name the third parties that were already advertising for it.
+"""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -52,6 +57,7 @@ class Draft:
         if self.period.is_test:
             query = {"since": self.period.since.date()}
         else:
+            # The API and the inbox select events by their serial numbers.
             query = {"after": self.news.after_position, "until": self.period.last_position}
         if list_id := self.subscription.choice.list_id:
             query["list"] = list_id
@@ -70,15 +76,24 @@ def read_draft(connection: Connection, subscription: Subscription, *, is_test: b
     watch_notes = read_watch_notes(
         connection, subscription.id, user_id, may_reach_client=subscription.may_reach_client
     )
-    # A domain is also new if its first check has just ended, or has been put off halfway.
+    # A domain is also new if its first check has just ended, or if that check has read only some
+    # of the ads and waits for the user's agreement or for searches.
     new_domains = {*followed.added, *news.newly_tracked, *watch_notes.partly_read}
     third_parties = read_existing_advertisers(connection, user_id, new_domains)
+    # A program is also told about the accounts that probably belong to the domain's owner.
     introductions = introduce(
         third_parties, news.rows, period.now, with_likely_owners=subscription.is_json_webhook
     )
-    items = _build_items(connection, subscription, news.rows, introductions)
     return Draft(
-        connection, subscription, period, followed, watch_notes, brands, news, third_parties, items
+        connection=connection,
+        subscription=subscription,
+        period=period,
+        followed=followed,
+        watch_notes=watch_notes,
+        brands=brands,
+        news=news,
+        third_parties=third_parties,
+        items=_build_items(connection, subscription, news.rows, introductions),
     )
 
 
@@ -90,10 +105,13 @@ def _build_items(
 ) -> list[NotificationItem]:
     """Label each event with its domain's list. Items that share a line ("New ads") go last."""
     domains = {event.domain.name for event in (*rows, *introductions)}
-    list_names = dict.fromkeys(domains, sanitise_text(subscription.list_name))
-    if domains and not subscription.list_name:
-        lists = read_first_list_by_domain(connection, subscription.user_id, domains)
-        list_names |= {domain: sanitise_text(name) for domain, (_id, name) in lists.items()}
+    list_names = dict.fromkeys(domains, "")
+    if subscription.list_name:
+        list_names = dict.fromkeys(domains, sanitise_text(subscription.list_name))
+    elif domains:
+        first_lists = read_first_list_by_domain(connection, subscription.user_id, domains)
+        for domain, (_list_id, name) in first_lists.items():
+            list_names[domain] = sanitise_text(name)
     items = [NotificationItem(event, list_names[event.domain.name]) for event in rows]
     items += [
         NotificationItem(as_row(event), list_names[event.domain.name], is_introduction=True)

@@ -156,7 +156,7 @@ def _latest_checks(domain: Template, followed_since: Template) -> Template:
                     subscriptions.even_if_nothing
                     -- The check was incomplete.
                     OR attempted_at IS DISTINCT FROM checked_at
-                    -- Nearly all of the ads have vanished.
+                    -- The check found hardly any of the ads that it expected.
                     OR complete_fetch_id IN (SELECT id FROM fetches WHERE shrunk)
                 ))
                 -- A new check may have confirmed a deferred event.

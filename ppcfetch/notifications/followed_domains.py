@@ -1,12 +1,15 @@
 """Read the state of a subscription's domains, for its next notification.
 
-A user may also follow an advertiser, whose ID then takes the place of a domain. A domain has a
-*gap* if its checks have missed some of its ads.
+Suppose that a user follows 200 domains. Monday's e-mail needs to know that 12 have new events, that
+2 were not checked, and that the checks of 1 are failing. The other domains need no closer look.
+
+A user may also follow an advertiser, whose ID then takes the place of a domain.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Row
@@ -28,16 +31,25 @@ class FollowedDomains:
 
     names: Sequence[str]
     total: int
-    advertisers: int  # How many of `total` are advertisers.
-    added: Sequence[DomainName]  # The user added them in the period. In a test, all count as added.
-    muted_until: Mapping[str, datetime]  # By domain name; see `_read_muted_until`.
-    with_events: Sequence[DomainName]  # They have events after the last one that was reported.
+    advertisers: int
+    """How many of `total` are advertisers."""
+    added: Sequence[DomainName]
+    """The user added them in the period. In a test notification, all count as added."""
+    muted_until: Mapping[str, datetime]
+    """By domain name: the time up to which its news is not sent; see `_read_muted_until`."""
+    with_events: Sequence[DomainName]
+    """They have events after the last one that was reported."""
     with_gap: Sequence[DomainName]
+    """Their checks have missed some of their ads."""
     without_complete_check: Sequence[DomainName]
-    unread: Sequence[DomainName]  # They were checked, but some text of their ads is not read yet.
-    unchecked: Mapping[DomainName, datetime | None]  # With the time of their last check, if any.
+    unread: Sequence[DomainName]
+    """They were checked, but some text of their ads is not read yet."""
+    unchecked: Mapping[DomainName, datetime | None]
+    """They were not checked in the period. The value is the time of their last check, if any."""
     failing_since: Mapping[DomainName, datetime]
+    """The domains whose checks are failing, and when that began."""
     failing_known_until: Mapping[DomainName, date | None]
+    """For the domains that may be failing: the day until which their ads are known."""
 
 
 def read_followed(
@@ -66,65 +78,21 @@ def read_followed(
 
 
 def _read_summary(connection: Connection, subscription: Subscription, period: Period) -> Row[Any]:
-    # One row. It lists only the domains that need a closer look, because counting the rest is
-    # cheap.
-    query = t"""
-        WITH asked_to_agree AS (
-            -- A large domain's first check needs the user's agreement to its cost. If the check
-            -- fails, the user is asked again and given the reason then, so the domain is not also
-            -- listed as failing.
-            SELECT domain FROM watch_agreements
-            WHERE user_id = {subscription.user_id} AND fetch_id IS NOT NULL
-            UNION ALL
-            SELECT domain FROM watch_notices
-            WHERE user_id = {subscription.user_id} AND kind = 'asking' AND reason IS NOT NULL
-        ), followed AS MATERIALIZED (
-            -- One row per domain. The spliced conditions read `subscriptions`, `wanted` and
-            -- `domains`.
-            SELECT wanted.domain,
-                coalesce(checked_at, partly_read_at) AS last_check,
-                checked_at IS NULL AS has_no_complete_check,
-                {HAS_GAP_SQL} AS has_gap,
-                {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
-                {IS_NEWLY_COVERED} AS is_newly_covered,
-                {MAY_BE_FAILING} AND wanted.domain NOT IN (SELECT domain FROM asked_to_agree)
-                    AS may_be_failing
-            FROM subscriptions CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
-            LEFT JOIN domains ON domains.domain = wanted.domain
-            WHERE subscriptions.id = {subscription.id}
-        ), with_unread_text AS (
-            -- Ads wait to be downloaded.
-            SELECT domain FROM preview_backlog WHERE ads > 0
-            UNION (
-                -- Text waits to be analysed, unless it waits for missed ads: another note says
-                -- that.
-                SELECT domain FROM wording_queue
-                UNION SELECT domain FROM ad_versions WHERE pending IS NOT NULL
-                EXCEPT SELECT domain FROM followed WHERE may_lack_running_ads
-            )
-            UNION SELECT domain FROM followed
-            WHERE has_no_complete_check OR EXISTS (
-                -- Pictures wait for OCR, perhaps for ever. `OFFSET 0` forces one index lookup per
-                -- domain.
-                SELECT FROM ad_content
-                WHERE domain = followed.domain AND to_transcribe AND picture IS NOT NULL OFFSET 0
-            ) OR EXISTS (
-                -- The operator has turned off the downloading of ads.
-                SELECT FROM facts
-                WHERE name = 'settings of workers'
-                    AND CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' = '0'
-            )
-        )
-        SELECT count(*) AS total, coalesce(string_agg(domain, ' '), '') AS names,
+    """Return one row, with the number of domains and an array of the domains in each state."""
+    is_unchecked = t"last_check IS NULL OR last_check <= {period.since}"
+    summary = t"""
+        WITH followed AS MATERIALIZED ({_domain_states(subscription)}),
+            with_unread_text AS ({_with_unread_text(t"followed")})
+        SELECT count(*) AS total,
+            coalesce(string_agg(domain, ' '), '') AS names,
             count(*) FILTER (WHERE NOT {is_domain_sql(t"domain")}) AS advertisers,
             array_agg(domain) FILTER (WHERE is_newly_covered OR {period.is_test}) AS added,
             array_agg(domain) FILTER (WHERE may_be_failing) AS maybe_failing,
             array_agg(domain) FILTER (WHERE has_gap) AS with_gap,
             array_agg(domain) FILTER (WHERE has_no_complete_check) AS without_complete_check,
-            array_agg(domain) FILTER (WHERE last_check IS NULL OR last_check <= {period.since})
-                AS unchecked,
-            array_agg(last_check) FILTER (WHERE last_check IS NULL OR last_check <= {period.since})
-                AS last_checks,
+            -- These two arrays are in the same order.
+            array_agg(domain) FILTER (WHERE {is_unchecked}) AS unchecked,
+            array_agg(last_check) FILTER (WHERE {is_unchecked}) AS last_checks,
             array_agg(domain) FILTER (
                 WHERE last_check > {period.since}
                     AND domain IN (SELECT domain FROM with_unread_text)
@@ -138,21 +106,86 @@ def _read_summary(connection: Connection, subscription: Subscription, period: Pe
             ) AS with_events
         FROM followed
     """
-    return run_sql(connection, query).one()
+    return run_sql(connection, summary).one()
+
+
+def _domain_states(subscription: Subscription) -> Template:
+    """Return a query with one row for each of a subscription's domains."""
+    # The imported conditions refer to `subscriptions`, `wanted` and `domains` by these names.
+    return t"""
+        WITH asked_to_agree AS (
+            -- A large domain's first check needs the user's agreement to its cost. If the check
+            -- fails, the user is asked again and given the reason then, so the domain is not also
+            -- listed as failing.
+            SELECT domain FROM watch_agreements
+            WHERE user_id = {subscription.user_id} AND fetch_id IS NOT NULL
+            UNION ALL
+            SELECT domain FROM watch_notices
+            WHERE user_id = {subscription.user_id} AND kind = 'asking' AND reason IS NOT NULL
+        )
+        SELECT wanted.domain,
+            coalesce(checked_at, partly_read_at) AS last_check,
+            checked_at IS NULL AS has_no_complete_check,
+            {HAS_GAP_SQL} AS has_gap,
+            {MAY_LACK_RUNNING_ADS_SQL} AS may_lack_running_ads,
+            {IS_NEWLY_COVERED} AS is_newly_covered,
+            {MAY_BE_FAILING} AND wanted.domain NOT IN (SELECT domain FROM asked_to_agree)
+                AS may_be_failing
+        FROM subscriptions
+        CROSS JOIN LATERAL ({COVERED_DOMAINS}) AS wanted
+        LEFT JOIN domains ON domains.domain = wanted.domain
+        WHERE subscriptions.id = {subscription.id}
+    """
+
+
+def _with_unread_text(followed: Template) -> Template:
+    """Return a query of domains with unread ad text. `followed` names the `_domain_states`."""
+    return t"""
+        -- Ads wait to be downloaded.
+        SELECT domain FROM preview_backlog WHERE ads > 0
+        UNION (
+            -- Text waits to be analysed.
+            SELECT domain FROM wording_queue
+            UNION SELECT domain FROM ad_versions WHERE pending IS NOT NULL
+            -- If it waits for ads that the checks have missed, the notification says that instead.
+            EXCEPT SELECT domain FROM {followed} WHERE may_lack_running_ads
+        )
+        UNION
+        SELECT domain FROM {followed}
+        WHERE has_no_complete_check
+            -- Pictures wait for OCR, perhaps for ever.
+            OR EXISTS (
+                SELECT FROM ad_content
+                WHERE domain = {followed}.domain AND to_transcribe AND picture IS NOT NULL
+                OFFSET 0  -- Forces one index lookup per domain.
+            )
+            -- The operator has turned off the downloading of ads. The workers' settings are stored
+            -- in `facts` as one JSON object.
+            OR EXISTS (
+                SELECT FROM facts
+                WHERE name = 'settings of workers'
+                    AND CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' = '0'
+            )
+    """
 
 
 def _read_muted_until(
     connection: Connection, subscription: Subscription, period: Period
 ) -> dict[str, datetime]:
-    # An upgrade of ppcfetch can add domains to a subscription. Their news until then is not sent.
-    query = t"""
-        SELECT unnest(skipped_domains) AS domain, skipped_until FROM subscriptions
+    """Return the domains that an upgrade of ppcfetch has added to a subscription, and when.
+
+    The user has not asked for their news from before that time, so it is not sent.
+    """
+    muted = t"""
+        SELECT unnest(skipped_domains) AS domain, skipped_until AS muted_until
+        FROM subscriptions
         WHERE id = {subscription.id} AND NOT {period.is_test}
-            AND told_until < skipped_until -- Nothing has been reported since the upgrade,
-            -- and the user has chosen no other list.
+            -- Nothing has been reported since the upgrade.
+            AND told_until < skipped_until
+            -- The user has chosen no other list since the upgrade.
             AND (chosen_at IS NULL OR chosen_at <= skipped_until)
     """
-    return {row.domain: row.skipped_until for row in run_sql(connection, query)}
+    return {row.domain: row.muted_until for row in run_sql(connection, muted)}
 
 
 def _domains(names: Sequence[str] | None) -> list[DomainName]:

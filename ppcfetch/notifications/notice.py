@@ -1,8 +1,20 @@
 """`Notice` and its parts: the content of a notification about changes in ads, before rendering.
 
+A weekly e-mail has these parts, from top to bottom:
+
+    Oak launched 25 ads on 15 May.      the opening sentence (`lead`)
+        Tents from $60                  an example ad (`AdText`)
+    See the ads                         a `NoticeLink`
+    Rivals                              a `NoticeSection` for one of the user's lists, with
+      Elm cut a price from $80 to $60     a `NoticeEntry` for each piece of news
+      New ads: Ash +3; Fir +1             a `SharedRow` for routine news
+    44  Oak                             a `RunningAdsRow`
+    Not checked since 3 May: Yew.       one of the `notes`
+
 `layout` builds a notice, and `writing` renders it as e-mail, chat message or JSON. The notice is
 stored with its job, so that a retry sends the same content. It contains no secrets, and links are
-paths without the site's URL. Notices in queued jobs and backups must stay readable.
+paths without the site's URL. Notices in queued jobs and backups must stay readable, so no field
+can be renamed.
 """
 
 from collections.abc import Mapping
@@ -57,6 +69,7 @@ class NoticeEntry:
     place: str = ""
     """The domain's display name."""
     action: NoticeLink | None = None
+    """A second link, which asks the user to review the advertiser."""
     is_warning: bool = False
     is_lead: bool = False
     """Whether the notification's opening sentences already report this entry."""
@@ -65,11 +78,15 @@ class NoticeEntry:
     is_sentence: bool = False
     """Whether the text names the company itself, and so needs no `place` as a prefix."""
     evidence: str = ""
+    """The line below a sentence, with the ad text that supports it."""
 
     def __str__(self) -> str:
+        # A piece belongs to the new text (`now`), to the old text (`was`), or to both.
         new_text = "".join(piece.text for piece in self.pieces if piece.now).strip()
         old_text = "".join(piece.text for piece in self.pieces if piece.was).strip()
-        previously = _(" (was: {})").format(isolate_bidi(old_text)) if old_text != new_text else ""
+        previously = ""
+        if old_text != new_text:
+            previously = _(" (was: {})").format(isolate_bidi(old_text))
         return f"{self.event} {isolate_bidi(new_text)}{previously}{self.rest}".strip()
 
 
@@ -93,7 +110,7 @@ class NoticeSection:
 
 @dataclass(frozen=True, slots=True)
 class NoticeRow:
-    """A domain's further news, in a notice that has no sections."""
+    """One domain's news in a notice of an older release, which had no sections."""
 
     domain: NoticeLink
     news: tuple[NoticeEntry, ...]
@@ -121,6 +138,7 @@ class RunningAdsRow:
 class Notice:
     """The content of one notification, independent of the output format."""
 
+    # The opening.
     subject: str
     lead: str
     """The opening sentence, or only its beginning if `name` is set."""
@@ -129,38 +147,47 @@ class Notice:
     is_warning: bool = False
     ad: AdText | None = None
     links: tuple[NoticeLink, ...] = ()
-    heading: str = ""
-    rows: tuple[NoticeRow, ...] = ()  # Shown under `heading`. New notices use `sections` instead.
-    notes: tuple[str, ...] = ()  # Closing sentences, such as which domains were not checked.
-    reason: str = ""
-    """The footer that explains why the user receives this notification."""
-    data: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
-    """For webhooks: one JSON object per domain with news."""
-    findings: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
-    """For webhooks: one JSON object per finding of a brand alert."""
-    list_name: str = ""
-    """The domain list that the opening sentence is about."""
-    subscribed_list: Mapping[str, Any] = field(default_factory=dict, hash=False)
-    """For webhooks: the list's ID and name, if the subscription covers only one list."""
-    sections: tuple[NoticeSection, ...] = ()
-    path: str = ""
-    """The path of the inbox page that shows this news in full."""
-    more: str = ""
-    """The label of the link to `path` if news was omitted, such as "See 3 more updates"."""
-    more_data: Mapping[str, Any] = field(default_factory=dict, hash=False)
-    """For webhooks: how many `data` and `findings` objects were omitted, and where to get them."""
-    position: int | None = None
-    """The serial number of the last event covered; None in some stored notices."""
-    advertisers: tuple[str, ...] = ()
-    """The IDs of the advertisers named, so that the notice is rebuilt if a name must be hidden."""
-    watch_position: int = 0
-    """The serial number of the last `watch_notices` row covered, such as a late check."""
     evidence: str = ""
     """The ad text that supports the opening sentence, and its domain."""
+    list_name: str = ""
+    """The domain list that the opening sentence is about."""
+
+    # The other news.
+    sections: tuple[NoticeSection, ...] = ()
+    heading: str = ""
+    rows: tuple[NoticeRow, ...] = ()
+    """Shown under `heading`. Only notices of older releases have rows instead of `sections`."""
     running: tuple[RunningAdsRow, ...] = ()
     """The domains with the most running ads. Only the weekly e-mail has any."""
     more_running: str = ""
     """The footnote to `running`: how many domains are omitted, and why a count may rise."""
+
+    # The closing.
+    path: str = ""
+    """The path of the inbox page that shows this news in full."""
+    more: str = ""
+    """The label of the link to `path` if news was omitted, such as "See 3 more updates"."""
+    notes: tuple[str, ...] = ()  # Closing sentences, such as which domains were not checked.
+    reason: str = ""
+    """The footer that explains why the user receives this notification."""
+
+    # The structured data, which only webhooks get.
+    data: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
+    """One JSON object per domain with news."""
+    findings: tuple[Mapping[str, Any], ...] = field(default=(), hash=False)
+    """One JSON object per finding of a brand alert."""
+    subscribed_list: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    """The list's ID and name, if the subscription covers only one list."""
+    more_data: Mapping[str, Any] = field(default_factory=dict, hash=False)
+    """How many `data` and `findings` objects were omitted, and where to get them."""
+
+    # What the job needs to know.
+    position: int | None = None
+    """The serial number of the last event covered; None in some stored notices."""
+    watch_position: int = 0
+    """The serial number of the last `watch_notices` row covered, such as a late check."""
+    advertisers: tuple[str, ...] = ()
+    """The IDs of the advertisers named, so that the notice is rebuilt if a name must be hidden."""
     is_test: bool = False
     """Whether the user asked for a test notification, which repeats the last week's real news."""
 

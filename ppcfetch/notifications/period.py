@@ -32,6 +32,7 @@ class Period(NamedTuple):
 def read_period(connection: Connection, subscription: Subscription, *, is_test: bool) -> Period:
     """Return the period of a subscription's next notification."""
     now, last_position = read_now(connection), read_last_position(connection)
-    since = now - _TEST_LENGTH if is_test else subscription.notified_until
-    after_position = 0 if is_test else subscription.notified_position
-    return Period(since, now, after_position, last_position, is_test)
+    if is_test:
+        return Period(now - _TEST_LENGTH, now, 0, last_position, is_test=True)
+    since, after_position = subscription.notified_until, subscription.notified_position
+    return Period(since, now, after_position, last_position, is_test=False)

@@ -1,5 +1,8 @@
 """Decide whether a subscription gets a notification, and what the notification opens with.
 
+Monday's e-mail opens with the week's biggest news. If there is none, it opens with a problem, such
+as checks that have stopped. With neither, it is sent only if the user wants every notification.
+
 Nothing is sent or stored here: `delivery` does that, and then advances the subscription. Ad text
 that is read too late for one notification (`due_rule` waits up to ten minutes) goes into the next.
 """
@@ -18,7 +21,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.formatting import _, isolate_bidi, sanitise_text
 from ppcfetch.infrastructure.database.snapshot import snapshot
 from ppcfetch.news.grouping.ranking import is_routine, is_update
-from ppcfetch.notifications.coverage import read_coverage
+from ppcfetch.notifications.coverage import SubscriptionCoverage, read_coverage
 from ppcfetch.notifications.draft import Draft, read_draft
 from ppcfetch.notifications.due_rule import REMIND_EVERY
 from ppcfetch.notifications.frequency import Frequency
@@ -54,26 +57,30 @@ def prepare_notification(
 
 def _choose_content(draft: Draft) -> Notice | None:
     """Open with news, or else with a problem. Without either, send only on the user's request."""
-    coverage, outages = read_coverage(draft), _describe_outages(draft)
+    coverage = read_coverage(draft)
+    outages = _describe_outages(draft)
     problems = [*outages, *draft.watch_notes.sentences]
     if _has_news(draft):
         notice = write_news_notice(draft, coverage)
         return replace(notice, notes=(*problems, *notice.notes))
     if problems:
-        return Notice(
-            subject=_("Something has stopped working") if outages else draft.watch_notes.subject,
-            lead=problems[0],
-            is_warning=bool(outages) or draft.watch_notes.is_warning,
-            notes=(*problems[1:], *coverage.notes()),
-        )
+        subject, is_warning = draft.watch_notes.subject, draft.watch_notes.is_warning
+        if outages:
+            subject, is_warning = _("Something has stopped working"), True
+        notes = (*problems[1:], *coverage.notes())
+        return Notice(subject=subject, lead=problems[0], is_warning=is_warning, notes=notes)
     if coverage.newly_failing:
         return coverage.notice()  # "Oak cannot be checked."
+    return _without_news(draft, coverage)
 
+
+def _without_news(draft: Draft, coverage: SubscriptionCoverage) -> Notice | None:
+    """Return the content for a user who wants a notification although nothing notable happened."""
     follows_anything = draft.followed.total or draft.brands.has_alerts
     wants_every_notification = draft.subscription.choice.even_if_nothing and follows_anything
     if not (wants_every_notification or draft.period.is_test):
         return None
-    if draft.items:
+    if draft.items:  # There is news, but too little to justify a notification by itself.
         return write_news_notice(draft, coverage)
     if draft.brands.has_alerts and not draft.followed.total:
         nothing = _("Your brand alerts have found nothing new")
@@ -95,17 +102,21 @@ def _has_news(draft: Draft) -> bool:
 
 
 def _describe_outages(draft: Draft) -> Sequence[str]:
-    """Describe what has stopped working. Without news, this is reported at most once a day."""
+    """Describe what has stopped working on the site, such as the checks or the sending of mail."""
     subscription, period = draft.subscription, draft.period
     if not draft.followed.total:
         return ()
+    # An outage alone causes at most one "at once" notification a day.
     sent_recently = subscription.sent_at and period.now - subscription.sent_at < REMIND_EVERY
     is_sent_anyway = period.is_test or _has_news(draft)
     if subscription.is_at_once and sent_recently and not is_sent_anyway:
         return ()
     # The sentences can name the site's operators, but not in a chat that a client may read.
-    reader_id = None if subscription.may_reach_client else subscription.user_id
-    by_webhook = subscription.channel is Channel.WEBHOOK  # Only a webhook can say that mail fails.
+    reader_id: int | None = subscription.user_id
+    if subscription.may_reach_client:
+        reader_id = None
+    # An e-mail about a failing mail server would not arrive, so only webhooks mention that outage.
+    by_webhook = subscription.channel is Channel.WEBHOOK
     return read_stoppages(draft.connection, reader_id, with_mail=by_webhook)
 
 

@@ -1,5 +1,6 @@
 """Build the weekly e-mail's table of how many ads each followed domain is running.
 
+A user can then see at a glance that Oak runs 44 ads, and used to run about 20.
 Each row compares the count with the domain's average of 30 to 59 days ago, in the same words as the
 site's pages. `prepare_notification` adds the table to the e-mail's content, a `Notice`.
 """
@@ -7,6 +8,8 @@ site's pages. `prepare_notification` adds the table to the e-mail's content, a `
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date
+from itertools import chain
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 
@@ -35,6 +38,14 @@ _MAX_LISTS_PER_DOMAIN = 5
 _GAP_NOTE = _("A count that may lack ads is a minimum until a check has read them all.")
 
 
+class _Heading(NamedTuple):
+    list_id: int  # Keeps two lists with the same name apart. It is 0 for no list.
+    text: str
+
+
+_NO_HEADING = _Heading(0, "")
+
+
 def with_running_ads(
     connection: Connection, notice: Notice, subscription_id: int, today: date
 ) -> Notice:
@@ -46,40 +57,51 @@ def with_running_ads(
     busiest = read_busiest(connection, followed, today, _TOP_COUNT)
     if not busiest:
         return notice
-    changed = sorted(read_differences(connection, subscription_id, today, busiest), reverse=True)
-    domains = [*busiest, *(DomainName(name) for _size, name in changed[:_TOP_COUNT])]
-    activities, titles = read_activity(connection, domains), read_titles(connection, domains)
-    lists = _read_headings(connection, subscription_id, domains, names_list=bool(notice.list_name))
+    most_changed = _read_most_changed(connection, subscription_id, today, without=busiest)
+    domains = [*busiest, *most_changed[:_TOP_COUNT]]
+
+    activities = read_activity(connection, domains)
+    titles = read_titles(connection, domains)
+    headings = _read_headings(
+        connection, subscription_id, domains, opens_with_list=bool(notice.list_name)
+    )
     extents = read_extents(connection, domains)
-    notes = []
-    # Repeat a domain's row under each list that contains it. Keys are (list ID, heading).
-    by_list: dict[tuple[int, str], list[RunningAdsRow]] = {}
+
+    rows_by_heading: dict[_Heading, list[RunningAdsRow]] = {}
+    caveats = []
     for domain in domains:
-        link = NoticeLink(isolate_bidi(titles[domain]), f"/domains/{domain.name}")
-        activity, headings = activities[domain.name], lists[domain][:_MAX_LISTS_PER_DOMAIN]
+        activity = activities[domain.name]
         comparison = compare_last_30_days(activity, today)
-        caption = _describe_change(activity, comparison, today)
+        remarks = _describe_change(activity, comparison, today)
         if activity.completeness.is_lower_bound:
-            caption = "; ".join(filter(None, (caption, extents[domain].cause)))
-            notes.append(_GAP_NOTE)
+            remarks.append(extents[domain].cause)
+            caveats.append(_GAP_NOTE)
         if comparison.awaits_late_ads:
-            notes.append(LATE_ADS_NOTE)
-        if omitted_lists := len(lists[domain]) - len(headings):
-            lists_note = plural(omitted_lists, "also in {} more list", "also in {} more lists")
-            caption = "; ".join(filter(None, (caption, lists_note)))
-        for list_id, heading in headings:
+            caveats.append(LATE_ADS_NOTE)
+        more_lists = len(headings[domain]) - _MAX_LISTS_PER_DOMAIN
+        if more_lists > 0:
+            remarks.append(plural(more_lists, "also in {} more list", "also in {} more lists"))
+        # Repeat the domain's row under each list that contains it.
+        for heading in headings[domain][:_MAX_LISTS_PER_DOMAIN]:
             row = RunningAdsRow(
-                link, activity.running_ads, caption, heading, comparison.is_lower_bound
+                domain=NoticeLink(isolate_bidi(titles[domain]), f"/domains/{domain.name}"),
+                ads=activity.running_ads,
+                change="; ".join(remark for remark in remarks if remark),
+                heading=heading.text,
+                is_lower_bound=comparison.is_lower_bound,
             )
-            by_list.setdefault((list_id, heading), []).append(row)
-    table = tuple(row for rows in by_list.values() for row in rows)
-    advertiser_ids = (domain.name for domain in domains if domain.advertiser_id)
-    omitted_notes = _describe_omitted(len(followed) - len(domains), len(changed[_TOP_COUNT:]))
+            rows_by_heading.setdefault(heading, []).append(row)
+
+    omitted_count = len(followed) - len(domains)
+    omitted_changed_count = max(len(most_changed) - _TOP_COUNT, 0)
+    footnotes = list(_describe_omitted(omitted_count, omitted_changed_count))
+    footnotes += dict.fromkeys(caveats)  # Each caveat is given once.
+    advertiser_ids = {domain.name for domain in domains if domain.advertiser_id}
     return replace(
         notice,
-        running=table,
-        more_running=" ".join((*omitted_notes, *dict.fromkeys(notes))),
-        advertisers=tuple(sorted({*notice.advertisers, *advertiser_ids})),
+        running=tuple(chain.from_iterable(rows_by_heading.values())),
+        more_running=" ".join(footnotes),
+        advertisers=tuple(sorted(advertiser_ids.union(notice.advertisers))),
     )
 
 
@@ -98,14 +120,17 @@ def _describe_omitted(omitted_count: int, changed_count: int) -> Iterator[str]:
         )
 
 
-def read_differences(
-    connection: Connection, subscription_id: int, today: date, without: Collection[DomainName] = ()
-) -> Iterator[tuple[float, str]]:
-    """Yield (absolute change in ads, name) for each much-changed domain not in `without`."""
-    followed = set(map(DomainName, _read_covered_domains(connection, subscription_id)))
+def _read_most_changed(
+    connection: Connection, subscription_id: int, today: date, *, without: Collection[DomainName]
+) -> list[DomainName]:
+    """Return the domains whose number of ads has changed much, the biggest difference first."""
+    followed = {DomainName(name) for name in _read_covered_domains(connection, subscription_id)}
+    differences = []
     for name, activity in read_each_activity(connection, list(followed.difference(without))):
-        if size := measure_difference(activity, compare_last_30_days(activity, today)):
-            yield size, name
+        difference = measure_difference(activity, compare_last_30_days(activity, today))
+        if difference:
+            differences.append((difference, name))
+    return [DomainName(name) for _difference, name in sorted(differences, reverse=True)]
 
 
 def _read_covered_domains(connection: Connection, subscription_id: int) -> Sequence[str]:
@@ -117,29 +142,41 @@ def _read_covered_domains(connection: Connection, subscription_id: int) -> Seque
 
 
 def _read_headings(
-    connection: Connection, subscription_id: int, domains: Sequence[DomainName], *, names_list: bool
-) -> Mapping[DomainName, Sequence[tuple[int, str]]]:
-    """Return the (list ID, heading) pairs to show each domain under.
+    connection: Connection,
+    subscription_id: int,
+    domains: Sequence[DomainName],
+    *,
+    opens_with_list: bool,
+) -> Mapping[DomainName, Sequence[_Heading]]:
+    """Return the headings to show each domain under: the names of the user's lists that have it.
 
-    A subscription to a single list needs no headings. `names_list` means that the e-mail opens with
-    a list's name, so unlisted domains need a heading to set them apart.
+    `opens_with_list` means that the e-mail's first sentence begins with a list's name. Unlisted
+    domains then need a heading even if no other domain has one, to set them apart from that list.
     """
     query = t"SELECT user_id FROM subscriptions WHERE id = {subscription_id} AND list_id IS NULL"
     user_id = run_sql(connection, query).scalar()
-    lists = read_lists_by_domain(connection, user_id, list(map(str, domains))) if user_id else {}
-    has_headings = lists or (user_id and names_list)
-    unlisted = [(0, _("Not in a list") if has_headings else "")]
+    if not user_id:  # A subscription to a single list needs no headings.
+        return {domain: [_NO_HEADING] for domain in domains}
+
+    lists_by_domain = read_lists_by_domain(connection, user_id, [str(domain) for domain in domains])
+    unlisted = _NO_HEADING
+    if lists_by_domain or opens_with_list:
+        unlisted = _Heading(0, _("Not in a list"))
     headings = {}
     for domain in domains:
-        pairs = lists.get(domain.name, ())
-        listed = [(list_id, isolate_bidi(sanitise_text(name))) for list_id, name in pairs]
-        headings[domain] = listed or unlisted
+        listed = [
+            _Heading(list_id, isolate_bidi(sanitise_text(name)))
+            for list_id, name in lists_by_domain.get(domain.name, ())
+        ]
+        headings[domain] = listed or [unlisted]
     return headings
 
 
-def _describe_change(activity: Activity, comparison: Comparison, today: date) -> str:
-    """Return the text after a count: its date if it is old, the earlier average, and a remark."""
+def _describe_change(activity: Activity, comparison: Comparison, today: date) -> list[str]:
+    """Return the remarks after a count: its baseline, and a comment. Either may be empty."""
+    # An old count has a date. That is worded to continue a sentence, but here it comes first.
     count_date = count_date_suffix(comparison, today).strip(", ")
-    baseline = ", ".join(filter(None, (count_date, describe_before(comparison))))
-    remark = str(remark_on(activity, comparison, today)) or describe_formats(activity, comparison)
-    return "; ".join(filter(None, (baseline, remark)))
+    earlier_average = describe_before(comparison)
+    baseline = ", ".join(text for text in (count_date, earlier_average) if text)
+    comment = str(remark_on(activity, comparison, today)) or describe_formats(activity, comparison)
+    return [baseline, comment]

@@ -1,7 +1,16 @@
 """Store and manage subscriptions: which news a user is sent, by which channel, and how often.
 
-A subscription covers one domain list or everything that the user follows. The site uses
-`Subscriptions`, and the sending job uses `read_subscription`.
+For example, a user has the news of the list "Rivals" sent by e-mail every Monday at 8:00, and all
+news sent to a Slack channel at once. These are two subscriptions. The site uses `Subscriptions`,
+and the sending job uses `read_subscription`.
+
+In the table `subscriptions`:
+
+- `list_id` is NULL for a subscription to everything that the user follows.
+- `rhythm` is the frequency.
+- `next_at`, the time of the next notification, is NULL while the subscription is paused.
+- `address` is a webhook's URL. It is empty for e-mail, which goes to the account's address.
+- `told_until` and `told_position` are the time and the event up to which news was reported.
 """
 
 import secrets
@@ -120,7 +129,9 @@ class Subscription:
 def read_subscription(connection: Connection, subscription_id: int) -> Subscription | None:
     """Return a subscription, or None if it was deleted."""
     rows = _read_rows(connection, t"subscriptions.id = {subscription_id}")
-    return _from_rows(connection, rows)[0] if rows else None
+    if not rows:
+        return None
+    return _from_rows(connection, rows)[0]
 
 
 class Subscriptions:
@@ -147,21 +158,21 @@ class Subscriptions:
     def of(self, user: int) -> Sequence[Subscription]:
         """Return the user's subscriptions, oldest first."""
         with translate_db_errors(), self._engine.connect() as connection:
-            return _from_rows(connection, _read_rows_of_user(connection, user))
+            return _from_rows(connection, _read_rows(connection, t"subscriptions.user_id = {user}"))
 
     def unscheduled(self, user: int, *, watched: bool) -> Collection[int]:
         """Return the IDs of the user's subscriptions with domains that no schedule checks.
 
         `watched` says whether this site checks watched domains automatically.
         """
-        # A domain is scheduled if it has its own interval (`every`), or is watched while `watched`
-        # holds.
         query = t"""
-            SELECT id FROM subscriptions WHERE user_id = {user} AND EXISTS (
-                SELECT FROM ({COVERED_DOMAINS}) AS wanted
+            SELECT id FROM subscriptions
+            WHERE user_id = {user} AND EXISTS (
+                SELECT FROM ({COVERED_DOMAINS}) AS covered
                 WHERE NOT EXISTS (
-                    SELECT FROM ({WANTED_DOMAINS_SQL}) scheduled
-                    WHERE scheduled.domain = wanted.domain AND ({watched} OR every IS NOT NULL)
+                    -- Somebody wants the domain checked: by a watch, or at its own interval.
+                    SELECT FROM ({WANTED_DOMAINS_SQL}) AS wanted
+                    WHERE wanted.domain = covered.domain AND ({watched} OR wanted.every IS NOT NULL)
                 )
             )
         """
@@ -197,11 +208,10 @@ class Subscriptions:
 
         Raises: NotAllowedNow with the reason.
         """
+        channel, address, secret = Channel.MAIL, "", None
         if webhook is not None:
             self._require_valid_webhook(webhook)
-        secret = None if webhook is None else new_secret()
-        channel = Channel.MAIL if webhook is None else Channel.WEBHOOK
-        address = webhook or ""
+            channel, address, secret = Channel.WEBHOOK, webhook, new_secret()
         token = secrets.token_urlsafe(TOKEN_BYTES)
         with translate_db_errors(), self._engine.begin() as connection:
             lock_user_limits(connection, user)
@@ -210,13 +220,14 @@ class Subscriptions:
             if _read_duplicate_ids(connection, user, choice, address):
                 raise _already_subscribed()
             query = t"""
-                INSERT INTO subscriptions (user_id, list_id, channel, address, secret, rhythm,
-                    weekday, hour,
-                    even_if_nothing, stop_token, next_at)
+                INSERT INTO subscriptions (
+                    user_id, list_id, channel, address, secret, rhythm,
+                    weekday, hour, even_if_nothing, stop_token, next_at
+                )
                 SELECT {user}, {choice.list_id}, {channel}, {address}, {secret}, {choice.frequency},
                     {choice.weekday}, {choice.hour}, {choice.even_if_nothing}, {token}, {next_at}
-                WHERE (SELECT count(*) FROM subscriptions
-                    WHERE user_id = {user}) < {MAX_SUBSCRIPTIONS}
+                WHERE (SELECT count(*) FROM subscriptions WHERE user_id = {user})
+                    < {MAX_SUBSCRIPTIONS}
                 RETURNING id
             """
             if run_sql(connection, query).scalar() is None:
@@ -265,33 +276,27 @@ class Subscriptions:
                 # A notification that is being retried must not wait out the old address's delay.
                 subject = f"message {subscription_id}"
                 restart_jobs(connection, MESSAGE, t"SELECT CAST({subject} AS text)")
-            # A paused subscription (`next_at` is NULL) stays paused. `chosen_at` records a change
-            # of list.
-            query = t"""
-                UPDATE subscriptions SET list_id = {choice.list_id}, rhythm = {choice.frequency},
-                    weekday = {choice.weekday}, hour = {choice.hour},
-                    even_if_nothing = {choice.even_if_nothing},
-                    next_at = CASE WHEN next_at IS NOT NULL THEN {next_at} END,
-                    chosen_at = CASE WHEN list_id IS DISTINCT FROM {choice.list_id} THEN now()
-                        ELSE chosen_at END
-                WHERE id = {subscription_id} AND user_id = {user} RETURNING id
-            """
-            _require_found(run_sql(connection, query).scalar())
+            _update_options(connection, user, subscription_id, choice, next_at=next_at)
             if not webhook:
                 return None
-            is_secret_unknown = needs_secret(webhook) and not needs_secret(old_address)
-            secret = new_secret() if is_secret_unknown else None
+            secret = None
+            if needs_secret(webhook) and not needs_secret(old_address):
+                secret = new_secret()
             # The position in the news stays, so the new address gets what the old one has missed.
-            query = t"""
-                UPDATE subscriptions SET address = {webhook}, secret = coalesce({secret}, secret),
+            update_address = t"""
+                UPDATE subscriptions
+                SET address = {webhook},
+                    secret = coalesce({secret}, secret),
                     problem = NULL,
                     -- A pause ends only if the last delivery or test has failed, which the new
                     -- address may mend.
-                    next_at = CASE WHEN problem IS NOT NULL THEN coalesce(next_at, {next_at})
-                        ELSE next_at END
+                    next_at = CASE
+                        WHEN problem IS NOT NULL THEN coalesce(next_at, {next_at})
+                        ELSE next_at
+                    END
                 WHERE id = {subscription_id} AND user_id = {user}
             """
-            run_sql(connection, query)
+            run_sql(connection, update_address)
         return secret
 
     def pause(self, user: int, subscription_id: int) -> None:
@@ -327,7 +332,7 @@ class Subscriptions:
             raise NotAllowedNow(_("That is not a time zone such as Europe/Berlin."))
         with translate_db_errors(), self._engine.begin() as connection:
             run_sql(connection, t"UPDATE users SET time_zone = {zone} WHERE id = {user}")
-            for row in _read_rows_of_user(connection, user):
+            for row in _read_rows(connection, t"subscriptions.user_id = {user}"):
                 next_at = _next_time(connection, user, _from_row(row).choice)
                 query = t"""
                     UPDATE subscriptions SET next_at = {next_at}
@@ -366,14 +371,16 @@ class Subscriptions:
             )
 
     def _require_owned(self, user: int, subscription_id: int) -> Subscription:
-        subscription = next((sub for sub in self.of(user) if sub.id == subscription_id), None)
-        if subscription is None:
-            raise NotFound("there is no such subscription")
-        return subscription
+        for subscription in self.of(user):
+            if subscription.id == subscription_id:
+                return subscription
+        raise NotFound("there is no such subscription")
 
     def _set_next_time(self, user: int, subscription_id: int, next_at: datetime | None) -> None:
         query = t"""
-            UPDATE subscriptions SET next_at = {next_at},
+            UPDATE subscriptions
+            SET next_at = {next_at},
+                -- Pausing keeps the last problem on display, and resuming clears it.
                 problem = CASE WHEN CAST({next_at} AS timestamptz) IS NULL THEN problem END
             WHERE id = {subscription_id} AND user_id = {user} RETURNING id
         """
@@ -381,34 +388,62 @@ class Subscriptions:
             _require_found(run_sql(connection, query).scalar())
 
 
-def _read_rows(connection: Connection, chosen: Template) -> Sequence[Row[Any]]:
-    # One row per subscription that matches `chosen`. A disabled user's subscriptions appear paused.
-    # `kind <> 'walk'` is there for a partial index.
+def _update_options(
+    connection: Connection,
+    user: int,
+    subscription_id: int,
+    choice: SubscriptionOptions,
+    *,
+    next_at: datetime,
+) -> None:
+    update = t"""
+        UPDATE subscriptions
+        SET list_id = {choice.list_id},
+            rhythm = {choice.frequency},
+            weekday = {choice.weekday},
+            hour = {choice.hour},
+            even_if_nothing = {choice.even_if_nothing},
+            -- A paused subscription stays paused.
+            next_at = CASE WHEN next_at IS NOT NULL THEN {next_at} END,
+            -- Record when the user chose another list.
+            chosen_at =
+                CASE WHEN list_id IS DISTINCT FROM {choice.list_id} THEN now() ELSE chosen_at END
+        WHERE id = {subscription_id} AND user_id = {user}
+        RETURNING id
+    """
+    _require_found(run_sql(connection, update).scalar())
+
+
+def _read_rows(connection: Connection, condition: Template) -> Sequence[Row[Any]]:
+    """Return one row per subscription that meets `condition`, oldest first."""
     query = t"""
         SELECT subscriptions.id, subscriptions.user_id, subscriptions.list_id, channel, secret,
             rhythm, weekday, hour, even_if_nothing, stop_token, told_until, told_position, sent_at,
             time_zone, mail_failing_since,
+            -- A disabled user's subscriptions appear paused.
             CASE WHEN disabled_at IS NULL THEN next_at END AS next_at,
             CASE channel WHEN 'mail' THEN users.email ELSE address END AS address,
-            coalesce(active_job.error, problem) AS problem, chosen.name AS list_name,
+            coalesce(active_job.error, problem) AS problem,
+            visible_list.name AS list_name,
             active_job.id IS NOT NULL AS is_active,
             rhythm = 'at once' AND next_at IS NOT NULL AS is_unpaused_at_once
-        FROM subscriptions JOIN users ON users.id = subscriptions.user_id
-        LEFT JOIN LATERAL ({visible_lists_sql(t"users.id")}) chosen
-            ON chosen.id = subscriptions.list_id
+        FROM subscriptions
+        JOIN users ON users.id = subscriptions.user_id
+        LEFT JOIN LATERAL ({visible_lists_sql(t"users.id")}) visible_list
+            ON visible_list.id = subscriptions.list_id
         LEFT JOIN LATERAL (
+            -- The newest unfinished job, preferring one that has failed before.
             SELECT id, error FROM jobs
             WHERE kind = 'message' AND subject = 'message ' || subscriptions.id
-                AND state IN ('queued', 'running') AND kind <> 'walk'
-            ORDER BY error IS NULL, id DESC LIMIT 1
+                AND state IN ('queued', 'running')
+                AND kind <> 'walk'  -- Repeats the condition of the partial index `jobs_by_subject`.
+            ORDER BY error IS NULL, id DESC
+            LIMIT 1
         ) active_job ON true
-        WHERE {chosen}
+        WHERE {condition}
+        ORDER BY subscriptions.id
     """
     return run_sql(connection, query).all()
-
-
-def _read_rows_of_user(connection: Connection, user: int) -> Sequence[Row[Any]]:
-    return _read_rows(connection, t"subscriptions.user_id = {user} ORDER BY subscriptions.id")
 
 
 def _read_duplicate_ids(
@@ -450,7 +485,9 @@ def _next_time(connection: Connection, user: int, choice: SubscriptionOptions) -
 
 
 def _storable_token(token: str) -> str | None:
-    return None if "\0" in token else token  # PostgreSQL refuses NUL
+    if "\0" in token:  # PostgreSQL refuses NUL. None matches no subscription.
+        return None
+    return token
 
 
 def describe_frequency(choice: SubscriptionOptions) -> str:

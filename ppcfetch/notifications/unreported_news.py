@@ -1,7 +1,9 @@
 """Select the news that a subscription has not been sent yet, and the events to keep for later.
 
-Related events are merged into one *row*, a `NewsRow`. An event is *deferred* if a
-later notification can report it better: a new slogan may turn out to be part of a launch of 25 ads.
+Suppose that Oak has cut a price in the ads for 42 towns since the last e-mail, and has begun to use
+a new slogan. The 42 *events* are merged into one *row* of news. The slogan may be *deferred* to the
+next e-mail, because it may turn out to be part of a launch of 25 ads; see `deferred_events`.
+
 Nothing is deferred for a test, or for a JSON webhook, whose reader is a program.
 """
 
@@ -47,29 +49,46 @@ def read_unreported_news(
 ) -> UnreportedNews:
     """Merge the period's events with `brand_events` and with those that were deferred before."""
     user_id = subscription.user_id
-    earlier = [] if period.is_test else read_deferred_events(connection, subscription.id, user_id)
-    ranked = read_ranked_news(
+    deferred_before = []
+    if not period.is_test:
+        deferred_before = read_deferred_events(connection, subscription.id, user_id)
+    news = read_ranked_news(
         connection,
         AllEvents(followed.with_events, period.event_filter, skipped_until=followed.muted_until),
         user_id,
-        beside=[*earlier, *brand_events],
+        beside=[*deferred_before, *brand_events],  # These are merged and ranked with the others.
         adapt=partial(_prepare_for_merging, connection, subscription),
     )
-    rows, events, deferred_ids = ranked.rows, [*ranked.stored, *earlier], list[int]()
+    rows = news.rows
+    events = [*news.stored, *deferred_before]
+    deferred_ids: list[int] = []
     if not (subscription.is_json_webhook or period.is_test):
         rows, deferred_ids = _defer(connection, user_id, rows, events)
-    # If events that were deferred before are reported now, the news starts just before them.
-    reported_ids = _reported_ids(rows)
-    starts = [
-        event.position - 1 for event in earlier if event.position and event.id in reported_ids
-    ]
     return UnreportedNews(
         rows=rows,
         events=events,
-        after_position=min(starts, default=period.after_position),
+        after_position=_position_before(rows, deferred_before, period),
         deferred_ids=deferred_ids,
-        newly_tracked={event.domain for event in ranked.began},
+        newly_tracked={tracking_began.domain for tracking_began in news.began},
     )
+
+
+def _position_before(
+    rows: Sequence[NewsRow], deferred_before: Sequence[Event], period: Period
+) -> int:
+    """Return the position after which the notification's link to the inbox begins to show events.
+
+    That is normally the period's start. But a deferred event is older, and if the notification
+    reports it at last, the inbox must show it too.
+    """
+    reported_ids = _reported_ids(rows)
+    positions = []
+    for event in deferred_before:
+        if event.position and event.id in reported_ids:
+            positions.append(event.position)
+    if not positions:
+        return period.after_position
+    return min(positions) - 1
 
 
 def _prepare_for_merging(
@@ -89,25 +108,43 @@ def _unhide_if_no_other_news(events: Sequence[Event]) -> list[Event]:
     with_news = {
         event.domain for event in events if event.kind in REPORTED_KINDS and not event.is_hidden
     }
-    unhide = partial(replace, is_explained=False, is_uncertain=False)
-    return [event if event.domain in with_news else unhide(event) for event in events]
+    result = []
+    for event in events:
+        if event.domain in with_news:
+            result.append(event)
+        else:  # Either of these two marks would make the event hidden.
+            result.append(replace(event, is_explained=False, is_uncertain=False))
+    return result
 
 
 def _defer(
     connection: Connection, user_id: int, rows: Sequence[NewsRow], events: Sequence[Event]
 ) -> tuple[list[NewsRow], list[int]]:
     """Return the rows to report now, and the IDs of the events to defer."""
-    # A new advertiser waits if its ads may become a launch. `is_known` makes its row a minor one,
-    # which the notification only counts.
-    waiting_ids = select_arrivals_to_defer(connection, rows)
-    rows = [replace(row, is_known=True, parts=()) if row.id in waiting_ids else row for row in rows]
-    reported_ids = _reported_ids(rows)
+    # A new advertiser waits if its ads may become a launch.
+    arrival_ids = select_arrivals_to_defer(connection, rows)
+    current_rows = []
+    for row in rows:
+        if row.id in arrival_ids:
+            # A row that is marked as known ranks as minor, so the notification only counts it.
+            current_rows.append(replace(row, is_known=True, parts=()))
+        else:
+            current_rows.append(row)
+    reported_ids = _reported_ids(current_rows)
     unreported = [event for event in events if event.id not in reported_ids]
-    return rows, select_changes_to_defer(connection, unreported, user_id) + waiting_ids
+    change_ids = select_changes_to_defer(connection, unreported, user_id)
+    return current_rows, change_ids + arrival_ids
 
 
 def _reported_ids(rows: Sequence[NewsRow]) -> set[int]:
-    """Return the IDs of the events in the rows. Text seen on only one day is merely counted."""
-    nested_rows = [nested for row in rows for nested in row.under]  # Such as a launch's offers.
-    events = (event for row in (*rows, *nested_rows) for event in row.members)
-    return {event.id for event in events if not event.is_single_day}
+    """Return the IDs of the events that the rows report."""
+    all_rows = list(rows)
+    for row in rows:
+        all_rows += row.under  # The rows listed beneath it, such as a launch's new offers.
+    reported_ids = set()
+    for row in all_rows:
+        for event in row.members:  # The events that were merged into the row.
+            # Text that was seen on only one day is merely counted, so it is still to be reported.
+            if not event.is_single_day:
+                reported_ids.add(event.id)
+    return reported_ids

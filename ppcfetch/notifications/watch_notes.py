@@ -1,8 +1,12 @@
 """Write a notification's sentences about the status of the user's watches.
 
-A *watch* has a domain's ads checked regularly, which may cost paid searches. The table
-`watch_notices` records when checks stop, slow down, resume or become more expensive, and when a
-large domain's first check is postponed or needs the user's agreement. Each row is reported once.
+A *watch* has a domain's ads checked regularly, which may cost paid searches. If the searches run
+out, the user must not take the silence for good news. So the next notification says "Not checked
+since 3 May: Oak, Elm", and gives the reason.
+
+The table `watch_notices` records when checks stop, slow down, resume or become more expensive, and
+when a large domain's first check is postponed or needs the user's agreement. Each row is reported
+once.
 """
 
 from collections import defaultdict
@@ -21,7 +25,7 @@ from ppcfetch.notifications.notice import MAX_NAMES
 from ppcfetch.notifications.scope import covers_brand
 from ppcfetch.watches.budget.agreements import FirstCheck, describe_searches, read_first_checks
 from ppcfetch.watches.budget.watch_cost import describe_growth
-from ppcfetch.watches.lateness.late_reasons import explain_late
+from ppcfetch.watches.lateness.late_reasons import Stoppage, explain_late
 from ppcfetch.watches.lateness.lateness import WatchConcern, WatchNotice
 
 
@@ -33,6 +37,7 @@ class WatchNotes:
     subject: str = ""
     """The subject line to use if the notification has no other news."""
     late: Collection[DomainName] = ()
+    """The domains whose checks have stopped or slowed down."""
     position: int = 0
     """The serial number of the last `watch_notices` row that the sentences cover."""
     partly_read: Collection[DomainName] = ()
@@ -44,20 +49,94 @@ class WatchNotes:
 def read_watch_notes(
     connection: Connection, subscription_id: int, user_id: int, *, may_reach_client: bool = False
 ) -> WatchNotes:
-    """Return the sentences for a subscription's next notification, the most serious first."""
-    # The notices after `told_notice`, the serial number of the last one reported. Cost increases
-    # and resolved problems that predate the subscription are skipped.
-    query = t"""
+    """Return the sentences for a subscription's next notification, the most serious first.
+
+    If the notification `may_reach_client`, as in a shared chat, it names no operator and quotes no
+    error.
+    """
+    notices, last_position = _read_unreported_notices(connection, subscription_id)
+    if not notices:
+        return WatchNotes()
+    notices_by_kind = defaultdict(list)
+    domains_by_kind = defaultdict(list)
+    for notice in notices:
+        notices_by_kind[notice.kind].append(notice)
+        domains_by_kind[notice.kind].append(notice.domain)
+
+    # A late domain is mentioned once: "stopped" overrides "slowed".
+    late = {notice.domain: notice for notice in notices_by_kind[WatchConcern.SLOWED]}
+    late |= {notice.domain: notice for notice in notices_by_kind[WatchConcern.STOPPED]}
+    resumed = notices_by_kind[WatchConcern.RESUMED]
+    groups_by_cause = explain_late(
+        connection,
+        user_id,
+        [*late.values(), *resumed],
+        may_name=partial(_is_covered, connection, subscription_id),
+        may_reach_client=may_reach_client,
+    )
+    cost_note = describe_growth(connection, domains_by_kind[WatchConcern.COST])
+    # Keep only first checks: some stored notices are about postponed monthly checks.
+    postponed_checks = read_first_checks(connection, domains_by_kind[WatchConcern.POSTPONED])
+    postponed = [check.domain for check in postponed_checks]
+    need_agreement = read_first_checks(connection, domains_by_kind[WatchConcern.ASKING])
+
+    sentences = [_describe_late_group(group) for group in groups_by_cause]
+    sentences += _describe_failed_checks(
+        connection, notices_by_kind[WatchConcern.ASKING], may_reach_client=may_reach_client
+    )
+    sentences.append(_describe_agreement_request(connection, need_agreement))
+    sentences.append(cost_note)
+    sentences.append(_describe_postponed(connection, postponed))
+
+    # A late watch has either been given a longer interval, which is no fault, or it is overdue.
+    slowed_count = sum(group.count for group in groups_by_cause if group.interval)
+    overdue_count = len(late) - slowed_count
+    # The most important topic supplies the subject.
+    if overdue_count:
+        subject = plural(
+            overdue_count, "{} watch is not checked on time", "{} watches are not checked on time"
+        )
+    elif slowed_count:
+        subject = plural(
+            slowed_count, "{} watch has a new interval", "{} watches have a new interval"
+        )
+    elif need_agreement:
+        subject = _("A large domain needs your agreement")
+    elif resumed:
+        subject = _("Checks have resumed")
+    elif cost_note:
+        subject = _("Watching has become dearer")
+    else:
+        subject = _("A full check is postponed")
+    return WatchNotes(
+        sentences=[sentence for sentence in sentences if sentence],
+        subject=subject,
+        late=late,
+        position=last_position,
+        partly_read=[check.domain for check in need_agreement] + postponed,
+        is_warning=overdue_count > 0,
+    )
+
+
+def _read_unreported_notices(
+    connection: Connection, subscription_id: int
+) -> tuple[list[WatchNotice], int]:
+    """Return a subscription's unreported notices, oldest first, and their highest serial number."""
+    unreported = t"""
         SELECT domain, kind, payer, since, position, coalesce(reason, '') AS reason, chosen_interval
         FROM subscriptions JOIN watch_notices USING (user_id)
-        WHERE id = {subscription_id} AND position > told_notice
-            AND (kind <> 'cost' OR since > created_at)
-            AND (ended_at < created_at) IS NOT true AND {covers_brand(t"domain")}
+        WHERE subscriptions.id = {subscription_id}
+            -- `told_notice` is the serial number of the last notice that was reported.
+            AND position > subscriptions.told_notice
+            -- Skip cost increases that predate the subscription.
+            AND (kind <> 'cost' OR since > subscriptions.created_at)
+            -- Skip problems that had ended by then. `ended_at` is NULL while a problem lasts.
+            AND (ended_at < subscriptions.created_at) IS NOT true
+            -- A subscription to one list reports only on the domains of that list.
+            AND {covers_brand(t"domain")}
         ORDER BY since, domain
     """
-    rows = run_sql(connection, query).all()
-    if not rows:
-        return WatchNotes()
+    rows = run_sql(connection, unreported).all()
     notices = [
         WatchNotice(
             DomainName(row.domain),
@@ -69,62 +148,27 @@ def read_watch_notes(
         )
         for row in rows
     ]
-    by_kind = defaultdict(list)
-    for notice in notices:
-        by_kind[notice.kind].append(notice)
+    return notices, max((row.position for row in rows), default=0)
 
-    def domains_with(kind: WatchConcern) -> list[DomainName]:
-        return [notice.domain for notice in by_kind[kind]]
 
-    # Describe late watches, one sentence per cause. "Stopped" overrides "slowed" for a domain.
-    late = {notice.domain: notice for notice in by_kind[WatchConcern.SLOWED]}
-    late |= {notice.domain: notice for notice in by_kind[WatchConcern.STOPPED]}
-    resumed = by_kind[WatchConcern.RESUMED]
-    is_covered = partial(_is_covered, connection, subscription_id)
-    delays = explain_late(
-        connection,
-        user_id,
-        [*late.values(), *resumed],
-        is_covered,
-        may_reach_client=may_reach_client,
-    )
+def _describe_late_group(group: Stoppage) -> str:
+    """Return words such as "Not checked since 3 May: Oak, Elm and 4 more.", and then the reason."""
+    titles = ", ".join(isolate_bidi(title) for title in group.titles.values())
+    return f"{group.opening} {titles}{group.more}. {group.reason}"
+
+
+def _describe_failed_checks(
+    connection: Connection, requests: Sequence[WatchNotice], *, may_reach_client: bool
+) -> list[str]:
+    """Say why the user is asked to agree again: a check that the user had agreed to has failed."""
+    failed = [request for request in requests if request.reason]
     sentences = []
-    for delay in delays:
-        titles = ", ".join(map(isolate_bidi, delay.titles.values()))
-        sentences.append(f"{delay.opening} {titles}{delay.more}. {delay.reason}")
-    cost_note = describe_growth(connection, domains_with(WatchConcern.COST))
-    # Keep only first checks: some stored notices are about postponed monthly checks.
-    postponed_checks = read_first_checks(connection, domains_with(WatchConcern.POSTPONED))
-    postponed = [check.domain for check in postponed_checks]
-    need_agreement = read_first_checks(connection, domains_with(WatchConcern.ASKING))
-    # The most important topic supplies the subject.
-    slowed = sum(delay.count for delay in delays if delay.interval)
-    overdue = len(late) - slowed
-    if overdue:
-        subject = plural(
-            overdue, "{} watch is not checked on time", "{} watches are not checked on time"
-        )
-    elif slowed:
-        subject = plural(slowed, "{} watch has a new interval", "{} watches have a new interval")
-    elif need_agreement:
-        subject = _("A large domain needs your agreement")
-    elif resumed:
-        subject = _("Checks have resumed")
-    elif cost_note:
-        subject = _("Watching has become dearer")
-    else:
-        subject = _("A full check is postponed")
-    # A request for agreement has a `reason` if a check that the user had agreed to has failed.
-    failed = [notice for notice in by_kind[WatchConcern.ASKING] if notice.reason]
-    for notice in failed[:MAX_NAMES]:
-        reason = without_error(notice.reason) if may_reach_client else notice.reason
-        sentences.append(f"{_join_titles(connection, [notice.domain])}: {reason}")
-    agreement_note = _describe_agreement_request(connection, need_agreement)
-    postponed_note = _describe_postponed(connection, postponed)
-    sentences += filter(None, (agreement_note, cost_note, postponed_note))
-    position = max(row.position for row in rows)
-    partly_read = [*(check.domain for check in need_agreement), *postponed]
-    return WatchNotes(sentences, subject, late, position, partly_read, is_warning=overdue > 0)
+    for request in failed[:MAX_NAMES]:
+        reason = request.reason
+        if may_reach_client:
+            reason = without_error(reason)
+        sentences.append(f"{_join_titles(connection, [request.domain])}: {reason}")
+    return sentences
 
 
 def _is_covered(connection: Connection, subscription_id: int, domain: DomainName) -> bool:
@@ -159,7 +203,8 @@ def _describe_postponed(connection: Connection, domains: Sequence[DomainName]) -
 
 
 def _join_titles(connection: Connection, domains: Sequence[DomainName]) -> str:
-    names = ", ".join(map(isolate_bidi, read_titles(connection, domains[:MAX_NAMES]).values()))
-    if more := len(domains[MAX_NAMES:]):
-        names += _(" and {} more").format(number(more))
+    titles = read_titles(connection, domains[:MAX_NAMES])
+    names = ", ".join(isolate_bidi(title) for title in titles.values())
+    if len(domains) > MAX_NAMES:
+        names += _(" and {} more").format(number(len(domains) - MAX_NAMES))
     return names

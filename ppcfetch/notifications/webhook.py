@@ -86,12 +86,14 @@ class Webhook:
     @property
     def is_certainly_refused(self) -> bool:
         """Whether the URL is certain to be refused, as far as is known without a DNS lookup."""
-        is_local = self.host.rstrip(".").rpartition(".")[2] == "localhost"
+        top_level_name = self.host.rstrip(".").rpartition(".")[2]
+        if top_level_name == "localhost":
+            return not any(self.allows_address(address) for address in _LOOPBACK)
         try:
-            addresses = _LOOPBACK if is_local else [ip_address(self.host)]
+            address = ip_address(self.host)
         except ValueError:  # The host is a name, whose addresses are not known yet.
             return not self.networks and not self.url.lower().startswith("https:")
-        return not any(map(self.allows_address, addresses))
+        return not self.allows_address(address)
 
 
 def new_secret() -> str:
@@ -121,8 +123,10 @@ def mask_webhook_url(url: str) -> str:
     """Return the URL for display, with `***` for its login, long path segments and query values."""
     parts = urlsplit(url)
     _, at, host = parts.netloc.rpartition("@")
+    if at:
+        host = f"***@{host}"
     return parts._replace(
-        netloc=f"***@{host}" if at else host,
+        netloc=host,
         path=_PATH_KEY_PATTERN.sub("***", parts.path),
         query=_QUERY_VALUE_PATTERN.sub("***", parts.query),
     ).geturl()
@@ -236,7 +240,9 @@ def _error_text(body: bytes) -> str:
                 {"error": {"message": str(error)}} | {"message": str(error)} | {"error": str(error)}
             ):
                 return error.encode(errors="replace").decode()
-    return "" if text.startswith("<") else text
+    if text.startswith("<"):
+        return ""
+    return text
 
 
 def _redact(reason: str, url: str) -> str:

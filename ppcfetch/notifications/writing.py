@@ -3,6 +3,9 @@
 `delivery` calls these functions just before sending. All formats carry the same news: the opening
 sentence (the *lead*), then a section per domain list. The HTML loads no external resources and does
 not depend on the mail client's styles.
+
+A notice that an older release stored in a job has `rows` instead of sections, one for each domain.
+It must still be rendered, so its rows come before any sections.
 """
 
 from collections.abc import Sequence
@@ -17,13 +20,13 @@ from ppcfetch.notifications import chat
 from ppcfetch.notifications.notice import (
     Notice,
     NoticeLink,
-    NoticeRow,
     NoticeSection,
     RunningAdsRow,
-    SharedRow,
 )
 
 WIDTH = 72
+_INDENT = "    "
+_INDENTED_WIDTH = WIDTH - len(_INDENT)
 _WRAP_OPTIONS: dict[str, Any] = {"break_long_words": False, "break_on_hyphens": False}
 
 
@@ -46,20 +49,27 @@ class NoticeUrls:
 
 def write_text(notice: Notice, urls: NoticeUrls) -> str:
     """Return the plain-text body of the e-mail."""
-    parts = [_wrap(_lead_sentence(notice)) + _quote_block(notice.evidence)]
+    paragraphs = [_wrap(_lead_sentence(notice)) + _quote_block(notice.evidence)]
     if notice.ad:
-        ad_texts = filter(None, (notice.ad.headline, notice.ad.description))
-        parts.append("\n".join(indent(_wrap(text, WIDTH - 4), "    ") for text in ad_texts))
-    parts.append(_links_as_text(notice.links, urls))
-    for title, section_lines in groupby(_body_lines(notice), lambda line: line.heading):
-        lines = map(_line_as_text, section_lines)
-        parts += [f"\n{title}\n{'=' * min(len(title), WIDTH)}" if title else "", "\n".join(lines)]
-    parts.append(_running_ads_as_text(notice))
-    parts.append(_links_as_text(_closing_links(notice), urls))
-    parts += map(_wrap, notice.notes)
+        ad_lines = []
+        for text in (notice.ad.headline, notice.ad.description):
+            if text:
+                ad_lines.append(indent(_wrap(text, _INDENTED_WIDTH), _INDENT))
+        paragraphs.append("\n".join(ad_lines))
+    paragraphs.append(_links_as_text(notice.links, urls))
+
+    for heading, lines in groupby(_body_lines(notice), lambda line: line.heading):
+        if heading:
+            underline = "=" * min(len(heading), WIDTH)
+            paragraphs.append(f"\n{heading}\n{underline}")
+        paragraphs.append("\n".join(_line_as_text(line) for line in lines))
+    paragraphs += _running_ads_as_paragraphs(notice)
+    paragraphs.append(_links_as_text(_closing_links(notice), urls))
+    paragraphs += [_wrap(note) for note in notice.notes]
+
     change, stop = _("Change this"), _("Stop these notifications")
-    parts.append(f"-- \n{_wrap(notice.reason)}\n{change}: {urls.change}\n{stop}: {urls.stop}")
-    return "\n\n".join(filter(None, parts)) + "\n"
+    paragraphs.append(f"-- \n{_wrap(notice.reason)}\n{change}: {urls.change}\n{stop}: {urls.stop}")
+    return "\n\n".join(paragraph for paragraph in paragraphs if paragraph) + "\n"
 
 
 def write_html(notice: Notice, urls: NoticeUrls) -> str:
@@ -68,11 +78,7 @@ def write_html(notice: Notice, urls: NoticeUrls) -> str:
         "notice.html",
         subject=notice.marked(notice.subject),
         notice=notice,
-        sections=[
-            section
-            for section in map(_without_lead, _sections(notice))
-            if section.news or section.shared
-        ],
+        sections=_html_sections(notice),
         closing_links=_closing_links(notice),
         places=urls,
         number=number,
@@ -94,12 +100,13 @@ def write_json(
         _lead_sentence(notice),
         notes=notice.notes,
         links=links,
-        rest=more_url,
+        more_url=more_url,
         ranked=_body_lines(notice),
     )
-    text = [*map(chat.neutralise, message.paragraphs), *(f"{label}: {url}" for label, url in links)]
+    text_lines = [chat.neutralise(paragraph) for paragraph in message.paragraphs]
+    text_lines += [f"{label}: {url}" for label, url in links]
     data: dict[str, object] = {
-        "text": "\n".join(text),
+        "text": "\n".join(text_lines),
         "links": [{"text": label, "url": url} for label, url in links],
         "is_test": notice.is_test,
         "domains": notice.data,
@@ -115,7 +122,9 @@ def write_json(
 
 
 def _lead_sentence(notice: Notice) -> str:
-    sentence = f"{notice.lead} {notice.name}." if notice.name else notice.lead
+    sentence = notice.lead
+    if notice.name:
+        sentence += f" {notice.name}."
     if notice.list_name:
         sentence = f"[{notice.list_name}] {sentence}"
     return notice.marked(sentence)
@@ -126,92 +135,100 @@ def _wrap(text: str, width: int = WIDTH) -> str:
 
 
 def _line_as_text(line: chat.RankedLine) -> str:
-    wrapped = fill(line.text, WIDTH, subsequent_indent="    ", **_WRAP_OPTIONS)
+    wrapped = fill(line.text, WIDTH, subsequent_indent=_INDENT, **_WRAP_OPTIONS)
     return wrapped + _quote_block(line.evidence)
 
 
-def _running_ads_as_text(notice: Notice) -> str:
+def _running_ads_as_paragraphs(notice: Notice) -> list[str]:
     """Return the table of running ads. The counts come first, so they line up in any font."""
     if not notice.running:
-        return ""
+        return []
     title = _("Running ads, and their average 30 to 59 days ago")
+    underline = "=" * len(title)
+    paragraphs = [f"\n{title}\n{underline}"]
     count_width = max(len(row.figure) for row in notice.running)
+    for heading, rows in groupby(notice.running, lambda row: row.heading):
+        lines = [_wrap(heading)]
+        lines += [_running_row_as_text(row, count_width) for row in rows]
+        paragraphs.append("\n".join(line for line in lines if line))
+    paragraphs.append(_wrap(notice.more_running))
+    return paragraphs
 
-    def format_row(row: RunningAdsRow) -> str:
-        return fill(
-            f"{row.domain.words}: {row.change}" if row.change else row.domain.words,
-            WIDTH,
-            initial_indent=f"{row.figure:>{count_width}}  ",
-            subsequent_indent=" " * (count_width + 4),
-            **_WRAP_OPTIONS,
-        )
 
-    lists = (
-        "\n".join(filter(None, (_wrap(heading), *map(format_row, rows))))
-        for heading, rows in groupby(notice.running, lambda row: row.heading)
+def _running_row_as_text(row: RunningAdsRow, count_width: int) -> str:
+    text = row.domain.words
+    if row.change:
+        text += f": {row.change}"
+    return fill(
+        text,
+        WIDTH,
+        initial_indent=f"{row.figure:>{count_width}}  ",
+        subsequent_indent=" " * count_width + _INDENT,
+        **_WRAP_OPTIONS,
     )
-    parts = (f"\n{title}\n{'=' * len(title)}", *lists, _wrap(notice.more_running))
-    return "\n\n".join(filter(None, parts))
 
 
 def _quote_block(evidence: str) -> str:
     """Format quoted ad text as an indented block to append to a sentence."""
-    return "\n" + indent(_wrap(evidence, WIDTH - 4), "  | ") if evidence else ""
+    if not evidence:
+        return ""
+    return "\n" + indent(_wrap(evidence, _INDENTED_WIDTH), "  | ")
 
 
 def _closing_links(notice: Notice) -> Sequence[NoticeLink]:
     """Return the link to the inbox, if any. Its label counts the omitted updates."""
-    return [NoticeLink(notice.more or _("Open your inbox"), notice.path)] if notice.path else []
+    if not notice.path:
+        return []
+    return [NoticeLink(notice.more or _("Open your inbox"), notice.path)]
 
 
 def _links_as_text(links: Sequence[NoticeLink], urls: NoticeUrls) -> str:
-    lines = (f"{link.words}:\n{urls.site}{link.path}" for link in links)
-    return "\n".join(lines).replace("?:\n", "?\n")
+    lines = []
+    for link in links:
+        label = link.words
+        if not label.endswith("?"):  # "Whose account is it?" needs no colon.
+            label += ":"
+        lines += [label, f"{urls.site}{link.path}"]
+    return "\n".join(lines)
 
 
-def _sections(notice: Notice) -> Sequence[NoticeSection]:
-    """Return the notice's sections, converting any ungrouped `rows` into a first section."""
-    if not notice.rows:
-        return notice.sections
-    news = (
-        replace(entry, place=row.domain.words, path=row.domain.path)
-        for row in notice.rows
-        for entry in row.news
-    )
-    return [NoticeSection(notice.heading, tuple(news)), *notice.sections]
+def _html_sections(notice: Notice) -> list[NoticeSection]:
+    """Return the sections to show below the lead in HTML, without any that would be empty."""
+    sections = list(notice.sections)
+    if notice.rows:
+        entries = []
+        for row in notice.rows:
+            for entry in row.news:
+                entries.append(replace(entry, place=row.domain.words, path=row.domain.path))
+        sections.insert(0, NoticeSection(notice.heading, tuple(entries)))
 
-
-def _without_lead(section: NoticeSection) -> NoticeSection:
-    """Remove the top entry (rank 0) if the lead and its links already cover it."""
-    return replace(
-        section, news=tuple(entry for entry in section.news if entry.rank or not entry.is_lead)
-    )
+    shown = []
+    for section in sections:
+        # The opening sentence and its links cover the top entry (rank 0). A second entry of the
+        # lead stays, because only its row links to it.
+        news = tuple(entry for entry in section.news if not (entry.is_lead and entry.rank == 0))
+        if news or section.shared:
+            shown.append(replace(section, news=news))
+    return shown
 
 
 def _body_lines(notice: Notice) -> Sequence[chat.RankedLine]:
-    """Return the news as lines for plain text and chats, without the entries in the lead."""
-    lines = [chat.RankedLine(_row_as_text(row), 0, notice.heading) for row in notice.rows]
+    """Return the news as lines for plain text and chats, without any entry that is in the lead."""
+    lines = []
+    for row in notice.rows:
+        news = "; ".join(str(entry) for entry in row.news)
+        lines.append(chat.RankedLine(f"{row.domain.words}: {news}", 0, notice.heading))
     for section in notice.sections:
-        lines += [
-            chat.RankedLine(
-                str(entry) if entry.is_sentence else f"{entry.place}: {entry}",
-                entry.rank,
-                section.title,
-                entry.is_warning,
-                entry.evidence,
+        for entry in section.news:
+            if entry.is_lead:
+                continue
+            text = str(entry)
+            if not entry.is_sentence:  # Only a sentence names the company itself.
+                text = f"{entry.place}: {text}"
+            lines.append(
+                chat.RankedLine(text, entry.rank, section.title, entry.is_warning, entry.evidence)
             )
-            for entry in section.news
-            if not entry.is_lead
-        ]
-        lines += [
-            chat.RankedLine(_shared_as_text(row), row.rank, section.title) for row in section.shared
-        ]
+        for shared in section.shared:
+            names = "; ".join(link.words for link in shared.links)
+            lines.append(chat.RankedLine(f"{shared.label}: {names}", shared.rank, section.title))
     return lines
-
-
-def _row_as_text(row: NoticeRow) -> str:
-    return f"{row.domain.words}: {'; '.join(map(str, row.news))}"
-
-
-def _shared_as_text(row: SharedRow) -> str:
-    return f"{row.label}: {'; '.join(link.words for link in row.links)}"
