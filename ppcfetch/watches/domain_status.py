@@ -1,7 +1,11 @@
 """Read the check times and ad counts that are shown beside a domain's news.
 
-The latest complete check is compared with a baseline, the last complete check before a given time.
-An ad is *active* if it was shown within 30 days, and has *gone quiet* when it stops being active.
+If Ada reads the news since Monday, a domain's latest complete check is compared with its
+*baseline*, the last complete check before then. An ad is *active* if it was shown within 30 days,
+and has *gone quiet* when it stops being active.
+
+If the domain had no check before Monday, its first check is the baseline, and all the ads that this
+check found count as changes.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -40,6 +44,7 @@ class DomainStatus:
     compared: datetime | None
     """End of the baseline check; None if there is nothing to compare with yet."""
     active: int = 0
+    """Ads that were active at the latest complete check."""
     new: int = 0
     """Ads added since the baseline. The caller fills this in from the domain's events."""
     quiet: int = 0
@@ -51,8 +56,9 @@ class DomainStatus:
     twins: Mapping[str, str] = field(default_factory=dict, hash=False)
     """Distinct labels for advertisers that have the same name, by advertiser ID."""
     running_ads: int | None = None
-    """Until a check is complete, this is the early count."""
+    """Until a check is complete, this is a preliminary count."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
+    """Whether all of the domain's ads have been read, and if not, why."""
 
     @property
     def title(self) -> str:
@@ -96,20 +102,26 @@ def describe_failing(when: datetime, now: datetime) -> str:
 def _read_status_batch(
     connection: Connection, domains: Sequence[DomainName], since: datetime
 ) -> Iterator[DomainStatus]:
-    checks = _read_compared_checks(connection, domains, since)
-    checked = [row for row in checks if row.latest is not None]
-    figures = _count_ads_since_baselines(connection, checked)
+    rows = _read_compared_checks(connection, domains, since)
+    checked = [row for row in rows if row.latest_id is not None]
+    counts_by_domain = _count_ads_since_baselines(connection, checked)
     extents = read_extents(connection, domains)
-    for check in checks:
-        ad_counts = figures.get(check.domain)
-        extent = extents[DomainName(check.domain)]
+    for row in rows:
+        domain = DomainName(row.domain)
+        extent = extents[domain]
+        active = 0
+        quiet = 0
+        if counts := counts_by_domain.get(row.domain):
+            active = counts.active
+            quiet = extent.gone_quiet(counts.quiet)
+        is_only_check = row.baseline_is_after_since and row.baseline_id == row.latest_id
         yield DomainStatus(
-            domain=DomainName(check.domain),
-            checked_at=extent.time_of_count(check.checked_at),
-            compared=None if check.is_only else check.compared,
-            active=ad_counts.active if ad_counts else 0,
-            quiet=extent.gone_quiet(ad_counts.quiet) if ad_counts else 0,
-            failing_since=check.failing_since,
+            domain=domain,
+            checked_at=extent.time_of_count(row.checked_at),
+            compared=None if is_only_check else row.baseline_at,
+            active=active,
+            quiet=quiet,
+            failing_since=row.failing_since,
             running_ads=extent.running_ads,
             extent=extent,
         )
@@ -118,79 +130,89 @@ def _read_status_batch(
 def _read_compared_checks(
     connection: Connection, domains: Sequence[DomainName], since: datetime
 ) -> Sequence[Row[Any]]:
-    names = list(map(str, domains))
-    # One row per domain: its latest complete check, its baseline (ID `base`, time `compared`), and
-    # since when checks have failed. `is_only` is true if the baseline is the first and only check.
-    query = t"""
-        SELECT given.domain, latest.id AS latest, latest.checked_at, base.known AS base,
-            base.finished_at AS compared, base.id = latest.id AND base.choice = 2 AS is_only,
-            base.id AS compared_id, failing.since AS failing_since
+    """Return one row per domain: its latest complete check, its baseline and its first failure."""
+    names = [str(domain) for domain in domains]
+    last_check_before = t"""
+        SELECT id, finished_at, false AS is_after_since FROM complete_checks
+        WHERE domain = given.domain AND finished_at <= {since}
+        ORDER BY id DESC LIMIT 1
+    """
+    first_check = t"""
+        SELECT id, finished_at, true AS is_after_since FROM complete_checks
+        WHERE domain = given.domain
+        ORDER BY id LIMIT 1
+    """
+    compared_checks = t"""
+        SELECT given.domain,
+            latest.id AS latest_id,
+            latest.checked_at,
+            baseline.id AS baseline_id,
+            baseline.finished_at AS baseline_at,
+            baseline.is_after_since AS baseline_is_after_since,
+            failing.since AS failing_since
         FROM unnest(CAST({names} AS text[])) AS given (domain)
         LEFT JOIN LATERAL (
-            SELECT id, checked_at FROM complete_checks WHERE domain = given.domain
+            SELECT id, checked_at FROM complete_checks
+            WHERE domain = given.domain
             ORDER BY id DESC LIMIT 1
         ) latest ON true
         LEFT JOIN LATERAL (
-            -- The baseline is the last check before `since` (choice 1), or else the first check
-            -- (choice 2). Then `known` is 0, which means that no ad was known before.
-            SELECT id, finished_at, choice, CASE WHEN choice = 2 THEN 0 ELSE id END AS known
-            FROM (
-                (
-                    SELECT id, finished_at, 1 AS choice FROM complete_checks
-                    WHERE domain = given.domain AND finished_at <= {since} ORDER BY id DESC LIMIT 1
-                ) UNION ALL (
-                    SELECT id, finished_at, 2 FROM complete_checks
-                    WHERE domain = given.domain ORDER BY id LIMIT 1
-                )
-            ) either ORDER BY choice LIMIT 1
-        ) base ON true
+            -- The first check is used only if there is none before `since`.
+            SELECT * FROM (({last_check_before}) UNION ALL ({first_check})) candidates
+            ORDER BY is_after_since LIMIT 1
+        ) baseline ON true
         CROSS JOIN LATERAL (
             SELECT min(finished_at) AS since FROM incomplete_checks
             WHERE domain = given.domain AND id > coalesce(latest.id, 0)
         ) failing
     """
-    return run_sql(connection, query).all()
+    return run_sql(connection, compared_checks).all()
 
 
 def _count_ads_since_baselines(
     connection: Connection, checks: Sequence[Row[Any]]
 ) -> dict[str, Row[Any]]:
-    """Return the ad counts by domain, for rows of `_read_compared_checks`."""
-    domains = [row.domain for row in checks]
-    baseline_ids = [row.base for row in checks]
-    baseline_days = [archive_day(row.compared) for row in checks]
-    latest_days = [archive_day(row.checked_at) for row in checks]
-    # One row per domain: the ads that are active, have gone quiet since the baseline, or have
-    # started. `then` and `now` are the days of the baseline and the latest check. `ad_days` counts
-    # the ads first shown (`started`) and last shown (`ended`) on each day; advertiser '' holds the
-    # domain's totals.
-    query = t"""
-        SELECT given.domain, counted.*
-        FROM unnest(CAST({domains} AS text[]), CAST({baseline_days} AS date[]),
-            CAST({latest_days} AS date[]), CAST({baseline_ids} AS bigint[]))
-            AS given (domain, "then", now, base)
-        CROSS JOIN LATERAL (
-            -- An ad is active if last shown after this day. `removals` has the days of takedowns.
-            SELECT greatest(now - {ACTIVE_PERIOD.days:literal}, max(day)) AS quiet_until,
-                -- Ads that were taken down before the baseline are not counted.
-                coalesce(max(day) FILTER (WHERE day <= "then" AND base > 0), '-infinity')
-                    AS counted_after
-            FROM removals WHERE domain = given.domain
-        ) active
-        CROSS JOIN LATERAL (
-            SELECT
-                CAST(coalesce(sum(ended) FILTER (WHERE day > quiet_until), 0) AS bigint) AS active,
-                CAST(coalesce(sum(ended) FILTER (WHERE day <= quiet_until), 0) AS bigint) AS quiet,
-                CAST(coalesce(
-                    sum(started) FILTER (WHERE day > "then" - {RECENT_PERIOD.days:literal}), 0
-                ) AS bigint) AS started
-            FROM ad_days
-            WHERE domain = given.domain AND advertiser_id = ''
-                AND day > "then" - {ACTIVE_PERIOD.days:literal}
-                    -- A first check also counts ads that went quiet in the week before, as its page
-                    -- does.
-                    - CASE base WHEN 0 THEN {RECENT_PERIOD.days:literal} ELSE 0 END
-                AND day > counted_after
-        ) counted
+    """Count by domain the ads that are `active`, and those gone `quiet` since the baseline.
+
+    `checks` are rows of `_read_compared_checks`.
     """
-    return {row.domain: row for row in run_sql(connection, query)}
+    domains = [row.domain for row in checks]
+    baseline_days = [archive_day(row.baseline_at) for row in checks]
+    latest_days = [archive_day(row.checked_at) for row in checks]
+    are_new = [row.baseline_is_after_since for row in checks]
+
+    # `removals` has the days on which a domain's ads were taken down.
+    boundaries = t"""
+        SELECT
+            -- An ad is active if it was last shown after this day.
+            greatest(latest_day - {ACTIVE_PERIOD.days:literal}, max(day)) AS quiet_until,
+            -- Ads that were taken down before the baseline are not counted.
+            coalesce(max(day) FILTER (WHERE day <= baseline_day AND NOT is_new), '-infinity')
+                AS counted_after
+        FROM removals
+        WHERE domain = given.domain
+    """
+    # A first check also counts the ads that went quiet in the week before, as its page does.
+    extra_days = t"CASE WHEN is_new THEN {RECENT_PERIOD.days:literal} ELSE 0 END"
+    # `ad_days.ended` is the number of ads that were last shown on a day.
+    counts = t"""
+        SELECT CAST(coalesce(sum(ended) FILTER (WHERE day > quiet_until), 0) AS bigint) AS active,
+            CAST(coalesce(sum(ended) FILTER (WHERE day <= quiet_until), 0) AS bigint) AS quiet
+        FROM ad_days
+        WHERE domain = given.domain
+            AND advertiser_id = ''  -- The totals of all the domain's advertisers.
+            AND day > baseline_day - {ACTIVE_PERIOD.days:literal} - {extra_days}
+            AND day > counted_after
+    """
+    counts_by_domain = t"""
+        SELECT given.domain, counts.active, counts.quiet
+        FROM unnest(
+            CAST({domains} AS text[]),
+            CAST({baseline_days} AS date[]),
+            CAST({latest_days} AS date[]),
+            CAST({are_new} AS boolean[])
+        ) AS given (domain, baseline_day, latest_day, is_new)
+        CROSS JOIN LATERAL ({boundaries}) boundaries
+        CROSS JOIN LATERAL ({counts}) counts
+    """
+    return {row.domain: row for row in run_sql(connection, counts_by_domain)}

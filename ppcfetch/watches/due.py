@@ -1,17 +1,15 @@
-"""Compute when a domain's ads are due for an automatic check, and describe that time on pages.
+"""Compute when a domain's ads are due for an automatic check, and summarise that for pages.
 
 Watches, lists and brand alerts each have a check interval. A domain is due one interval after its
-last complete check, plus up to 25% jitter so that domains drift apart. No calendar is stored, so
-none needs repair after an outage. Only four things change the due time:
+last complete check, plus up to 25% *jitter* so that domains drift apart: a daily watch that was
+checked on Monday at noon is due on Tuesday between noon and 18:00. No calendar is stored, so none
+needs repair after an outage. Only four things change the due time:
 
-- A scheduled check that began after the due time and failed is retried with backoff. If the
-  archive's listing broke off, only the first retry is early, because each costs all its pages.
-- A first listing that may have been cut is checked again after two days, unless a share is short.
+- A scheduled check that began after the due time and failed is retried with backoff.
+- If the archive may have cut a domain's first listing short, the domain is checked again after two
+  days, unless its interval is *stretched* (lengthened to fit the user's share of requests).
 - A user who cancels a check delays only their own next check.
 - A last check dated in the future means that the clock was set back, so the domain is due now.
-
-A user's intervals are *stretched* (lengthened) to fit that user's *share* of automatic requests. A
-check is *stopped* when it reaches its ceiling, the most paid searches that it may use.
 """
 
 import json
@@ -36,6 +34,7 @@ from ppcfetch.watches.budget.share import DAY, stretch_factor_sql
 FIRST_RETRY = timedelta(hours=1)
 """The delay after a failed scheduled check. It doubles each time, up to a day or the interval."""
 DUE_SOON_MARGIN = timedelta(minutes=5)
+"""A check that is due within this time is described as due now."""
 
 
 UNFINISHED_CHECKS_SQL = t"""
@@ -52,10 +51,6 @@ SELECT domain, true, NULL, id FROM stopped_checks
 `limited_by` is the spending limit that an active check waits for, if any.
 """
 
-_IS_PARTLY_READ = t"""(
-    SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
-)"""
-
 
 @dataclass(frozen=True, slots=True)
 class NextCheck:
@@ -67,12 +62,13 @@ class NextCheck:
     every: timedelta
     """The shortest check interval among the domains."""
     longest: timedelta
+    """The longest check interval among the domains."""
     stretched_to: timedelta | None = None
     """The longest stretched interval; None if the user's share slows no domain."""
     is_under_way: bool = False
     """Whether a check of any of the domains is queued or running."""
     stopped: int = 0
-    """How many domains have a check that stopped at its ceiling and needs agreement to continue."""
+    """How many domains have a check that stopped at its ceiling, the most that it may spend."""
     is_all_stopped: bool = False
     is_billed: bool = False
     """Whether requests are paid searches from a provider's plan, which limits the intervals."""
@@ -99,11 +95,15 @@ class NextCheck:
     @property
     def slowed(self) -> str:
         """The current interval as a sentence; empty unless a share stretches the interval."""
-        return self._interval_sentence if self.is_stretched else ""
+        if not self.is_stretched:
+            return ""
+        return self._interval_sentence
 
     @property
     def sentence(self) -> str:
         """The full description of the schedule, for display on a page."""
+        if not self.out_of_order:
+            return self._schedule_sentences
         cost_warning = plural(
             self.out_of_order,
             "The archive lists the ads of {} domain out of order. While that lasts, each check has"
@@ -111,9 +111,7 @@ class NextCheck:
             "The archive lists the ads of {} domains out of order. While that lasts, each check has"
             " to read all their ads, which costs more searches.",
         )
-        if self.out_of_order:
-            return f"{self._schedule_sentences} {cost_warning}"
-        return self._schedule_sentences
+        return f"{self._schedule_sentences} {cost_warning}"
 
     @property
     def _schedule_sentences(self) -> str:
@@ -124,16 +122,18 @@ class NextCheck:
             return f"{reason} {self.slowed}".strip()
         if self.held:
             return f"{self.held} {self.slowed}".strip()
+
         waiting = describe_limits(unexplained_stops, self.limits)
-        postponed = plural(
-            self.postponed,
-            "The full check of {} domain is postponed: it does not fit your share or allowance."
-            " Short checks go on, and “Check now” on its page offers the full one.",
-            "The full checks of {} domains are postponed: they do not fit your share or allowance."
-            " Short checks go on, and “Check now” on their pages offers the full ones.",
-        )
         parts = [self._interval_sentence, self._due_sentence, waiting]
         if self.postponed:
+            postponed = plural(
+                self.postponed,
+                "The full check of {} domain is postponed: it does not fit your share or allowance."
+                " Short checks go on, and “Check now” on its page offers the full one.",
+                "The full checks of {} domains are postponed: they do not fit your share or"
+                " allowance. Short checks go on, and “Check now” on their pages offers the full"
+                " ones.",
+            )
             parts.append(postponed)
         return " ".join(part for part in parts if part)
 
@@ -143,7 +143,9 @@ class NextCheck:
         if self.is_under_way:
             return _("A check has been requested.")
         if wait < DUE_SOON_MARGIN:
-            return "" if self.is_all_waiting else _("The next check is due.")
+            if self.is_all_waiting:
+                return ""
+            return _("The next check is due.")
         if self.longest == DAY and DAY <= wait < 1.5 * DAY:  # Jitter adds some hours.
             return _("Next check in about {}.").format(_("a day"))
         return _("Next check in about {}.").format(duration(wait))
@@ -177,76 +179,88 @@ def due_times_sql(every: timedelta | None) -> Template:
 
     `every` is the interval of watches, None for never.
     """
-    can_settle_from = t"(domains.may_be_cut_since + {CONFIRM_LOSS_AFTER:literal})"
-    # In `domains`, `checked_at` is the time of the last complete check, and `attempted_at` the end
-    # of the last check, complete or not.
+    stretch = stretch_factor_sql(t"user_id", t"wanted.every", t"wanted.domain")
+    regular_time = t"least({_after_interval_sql()}, {_second_look_sql()})"
+    # `wanted.every` is the interval of a scheduled list or a brand alert, and null for a watch.
     return t"""
-        SELECT wanted.user_id, wanted.domain, wanted.every IS NULL AS is_watch, actual.every,
-            actual.stretch, greatest(regular.at, retry.at) AS due_at
+        SELECT wanted.user_id, wanted.domain, actual.every, actual.stretch,
+            wanted.every IS NULL AS is_watch,
+            greatest(regular.at, retry.at) AS due_at
         FROM ({WANTED_DOMAINS_SQL}) wanted
         LEFT JOIN domains ON domains.domain = wanted.domain
         CROSS JOIN LATERAL (
             SELECT coalesce(wanted.every, CAST({every} AS interval)) * stretch AS every, stretch
-            FROM (
-                SELECT {stretch_factor_sql(t"user_id", t"wanted.every", t"wanted.domain")}
-                    AS stretch
-            ) stored
+            FROM (SELECT {stretch} AS stretch) stored
         ) actual
-        CROSS JOIN LATERAL (
-            -- One interval after the last complete check.
-            SELECT CASE WHEN coalesce(domains.checked_at, wanted.since) {IN_THE_FUTURE}
-                    THEN '-infinity'
-                    ELSE coalesce(domains.checked_at + actual.every, wanted.since, '-infinity') END
-                -- Jitter of 0 to 0.25 intervals, from a hash so that every round computes
-                -- the same time.
-                + CASE WHEN domains.checked_at IS NULL THEN least(actual.every, interval '1 day')
-                    ELSE actual.every END
-                * (abs(hashtextextended(wanted.domain, coalesce(domains.complete_fetch_id, 0))
-                    % 1000) / 4e3) AS at
-        ) by_interval
-        CROSS JOIN LATERAL (
-            -- A listing that may be cut gets one early check, which can settle its size. A look-up
-            -- or an import does not settle it, and only keeps the domain fresh for a day.
-            SELECT least(by_interval.at, CASE
-                WHEN domains.stays_short AND actual.stretch <= 1
-                    AND domains.walked_at < {can_settle_from}
-                    AND NOT EXISTS (
-                        SELECT FROM fetches
-                        WHERE fetches.domain = wanted.domain AND reason = 'schedule'
-                            AND state = 'done' AND asked_at >= {can_settle_from}
-                    )
-                THEN greatest({can_settle_from}, domains.checked_at) + interval '1 day'
-            END) AS at
-        ) regular
-        CROSS JOIN LATERAL (
-            -- The earliest retry after incomplete checks. Stopped checks (`needs_consent`) cause no
-            -- delay.
-            SELECT greatest(
-                -- Exponential backoff after scheduled checks.
-                max(finished_at) FILTER (WHERE reason = 'schedule') + least(
-                    actual.every, interval '1 day', {FIRST_RETRY:literal}
-                        * 2 ^ least(count(*) FILTER (WHERE reason = 'schedule') - 1, 10)
-                ),
-                -- A whole interval if the listing broke off and a retry has failed, or a loss must
-                -- last.
-                CASE WHEN bool_or(broke_off) AND count(*) FILTER (WHERE reason = 'schedule') > 1
-                        OR bool_or(is_doubted)
-                    THEN max(finished_at) FILTER (WHERE reason = 'schedule') + actual.every END,
-                -- Up to a day after a cancellation.
-                max(finished_at) FILTER (WHERE reason <> 'schedule')
-                    + least(actual.every, interval '1 day')
-            ) AS at
-            FROM fetches
-            WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
-                AND fetches.domain = wanted.domain
-                AND fetches.id > coalesce(domains.complete_fetch_id, 0)
-                AND NOT finished_at {IN_THE_FUTURE} AND NOT needs_consent
-                -- Count scheduled checks since the due time, and checks of this user that were
-                -- cancelled.
-                AND CASE WHEN reason = 'schedule' THEN asked_at >= regular.at
-                    ELSE state = 'cancelled' AND asked_by = wanted.user_id END
-        ) retry
+        CROSS JOIN LATERAL (SELECT {regular_time} AS at) regular
+        CROSS JOIN LATERAL ({_earliest_retry_sql()}) retry (at)
         WHERE actual.every IS NOT NULL
+    """
+
+
+def _after_interval_sql() -> Template:
+    """Return SQL for one interval after the last complete check (`checked_at`), plus jitter."""
+    without_jitter = t"""CASE
+        WHEN coalesce(domains.checked_at, wanted.since) {IN_THE_FUTURE} THEN '-infinity'
+        ELSE coalesce(domains.checked_at + actual.every, wanted.since, '-infinity')
+    END"""
+    jitter_span = t"""CASE
+        WHEN domains.checked_at IS NULL THEN least(actual.every, interval '1 day')
+        ELSE actual.every
+    END"""
+    # From 0 to 0.25. It comes from a hash, so that every round computes the same time.
+    domain_hash = t"hashtextextended(wanted.domain, coalesce(domains.complete_fetch_id, 0))"
+    jitter_fraction = t"(abs({domain_hash} % 1000) / 4000.0)"
+    return t"{without_jitter} + {jitter_span} * {jitter_fraction}"
+
+
+def _second_look_sql() -> Template:
+    """Return SQL for the one early check of a listing that may be cut; null for other domains.
+
+    That check can settle the domain's size. A look-up or an import does not settle it, and only
+    keeps the domain fresh for a day.
+    """
+    can_settle_from = t"(domains.may_be_cut_since + {CONFIRM_LOSS_AFTER:literal})"
+    return t"""CASE
+        WHEN domains.stays_short
+            AND actual.stretch <= 1
+            AND domains.walked_at < {can_settle_from}
+            AND NOT EXISTS (
+                SELECT FROM fetches
+                WHERE fetches.domain = wanted.domain AND reason = 'schedule'
+                    AND state = 'done' AND asked_at >= {can_settle_from}
+            )
+        THEN greatest({can_settle_from}, domains.checked_at) + interval '1 day'
+    END"""
+
+
+def _earliest_retry_sql() -> Template:
+    """Return a query for the earliest time of a retry after incomplete checks; null if none."""
+    failures = t"count(*) FILTER (WHERE reason = 'schedule')"
+    failed_at = t"max(finished_at) FILTER (WHERE reason = 'schedule')"
+    cancelled_at = t"max(finished_at) FILTER (WHERE reason <> 'schedule')"
+    backoff = t"{FIRST_RETRY:literal} * 2 ^ least({failures} - 1, 10)"
+    # If the archive's listing broke off, only the first retry is early, because each costs all its
+    # pages. A doubtful loss of ads is believed only if it lasts, so an early retry would not help.
+    must_wait_an_interval = t"(bool_or(broke_off) AND {failures} > 1) OR bool_or(is_doubted)"
+    return t"""
+        SELECT greatest(
+            {failed_at} + least(actual.every, interval '1 day', {backoff}),
+            CASE WHEN {must_wait_an_interval} THEN {failed_at} + actual.every END,
+            {cancelled_at} + least(actual.every, interval '1 day')
+        )
+        FROM fetches
+        -- `attempted_at` is the end of the last check, complete or not.
+        WHERE domains.attempted_at IS DISTINCT FROM domains.checked_at
+            AND fetches.domain = wanted.domain
+            AND fetches.id > coalesce(domains.complete_fetch_id, 0)
+            AND NOT (finished_at {IN_THE_FUTURE})
+            AND NOT needs_consent  -- A check that has stopped at its ceiling causes no delay.
+            -- Count scheduled checks since the due time, and this user's cancelled checks.
+            AND CASE
+                WHEN reason = 'schedule' THEN asked_at >= regular.at
+                ELSE state = 'cancelled' AND asked_by = wanted.user_id
+            END
     """
 
 
@@ -289,17 +303,20 @@ def read_next_check(
     if row.every is None:
         return None
     quota = read_quota(connection)
+    held = ""
+    if quota:
+        held = _why_plan_blocks(connection, quota, user_id)
     return NextCheck(
-        row.at,
-        row.now,
-        row.every,
-        row.longest,
-        row.stretched_to,
+        at=row.at,
+        now=row.now,
+        every=row.every,
+        longest=row.longest,
+        stretched_to=row.stretched_to,
         is_under_way=row.active > 0,
         stopped=row.stopped,
         is_all_stopped=row.stopped == row.domains,
         is_billed=quota is not None,
-        held=_why_plan_blocks(connection, quota, user_id) if quota else "",
+        held=held,
         postponed=row.postponed,
         limits=tuple(row.limits),
         is_all_waiting=row.stopped + len(row.limits) == row.domains,
@@ -320,38 +337,51 @@ def _read_schedule(
     `NextCheck` explains the columns.
     """
     # The names are the keys of a JSON object, which is faster to search than an array.
-    names = None if domains is None else json.dumps({domain.name: None for domain in domains})
-    # `needs_consent` is true for a stopped check, false for an active one, and otherwise null.
+    names = None
+    if domains is not None:
+        names = json.dumps({domain.name: None for domain in domains})
+    fastest = t"""
+        SELECT DISTINCT ON (domain) domain, stretch, every,
+            min(due_at) OVER (PARTITION BY domain) AS due_at
+        FROM ({due_times_sql(every)}) times
+        WHERE user_id = {user_id}
+            AND (CAST({names} AS jsonb) IS NULL OR CAST({names} AS jsonb) ? domain)
+        ORDER BY domain, every
+    """
+
+    # The columns of `unfinished` are null for a domain that has no unfinished check.
+    is_stopped = t"unfinished.needs_consent"
+    is_active = t"NOT unfinished.needs_consent"
+    is_partly_read = t"""(
+        SELECT partly_read_at IS NOT NULL FROM domains WHERE domains.domain = fastest.domain
+    )"""
+    is_postponed = t"""(
+        SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
+        WHERE domains.domain = fastest.domain
+    )"""
+    is_billed_out_of_order = t"""EXISTS (SELECT FROM quota) AND (
+        SELECT bool_or({IS_OUT_OF_ORDER})
+        FROM domains JOIN fetches ON fetches.id IN (complete_fetch_id, unfinished.fetch_id)
+        WHERE domains.domain = fastest.domain AND checked_at IS NOT NULL
+    )"""
+    next_due_at = t"min(due_at) FILTER (WHERE {is_stopped} IS NOT true AND limited_by IS NULL)"
+
     query = t"""
-        SELECT greatest(
-                min(due_at) FILTER (WHERE needs_consent IS NOT true AND limited_by IS NULL), now()
-            ) AS at,
-            now() AS now, min(every) AS every,
-            max(every) FILTER (WHERE stretch > 1) AS stretched_to,
+        SELECT greatest({next_due_at}, now()) AS at,
+            now() AS now,
+            min(every) AS every,
             max(every) AS longest,
-            count(*) FILTER (WHERE NOT needs_consent AND limited_by IS NULL) AS active,
+            max(every) FILTER (WHERE stretch > 1) AS stretched_to,
             array_remove(array_agg(limited_by), NULL) AS limits,
-            count(*) FILTER (WHERE needs_consent) AS stopped, count(*) AS domains,
-            count(*) FILTER (WHERE (
-                SELECT postpones_full FROM domains JOIN fetches ON fetches.id = complete_fetch_id
-                WHERE domains.domain = fastest.domain
-            )) AS postponed,
-            count(*) FILTER (WHERE needs_consent AND {_IS_PARTLY_READ}) AS partly_read,
-            count(*) FILTER (WHERE NOT needs_consent AND {_IS_PARTLY_READ}) AS completing,
-            count(*) FILTER (WHERE EXISTS (SELECT FROM quota) AND (
-                SELECT bool_or({IS_OUT_OF_ORDER})
-                FROM domains JOIN fetches ON fetches.id IN (complete_fetch_id, running.fetch_id)
-                WHERE domains.domain = fastest.domain AND checked_at IS NOT NULL
-            )) AS out_of_order
-        FROM (
-            SELECT DISTINCT ON (domain) domain, stretch, every,
-                min(due_at) OVER (PARTITION BY domain) AS due_at
-            FROM ({due_times_sql(every)}) times
-            WHERE user_id = {user_id}
-                AND (CAST({names} AS jsonb) IS NULL OR CAST({names} AS jsonb) ? domain)
-            ORDER BY domain, every
-        ) fastest
-        LEFT JOIN ({UNFINISHED_CHECKS_SQL}) running USING (domain)
+            count(*) AS domains,
+            count(*) FILTER (WHERE {is_active} AND limited_by IS NULL) AS active,
+            count(*) FILTER (WHERE {is_stopped}) AS stopped,
+            count(*) FILTER (WHERE {is_postponed}) AS postponed,
+            count(*) FILTER (WHERE {is_stopped} AND {is_partly_read}) AS partly_read,
+            count(*) FILTER (WHERE {is_active} AND {is_partly_read}) AS completing,
+            count(*) FILTER (WHERE {is_billed_out_of_order}) AS out_of_order
+        FROM ({fastest}) fastest
+        LEFT JOIN ({UNFINISHED_CHECKS_SQL}) unfinished USING (domain)
     """
     return run_sql(connection, query, plan_once=True).one()
 

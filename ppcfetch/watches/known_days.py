@@ -1,12 +1,13 @@
-"""Tell readers of a period's news how far its domains are known, and whose news may be missing.
+"""Warn readers of a period's news if some of that news may be missing.
 
-Silence would read as "nothing happened", so the inbox, lists, reports, notifications, files and the
-API all warn in the same words: "News about Oak since 11 January may be missing, because …". The day
-is the domain's `known_until`; see `ad_volume.known_until`. Clients read these sentences, so they
-quote no error.
+If a rival's checks have failed since 11 January, an empty inbox would read as "nothing happened".
+So the inbox, lists, reports, notifications, files and the API all warn in the same words: "News
+about Oak since 11 January may be missing, because …". Clients read these sentences, so they quote
+no error.
 
-Every domain's last days are unknown until its next check. That needs a warning only if checks have
-failed, or if the day lies further back than the domain's schedule explains.
+That day is the domain's `known_until`; see `ad_volume.known_until`. The days after it are
+*unknown*. Every domain has a few unknown days until its next check, so they need a warning only if
+checks have failed, or if there are more of them than the domain's schedule explains.
 """
 
 from collections import defaultdict
@@ -15,7 +16,7 @@ from dataclasses import dataclass
 from datetime import date
 from itertools import islice
 from string.templatelib import Template
-from typing import Any
+from typing import Any, NamedTuple
 
 from babel.lists import format_list
 from sqlalchemy import Connection, Row
@@ -36,9 +37,11 @@ MAX_WARNING_NAMES = 5
 _MAX_PUNCTUAL_INTERVALS = 1.5
 """A punctual schedule is never half an interval behind, despite its jitter and the queue."""
 _MIN_SLACK_DAYS = 2
-"""A daily check can be this many dates behind. A domain without a schedule gets as many."""
+"""With punctual daily checks, `known_until` can lie this many days before today. A domain without
+a schedule is allowed the same."""
 
-_FAILING, _LATE = "failing", "late"
+_FAILING = "failing"
+_LATE = "late"
 _CAUSES = {
     _FAILING: _("our later attempts to read the ads in Google’s archive have failed"),
     _LATE: _("we have not read all the ads in Google’s archive since then"),
@@ -69,9 +72,9 @@ class NewsWarning:
 
     def describe_all(self, titles: Mapping[DomainName, str] | None = None) -> str:
         """Return the warning about all the domains. `titles` may give display names to `named`."""
-        by_name = {
-            domain.name: titles[domain] if titles else domain.unicode for domain in self.named
-        }
+        by_name = {}
+        for domain in self.named:
+            by_name[domain.name] = titles[domain] if titles else domain.unicode
         return self._sentence(by_name, more=len(self.domains) - len(by_name))
 
     def describe_unnamed(self) -> str:
@@ -80,11 +83,17 @@ class NewsWarning:
         return self.describe(earliest, plural(len(self.domains), "{} domain", "{} domains"))
 
     def _sentence(self, titles: Mapping[str, str], *, more: int) -> str:
-        days = set(self.domains.values()) if more else {self.domains[name] for name in titles}
+        """Return the warning about the domains in `titles`, and `more` that are only counted."""
+        days = {self.domains[name] for name in titles}
+        if more:
+            days = set(self.domains.values())
+        # If the domains differ, each gets its own day: "Oak (since 11 January) and Elm (since …)".
+        has_several_days = len(days) > 1
+
         names = []
         for name, title in titles.items():
             known_until = self.domains[name]
-            if self.has_unknown_days and known_until and len(days) > 1:
+            if self.has_unknown_days and known_until and has_several_days:
                 day = day_in_words(known_until, self.today)
                 names.append(_("{} (since {})").format(isolate_bidi(title), day))
             else:
@@ -93,14 +102,16 @@ class NewsWarning:
             names.append(_("{} more").format(number(more)))
         subject = format_list(names, locale=LOCALE)
 
-        known_until = next(iter(days))
-        if known_until is None and self.cause != _CAUSES[PartialReason.UNFINISHED]:
+        # In one warning, either all domains have a `known_until` or none has.
+        any_day = days.pop()
+        has_complete_check = self.cause != _CAUSES[PartialReason.UNFINISHED]
+        if any_day is None and has_complete_check:
             template = _(
                 "Offers of {} cannot be compared and other news may be missing, because {}."
             )
             return template.format(subject, self.cause)
-        if self.has_unknown_days and known_until and len(days) == 1:
-            subject = _("{} since {}").format(subject, day_in_words(known_until, self.today))
+        if self.has_unknown_days and any_day and not has_several_days:
+            subject = _("{} since {}").format(subject, day_in_words(any_day, self.today))
         return _("News about {} may be missing, because {}.").format(subject, self.cause)
 
 
@@ -115,8 +126,11 @@ class KnownDays:
     @property
     def with_unknown_days(self) -> set[str]:
         """The domains whose checks fail, or are later than their schedule explains."""
-        about_days = [warning for warning in self.warnings if warning.has_unknown_days]
-        return {name for warning in about_days for name in warning.domains}
+        names: set[str] = set()
+        for warning in self.warnings:
+            if warning.has_unknown_days:
+                names.update(warning.domains)
+        return names
 
 
 @dataclass(frozen=True, slots=True)
@@ -125,6 +139,14 @@ class NewsLimits:
 
     known_until: date | None = None
     warnings: Sequence[str] = ()
+
+
+class _WarningKind(NamedTuple):
+    """What the domains of one warning have in common. Warnings are sorted by these fields."""
+
+    has_known_until: bool
+    has_unknown_days: bool
+    cause: str
 
 
 def read_news_limits(
@@ -145,7 +167,7 @@ def read_news_limits_of_list(
 def read_known_days(
     connection: Connection, domains: Collection[str], first_day: date, last_day: date
 ) -> KnownDays:
-    """Return how far some domains are known, and whose news of a period may be missing."""
+    """Return the day until which all the domains are known, and the warnings for a period."""
     if not domains:
         return KnownDays()
     names = t"SELECT unnest(string_to_array({' '.join(domains)}, ' '))"
@@ -165,10 +187,13 @@ def _read_known_days(
     if not rows:
         return KnownDays()
     today = rows[0].today
-    maybe_late = [name for row in rows if row.cause == _LATE for name in row.domains.split()]
-    slack_days = _read_slack_days(connection, maybe_late) if maybe_late else {}
+    maybe_late = []
+    for row in rows:
+        if row.cause == _LATE:
+            maybe_late += row.domains.split()
+    slack_days = _read_slack_days(connection, maybe_late)
 
-    groups = defaultdict[tuple[bool, bool, str], dict[str, date | None]](dict)
+    domains_by_kind = defaultdict[_WarningKind, dict[str, date | None]](dict)
     for row in rows:
         if row.cause is None:
             continue
@@ -177,91 +202,119 @@ def _read_known_days(
             age = (today - row.known_until).days
             names = [name for name in names if age > slack_days.get(name, _MIN_SLACK_DAYS)]
         if names:
-            key = row.known_until is not None, row.has_unknown_days, row.cause
-            groups[key].update(dict.fromkeys(names, row.known_until))
-    warnings = [
-        NewsWarning(_CAUSES[cause], has_unknown_days, dict(sorted(days.items())), today)
-        for (_is_known, has_unknown_days, cause), days in sorted(groups.items())
-    ]
-    return KnownDays(
-        min((row.known_until for row in rows if row.known_until), default=None), warnings
-    )
+            kind = _WarningKind(row.known_until is not None, row.has_unknown_days, row.cause)
+            domains_by_kind[kind].update(dict.fromkeys(names, row.known_until))
+
+    warnings = []
+    for kind in sorted(domains_by_kind):
+        domains = dict(sorted(domains_by_kind[kind].items()))
+        warnings.append(NewsWarning(_CAUSES[kind.cause], kind.has_unknown_days, domains, today))
+    known_untils = [row.known_until for row in rows if row.known_until]
+    return KnownDays(min(known_untils, default=None), warnings)
 
 
 def _read_domain_states(
     connection: Connection, names_sql: Template, first_day: date, last_day: date
 ) -> Sequence[Row[Any]]:
+    """Return one row per group of domains with the same `known_until` and `cause` for a warning.
+
+    `domains` has their names, separated by spaces. It is null if they need no warning.
+    """
     today = t"(SELECT {archive_day_sql(t'now()')})"
-    # One row per group of domains with the same day and the same cause for a warning, if any.
-    query = t"""
-        SELECT known_until, cause, has_unknown_days, {today} AS today,
+    # A day of the period is compared with the days before it, at most `FORMAT_UNUSED` of them.
+    # Ads from before `gap_before` may be missing, which spoils a comparison that reaches them.
+    incomparable_because = t"""CASE
+        WHEN {archive_day_sql(t"gap_before")} + {FORMAT_UNUSED:literal} > {first_day}
+        THEN {REASON_SQL}
+    END"""
+    state_of_each_domain = t"""
+        SELECT name,
+            {KNOWN_UNTIL_SQL} AS known_until,
+            {_unknown_because_sql(last_day, today)} AS unknown_because,
+            {incomparable_because} AS incomparable_because
+        FROM ({names_sql}) requested (name)
+        LEFT JOIN domains ON domains.domain = name
+        LEFT JOIN domain_activity ON domain_activity.domain = name
+        OFFSET 0  -- Makes PostgreSQL compute each column once, however often it is used.
+    """
+    groups = t"""
+        SELECT known_until, cause, has_unknown_days,
+            {today} AS today,
             string_agg(name, ' ') FILTER (WHERE cause IS NOT NULL) AS domains
         FROM (
-            SELECT name, known_until, unknown_because IS NOT NULL AS has_unknown_days,
+            SELECT name, known_until,
+                unknown_because IS NOT NULL AS has_unknown_days,
                 coalesce(unknown_because, incomparable_because) AS cause
-            FROM (
-                SELECT name, {KNOWN_UNTIL_SQL} AS known_until,
-                    {_unknown_because_sql(last_day, today)} AS unknown_because,
-                    -- Older ads may be missing from the longest span with which a day of the
-                    -- period is compared.
-                    CASE WHEN {archive_day_sql(t"gap_before")} + {FORMAT_UNUSED:literal}
-                        > {first_day} THEN {REASON_SQL} END AS incomparable_because
-                FROM ({names_sql}) requested (name)
-                LEFT JOIN domains ON domains.domain = name
-                LEFT JOIN domain_activity ON domain_activity.domain = name
-                OFFSET 0
-            ) states
+            FROM ({state_of_each_domain}) states
         ) causes
         GROUP BY known_until, cause, has_unknown_days
     """
-    return run_sql(connection, query).all()
+    return run_sql(connection, groups).all()
 
 
 def _unknown_because_sql(last_day: date, today: Template) -> Template:
-    """Return SQL for why a period's last days are unknown. 'late' still needs the schedule."""
+    """Return SQL for why a period's last days are unknown: a key of `_CAUSES`, or null.
+
+    The caller still has to compare a domain that is `_LATE` with its schedule.
+    """
+    # This cheap test spares most domains the look-up of their checks.
+    may_have_failed = t"""
+        attempted_at <> domains.checked_at OR complete_fetch_id <> domain_activity.fetch_id
+    """
+    trusted_later_checks = t"""
+        SELECT FROM complete_checks later
+        WHERE later.domain = fetches.domain AND later.id > fetches.id AND NOT later.is_doubted
+    """
+    # The incomplete or doubtful checks since the ads were counted, unless a good one has followed.
+    failed_checks = t"""
+        SELECT FROM fetches
+        WHERE fetches.domain = domains.domain
+            AND fetches.id > domain_activity.fetch_id
+            AND (is_doubted OR EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id))
+            AND NOT EXISTS ({trusted_later_checks})
+        OFFSET 0
+    """
     return t"""CASE
         WHEN domains.checked_at IS NULL THEN {PartialReason.UNFINISHED}
+        -- The whole period is known.
         WHEN {KNOWN_UNTIL_SQL} > {last_day} THEN NULL
         WHEN domains.gap_after IS NOT NULL THEN {REASON_SQL}
         -- A worker counts the ads some seconds after the first check that has read them all.
         WHEN {KNOWN_UNTIL_SQL} IS NULL THEN NULL
-        -- The first two conditions spare most domains the look-up of their checks.
-        WHEN (attempted_at <> domains.checked_at OR complete_fetch_id <> domain_activity.fetch_id)
-            AND EXISTS (
-                SELECT FROM fetches
-                WHERE fetches.domain = domains.domain AND fetches.id > domain_activity.fetch_id
-                    AND (is_doubted OR EXISTS (SELECT FROM incomplete_checks WHERE id = fetches.id))
-                    AND NOT EXISTS (
-                        SELECT FROM complete_checks later
-                        WHERE later.domain = fetches.domain AND later.id > fetches.id
-                            AND NOT later.is_doubted
-                    )
-                OFFSET 0
-            ) THEN {_FAILING:literal}
+        WHEN ({may_have_failed}) AND EXISTS ({failed_checks}) THEN {_FAILING:literal}
         WHEN {KNOWN_UNTIL_SQL} < least({last_day}, {today} - {_MIN_SLACK_DAYS:literal})
             THEN {_LATE:literal}
     END"""
 
 
 def _read_slack_days(connection: Connection, domains: Sequence[str]) -> dict[str, int]:
-    """Return for how many dates each scheduled domain may go unchecked while all is well."""
+    """Return by domain how many unknown days its schedule explains, if above the minimum."""
+    if not domains:
+        return {}
+    # The workers store their settings in `facts`. The default is 24 hours, and 0 means never.
     watch_interval = t"""(
         SELECT interval '1 hour' * nullif(coalesce(
             max(CAST(CAST(value AS json) ->> 'PPCFETCH_SCHEDULE_HOURS' AS float8)), 24
         ), 0)
         FROM facts WHERE name = 'settings of workers'
     )"""
+    chosen_days = t"date_part('epoch', coalesce(every, {watch_interval})) / 86400"
     # A budget may stretch an interval. The shortest one decides when a domain is checked.
-    query = t"""
-        SELECT days, string_agg(domain, ' ') AS domains FROM (
-            SELECT domain, CAST(ceil({_MAX_PUNCTUAL_INTERVALS:literal} * min(
-                date_part('epoch', coalesce(every, {watch_interval})) / 86400
-                * {stretch_factor_sql(t"user_id", t"every", t"domain")}
-            )) AS integer) AS days
+    stretch = stretch_factor_sql(t"user_id", t"every", t"domain")
+    shortest_days = t"min({chosen_days} * {stretch})"
+    domains_by_days = t"""
+        SELECT days, string_agg(domain, ' ') AS domains
+        FROM (
+            SELECT domain,
+                CAST(ceil({_MAX_PUNCTUAL_INTERVALS:literal} * {shortest_days}) AS integer) AS days
             FROM ({WANTED_DOMAINS_SQL}) wanted
             WHERE domain = ANY(string_to_array({" ".join(domains)}, ' '))
             GROUP BY domain
         ) schedules
-        WHERE days > {_MIN_SLACK_DAYS:literal} GROUP BY days
+        WHERE days > {_MIN_SLACK_DAYS:literal}
+        GROUP BY days
     """
-    return {name: row.days for row in run_sql(connection, query) for name in row.domains.split()}
+    slack_days: dict[str, int] = {}
+    for row in run_sql(connection, domains_by_days):
+        slack_days.update(dict.fromkeys(row.domains.split(), row.days))
+    return slack_days

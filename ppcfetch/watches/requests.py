@@ -1,8 +1,9 @@
 """User actions that start checks: watch domains, or create, extend and check a list.
 
 The site and the API both call this module, so they enforce the same limits. If a provider bills
-each request (a *search*), a check has a *ceiling*, the most searches that it may use, and the user
-must accept a high ceiling first.
+each request (a *search*), a check has a *ceiling*, the most searches that it may use. Say Ada's
+button showed a total ceiling of 140. If the checks have since become dearer than that, and dearer
+than an ordinary look-up, none is started.
 """
 
 from collections.abc import Iterable, Sequence
@@ -46,8 +47,9 @@ from ppcfetch.watches.watches import Watches
 class UserActions:
     """Starts checks on behalf of users, within the site's limits.
 
-    Several methods return a *refusal*: a sentence that explains why not all domains are being
-    checked, or an empty string on success.
+    A watch or a change to a list is saved even if its checks cannot start. Such methods return a
+    *refusal*: a sentence that explains why not all domains are being checked, or an empty string
+    on success. `check_now` and `check_list` save nothing else, and raise `BudgetUsed` instead.
     """
 
     catalogue: Catalogue
@@ -76,7 +78,7 @@ class UserActions:
             max_age = timedelta(0)
         active_count = 0
         # If the user has accepted the total, each check gets its own ceiling, not the default.
-        is_accepted = self._is_cost_accepted(targets, max_age)
+        is_accepted = self._verify_accepted_cost(targets, max_age)
         for domain in targets:
             ceiling = None
             if is_accepted:
@@ -129,15 +131,21 @@ class UserActions:
         """Change a list, and check the added domains that are outdated; return the refusal."""
         self.lists.edit(list_id, user_id, edit, accepts_losses=accepts_losses)
         added = [*edit.clients, *edit.rivals]
-        return self._check_added(list_id, user_id, added) if added else ""
+        if not added:
+            return ""
+        return self._check_added(list_id, user_id, added)
 
     def check_list(self, list_id: int, user_id: int, *, failed: bool = False) -> None:
         """Check a list's outdated domains, or instead retry the `failed`. Raises: BudgetUsed."""
         self.lists.require_editor(list_id, user_id)
         rows = self.catalogue.read(read_list_rows, list_id).rows
-        # Select either the failed domains or all others. A max age of 0 forces the retry.
-        selected = (row.domain for row in rows if (row.standing is Standing.FAILED) is failed)
-        self._request_for_list(list_id, user_id, selected, timedelta(0) if failed else None)
+        if failed:
+            domains = [row.domain for row in rows if row.standing is Standing.FAILED]
+            # A maximum age of 0 forces the retry.
+            self._request_for_list(list_id, user_id, domains, max_age=timedelta(0))
+        else:
+            domains = [row.domain for row in rows if row.standing is not Standing.FAILED]
+            self._request_for_list(list_id, user_id, domains)
 
     def check_in_bulk(
         self, domains: Iterable[DomainName], user_id: int, wanted: Template | None = None
@@ -148,19 +156,23 @@ class UserActions:
         """
         try:
             targets = list(domains)
-            request = self._with_agreement(targets, self.bulk_request(user_id), user_id)
-            self._request(targets, replace(request, wanted=wanted))
+            request = self.bulk_request(user_id)
+            is_accepted = self._verify_accepted_cost(targets, request.window)
+            request = replace(request, is_accepted=is_accepted, payer=user_id, wanted=wanted)
+            request_domains(targets, request, imports=self.imports, publisher=self.publisher)
         except BudgetUsed as error:
             return str(error)
         return ""
 
     def bulk_request(self, user_id: int, max_age: timedelta | None = None) -> BulkRequest:
         """Build the bulk request for a user's domains. `max_age` overrides the site's."""
+        if max_age is None:
+            max_age = self.limits.max_age
         return BulkRequest(
-            CheckReason.IMPORT,
-            self.limits.max_age if max_age is None else max_age,
-            list_requester(user_id),
-            self.limits.depth,
+            reason=CheckReason.IMPORT,
+            window=max_age,
+            requester=list_requester(user_id),
+            depth=self.limits.depth,
             asked_by=user_id,
             pages_per_day=self.limits.pages_per_day,
             is_unattended=self.is_unattended,
@@ -183,12 +195,16 @@ class UserActions:
         """Request checks, charged to the list's owner. Large checks are charged to `user_id`."""
         owner_id = self.lists.get(list_id, user_id).user_id
         targets = list(domains)
-        request = self._with_agreement(targets, self.bulk_request(owner_id, max_age), user_id)
-        rivals = frozenset(self.catalogue.read(read_roles, list_id).rivals)
+        request = self.bulk_request(owner_id, max_age)
+        request = replace(
+            request,
+            is_accepted=self._verify_accepted_cost(targets, request.window),
+            payer=user_id,
+            rivals=frozenset(self.catalogue.read(read_roles, list_id).rivals),
+            wanted=list_domains_sql(list_id),
+        )
         try:
-            self._request(
-                targets, replace(request, rivals=rivals, wanted=list_domains_sql(list_id))
-            )
+            request_domains(targets, request, imports=self.imports, publisher=self.publisher)
         except BudgetUsed:
             if owner_id == user_id:
                 raise
@@ -198,17 +214,7 @@ class UserActions:
             )
             raise BudgetUsed(f"{reason} {next_check}".rstrip()) from None
 
-    def _request(self, domains: Sequence[DomainName], request: BulkRequest) -> None:
-        request_domains(domains, request, imports=self.imports, publisher=self.publisher)
-
-    def _with_agreement(
-        self, domains: Sequence[DomainName], request: BulkRequest, user_id: int
-    ) -> BulkRequest:
-        return replace(
-            request, is_accepted=self._is_cost_accepted(domains, request.window), payer=user_id
-        )
-
-    def _is_cost_accepted(self, domains: Sequence[DomainName], max_age: timedelta) -> bool:
+    def _verify_accepted_cost(self, domains: Sequence[DomainName], max_age: timedelta) -> bool:
         """Return whether the ceiling that was shown still covers the checks of the domains.
 
         Raises: BudgetUsed if it does not, and they cost more than an ordinary look-up.

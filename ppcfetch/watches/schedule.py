@@ -1,13 +1,16 @@
 """The scheduler: request checks of the due domains in each sweep (a worker's maintenance round).
 
+`Watches.plan` chooses the checks, and this module queues them, in one batch per user and options.
 Each sweep reads all watched domains and requests at most fifty. A million watches would need an
 indexed due date.
 """
 
 from collections import defaultdict
+from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
 from math import ceil
+from typing import NamedTuple
 
 import structlog
 
@@ -28,6 +31,16 @@ SCHEDULED_FRACTION = 0.9
 """The fraction of a user's daily pages for scheduled checks. Manual look-ups get the rest."""
 DAY = timedelta(days=1)
 """The shortest time after which a list is checked again."""
+
+
+class _BatchKey(NamedTuple):
+    """What the checks of one bulk request have in common."""
+
+    user_id: int
+    uses_share: bool
+    """Whether the checks count against the user's share of the automatic requests."""
+    postpones_full: bool
+    """Whether only recent ads are read, although a full check is due."""
 
 
 def schedule(  # noqa: PLR0913 - all but one are keyword-only
@@ -52,57 +65,74 @@ def schedule(  # noqa: PLR0913 - all but one are keyword-only
     watched.record_current_standstill()
     if pauses.pause_of(Pool.BULK) is not None:
         return 0
-    # Only scheduled checks do this. A look-up would have to ask its user to agree to the cost.
+
+    # If a listing may have been cut short, a scheduled check reads it again to settle the domain's
+    # size. A look-up does not, because it would have to ask its user to agree to the cost.
     depth = replace(depth, settles_size=True)
-    page_limit = pages_per_day and ceil(pages_per_day * SCHEDULED_FRACTION)
-    unpaced, paced = watched.plan(every, MAX_PER_ROUND, page_limit, is_paced=is_paced, depth=depth)
-    # Only `paced` checks use their user's share. Batch the checks by user and request options.
-    batches = defaultdict[tuple[int, bool, bool], list[DueDomain]](list)
-    for due in (*unpaced, *paced):
-        batches[due.user_id, due in paced, due.plan.postpones_full].append(due)
-    if not batches:
+    page_limit = pages_per_day
+    if pages_per_day:
+        page_limit = ceil(pages_per_day * SCHEDULED_FRACTION)
+    outside_share, within_share = watched.plan(
+        every, MAX_PER_ROUND, page_limit, is_paced=is_paced, depth=depth
+    )
+    all_due = [*outside_share, *within_share]
+    if not all_due:
         return 0
+
+    batches = defaultdict[_BatchKey, list[DueDomain]](list)
+    for due in all_due:
+        uses_share = due in within_share
+        batches[_BatchKey(due.user_id, uses_share, due.plan.postpones_full)].append(due)
+
+    # A domain that somebody has checked within the shortest of all intervals is not checked again.
+    shortest_interval = min(every or DAY, DAY)
     requested = 0
     jobs: list[tuple[int, Pool]] = []
-    for (user_id, uses_share, postpones_full), batch in batches.items():
+    for key, batch in batches.items():
         request = BulkRequest(
-            CheckReason.SCHEDULE,
-            min(every or DAY, DAY),
-            f"{CheckReason.SCHEDULE}:{user_id}",
-            depth,
-            user_id,
-            page_limit,
-            uses_share,
-            postpones_full=postpones_full,
+            reason=CheckReason.SCHEDULE,
+            window=shortest_interval,
+            requester=f"{CheckReason.SCHEDULE}:{key.user_id}",
+            depth=depth,
+            asked_by=key.user_id,
+            pages_per_day=page_limit,
+            is_paced=key.uses_share,
+            postpones_full=key.postpones_full,
             ceilings={due.domain: due.plan.ceiling for due in batch if due.plan.ceiling},
             newest_page_only=frozenset(due.domain for due in batch if due.plan.is_newest_page),
-            wanted=wanted_domains_sql(user_id),
+            wanted=wanted_domains_sql(key.user_id),
         )
-        batch_count, batch_jobs = _request_batch(imports, batch, user_id, request)
+        batch_count, batch_jobs = _request_batch(imports, batch, key.user_id, request)
         requested += batch_count
         jobs += batch_jobs
-    log = structlog.get_logger().bind(due=len(unpaced) + len(paced), asked=requested)
+
+    log = structlog.get_logger().bind(due=len(all_due), asked=requested)
     log.info("schedule.requested")
     publish_committed(publisher, jobs)
     return requested
 
 
 def _request_batch(
-    imports: BulkChecks, batch: list[DueDomain], user_id: int, request: BulkRequest
+    bulk_checks: BulkChecks, batch: list[DueDomain], user_id: int, request: BulkRequest
 ) -> tuple[int, list[tuple[int, Pool]]]:
     """Continue, replace or start a user's checks; return their number and the jobs to publish."""
     continued = [due.plan.continues for due in batch if due.plan.continues]
-    results = [imports.resume(check, user_id, request) for check in continued]
+    results = [bulk_checks.resume(check, user_id, request) for check in continued]
+    requested = len(continued)
+
     for due in batch:
         if due.plan.replaces:
-            imports.give_up(due.plan.replaces)
+            bulk_checks.give_up(due.plan.replaces)
+
     new_domains = [due.domain for due in batch if not due.plan.continues]
-    requested = len(batch)
     if new_domains:
-        try:
-            results.append(imports.ask(new_domains, request))
-        except BudgetUsed:
-            requested -= len(new_domains)
-    # Do not count domains that turned out to be up to date, or to have a check already.
-    requested -= sum(result.fresh + result.active for result in results)
-    return requested, [job for result in results for job in result.jobs]
+        with suppress(BudgetUsed):  # The domains stay due.
+            results.append(bulk_checks.ask(new_domains, request))
+            requested += len(new_domains)
+
+    jobs: list[tuple[int, Pool]] = []
+    for result in results:
+        jobs += result.jobs
+        # Do not count domains that turned out to be up to date, or to have a check already.
+        requested -= result.fresh + result.active
+    return requested, jobs

@@ -1,9 +1,12 @@
 """Find the stopped checks that the scheduler may now continue, or replace with a new check.
 
-A check has stopped if it has reached its ceiling (the most searches that it may spend), or is
-waiting at a spending limit of its payer that does not apply to the watcher. Per interval, a domain
-gets at most one continuation and one repeat; `budget.fitting` chooses between the two. A first
-check that the watcher has agreed to is limited by the agreed maximum instead.
+Bob looked up a large domain, and his check stopped after 20 pages, at its *ceiling* (the most
+searches that it may spend). Ada watches the same domain. When her watch is due, the scheduler may
+continue Bob's check at her cost, or give it up for a new one; `budget.fitting` chooses. The same
+goes for a check that waits at one of Bob's spending limits, which do not apply to Ada.
+
+Per interval, a domain gets at most one continuation and one repeat. A first check that the watcher
+has agreed to pay for is limited by the agreed maximum instead; see `budget.attempts`.
 """
 
 from collections.abc import Iterable, Sequence
@@ -20,6 +23,9 @@ from ppcfetch.watches.budget.agreements import read_unagreed
 from ppcfetch.watches.budget.attempts import AgreedAttempt
 from ppcfetch.watches.budget.check_plan import DueDomain
 from ppcfetch.watches.due import UNFINISHED_CHECKS_SQL, due_times_sql
+
+_MAX_JITTER_FACTOR = 1.25
+"""Jitter lengthens a check interval by at most this factor."""
 
 
 def read_stopped_due(
@@ -44,13 +50,20 @@ def read_stopped_due(
             continue
         check = check_from_row(row)
         attempt = agreed.get((watch.user_id, check.domain))
-        may_continue = attempt.may_continue(check) if attempt else watch.may_continue
+        may_continue = watch.may_continue
+        agreed_requests = None
+        if attempt:
+            may_continue = attempt.may_continue(check)
+            agreed_requests = attempt.searches_left
+        if (watch.user_id, watch.domain) in unagreed:
+            may_continue = False
+
         candidate = DueDomain(
-            check.domain,
-            watch.user_id,
-            agreed_requests=attempt.searches_left if attempt else None,
+            domain=check.domain,
+            user_id=watch.user_id,
+            agreed_requests=agreed_requests,
             stopped=check,
-            may_continue=may_continue and (watch.user_id, watch.domain) not in unagreed,
+            may_continue=may_continue,
             may_replace=_may_replace(row, watch),
         )
         if candidate.may_continue or candidate.may_replace:
@@ -59,12 +72,11 @@ def read_stopped_due(
 
 
 def _read_stopped_checks(connection: Connection) -> Sequence[Row[Any]]:
-    # One row per stopped check. `limited_by` names the spending limit that it waits at, if any.
-    # `is_read_all` means that a user has accepted its cost by clicking "Read all".
+    """Return one row per stopped check. `limited_by` names the limit that it waits at, if any."""
     query = t"""
-        SELECT {CHECK_COLUMNS}, coalesce(
-            (SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)
-        ) AS payer, limited_by,
+        SELECT {CHECK_COLUMNS}, limited_by,
+            coalesce((SELECT payer FROM jobs WHERE id = job_id), CAST(asked_by AS text)) AS payer,
+            -- A user has accepted the check's cost by clicking "Read all".
             (SELECT task ? 'confirmed_by' FROM jobs WHERE id = job_id) AS is_read_all,
             -- A waiting check has not finished. It stopped at its last page, or when "Read all"
             -- renewed it.
@@ -82,28 +94,36 @@ def _read_stopped_checks(connection: Connection) -> Sequence[Row[Any]]:
 def _read_due_watches(
     connection: Connection, every: timedelta | None, domains: list[str]
 ) -> Sequence[Row[Any]]:
-    # One row per watcher of a domain that is due, or whose first check has never finished.
+    """Return one row per watcher of a domain that is due, or whose first check is unfinished."""
     query = t"""
-        SELECT user_id, domain, clock_timestamp() - min(every) AS interval_ago,
-            -- with the greatest jitter
-            clock_timestamp() - min(every) * 1.25 AS longest_interval_ago,
-            -- No check of the domain has been continued within the last interval.
+        SELECT user_id, domain,
+            clock_timestamp() - min(every) AS interval_ago,
+            clock_timestamp() - min(every) * {_MAX_JITTER_FACTOR:literal} AS longest_interval_ago,
+            -- No check of the domain was continued within the last interval, or ever.
             bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
             -- Earlier checks have left a time from which a check can read just the recent ads.
-            bool_or((mark, walked_at) IS NOT NULL OR doubted_from IS NOT NULL) AS has_short_checks
-        FROM ({due_times_sql(every)}) times JOIN domains USING (domain)
+            bool_or(
+                (mark IS NOT NULL AND walked_at IS NOT NULL) OR doubted_from IS NOT NULL
+            ) AS has_short_checks
+        FROM ({due_times_sql(every)}) times
+        JOIN domains USING (domain)
         WHERE domain = ANY(CAST({domains} AS text[]))
             AND (due_at <= clock_timestamp() OR partly_read_at IS NOT NULL)
-        GROUP BY user_id, domain ORDER BY min(due_at), domain, user_id
+        GROUP BY user_id, domain
+        ORDER BY min(due_at), domain, user_id
     """
     return run_sql(connection, query).all()
 
 
 def _may_replace(check: Row[Any], watch: Row[Any]) -> bool:
-    """Return whether a new check may take the place of the stopped one now."""
+    """Return whether a new check may take the place of the stopped one now.
+
+    `check` is a row of `_read_stopped_checks`, and `watch` a row of `_read_due_watches`.
+    """
     is_scheduled = check.reason == CheckReason.SCHEDULE
     is_waiting = bool(check.limited_by)
-    is_short = check.until is not None  # `until` is how far back a short check reads.
+    is_short = check.until is not None  # A short check reads only the ads shown after `until`.
+
     if is_scheduled and check.limited_by == WaitReason.DAILY_ALLOWANCE:
         return False  # The check resumes by itself within a day.
     if is_waiting and not is_scheduled and not check.is_read_all:
@@ -112,10 +132,12 @@ def _may_replace(check: Row[Any], watch: Row[Any]) -> bool:
     is_first_check = not watch.has_short_checks and not is_short
     is_waiting_read_all = is_waiting and check.is_read_all
     if (is_first_check or is_waiting_read_all) and check.pages > 1:
-        # Keep the cursor of these paid pages longer: somebody may agree to the rest the next
+        # A replacement would waste these paid pages, and somebody may agree to the rest the next
         # morning. Count from when the check stopped, because only then could anybody be asked.
         return bool(check.stopped_at <= watch.longest_interval_ago)
 
     # A new check that would read the same pages again has to wait for one interval.
     would_repeat = not watch.has_short_checks or (is_scheduled and is_short)
-    return not would_repeat or check.asked_at <= watch.interval_ago
+    if would_repeat:
+        return bool(check.asked_at <= watch.interval_ago)
+    return True

@@ -8,21 +8,10 @@ from sqlalchemy import Connection
 
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.domain_status import read_now
 
 MAX_RECENT_LOOK_UPS = 5
-
-_SELECT_RECENT_LOOK_UPS = planned_once("""
-SELECT latest.domain, fetches.found, fetches.finished_at
-FROM (
-    SELECT fetches.domain, max(fetches.id) AS id
-    FROM followers JOIN fetches ON fetches.id = followers.fetch_id
-    WHERE followers.user_id = :user
-    GROUP BY fetches.domain ORDER BY max(followers.joined_at) DESC LIMIT :count
-) latest JOIN fetches ON fetches.id = latest.id
-ORDER BY latest.id DESC
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +36,19 @@ def read_news_start(
 
 def read_look_ups(connection: Connection, user_id: int) -> Sequence[LookUp]:
     """Return the domains that a user looked up most recently."""
-    rows = connection.execute(
-        _SELECT_RECENT_LOOK_UPS, {"user": user_id, "count": MAX_RECENT_LOOK_UPS}
-    )
+    recent_look_ups = t"""
+        SELECT latest.domain, fetches.found, fetches.finished_at
+        FROM (
+            SELECT fetches.domain, max(fetches.id) AS id
+            FROM followers
+            JOIN fetches ON fetches.id = followers.fetch_id
+            WHERE followers.user_id = {user_id}
+            GROUP BY fetches.domain
+            ORDER BY max(followers.joined_at) DESC
+            LIMIT {MAX_RECENT_LOOK_UPS}
+        ) latest
+        JOIN fetches ON fetches.id = latest.id
+        ORDER BY latest.id DESC
+    """
+    rows = run_sql(connection, recent_look_ups, plan_once=True)
     return [LookUp(DomainName(row.domain), row.found, row.finished_at) for row in rows]

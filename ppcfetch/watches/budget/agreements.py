@@ -1,12 +1,12 @@
-"""Get a watcher's agreement before the scheduler pays for a large domain's first complete check.
+"""Get a watcher's agreement before the scheduler pays for all ads of a large domain.
 
-A provider bills each request for ads (a *search*), so a first check stops after a few searches,
-leaving the domain *partly read*. Until the watcher agrees to the remaining cost, only the newest
-ads are checked, and the inbox and notifications ask for agreement. The scheduler calls
-`read_unagreed` before continuing any check; `first_checks` decides when an agreed check runs.
+A provider bills one *search* per page of ads. If Ada watches a retailer with 8,000 ads, its first
+check stops after a few pages and leaves the domain *partly read*. Her inbox and notifications then
+*prompt* her with the cost of the rest. Until she agrees, only the newest ads are checked.
 
-An agreement covers one user and one domain: for a list, only the domains whose cost was shown. It
-ends with the watch, or when the attempt fails (see `attempts`).
+An agreement covers one user and one domain, up to a maximum of searches. For a list, it covers only
+the domains whose cost was shown. It ends with the watch, with the first complete check, or when the
+attempt fails (see `attempts`). `first_checks` decides when an agreed check runs.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -38,12 +38,16 @@ MAX_AGREEMENT_DOMAINS = 200
 # The watches of domains that have neither a complete check nor the watcher's agreement.
 _UNAGREED_SQL = t"""
 SELECT user_id, domain, every, partly_read_at
-FROM ({WANTED_DOMAINS_SQL}) wanted JOIN domains USING (domain)
-WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
-    -- A stored agreement without `goes_first` promised to delay no other watch. It counts only
-    -- while its check is active.
+FROM ({WANTED_DOMAINS_SQL}) wanted
+JOIN domains USING (domain)
+WHERE domains.checked_at IS NULL
+    AND EXISTS (SELECT FROM quota)  -- Only a site with a paid provider has a quota.
     AND NOT EXISTS (
-        SELECT FROM watch_agreements WHERE user_id = wanted.user_id AND domain = wanted.domain
+        SELECT FROM watch_agreements
+        WHERE user_id = wanted.user_id AND domain = wanted.domain
+            -- Every new agreement has `goes_first`. Users who agreed in an earlier release were
+            -- told that their other watches would not be delayed, so such an agreement counts
+            -- only while its check is under way.
             AND (goes_first OR EXISTS (
                 SELECT FROM fetches
                 WHERE domain = wanted.domain AND state = 'active' AND until IS NULL AND pages > 0
@@ -51,9 +55,10 @@ WHERE checked_at IS NULL AND EXISTS (SELECT FROM quota)
     )
     -- A click on "Read all" also counts as an agreement while its check is active.
     AND NOT EXISTS (
-        SELECT FROM fetches JOIN jobs ON jobs.id = job_id
+        SELECT FROM fetches
+        JOIN jobs ON jobs.id = fetches.job_id
         WHERE fetches.domain = wanted.domain AND fetches.state = 'active'
-            AND (task -> 'confirmed_by') ? CAST(wanted.user_id AS text)
+            AND (jobs.task -> 'confirmed_by') ? CAST(wanted.user_id AS text)
     )
 """
 
@@ -66,7 +71,7 @@ class FirstCheck:
     searches: int
     is_known: bool
     """Whether the total of ads is credible. If not, `searches` covers only the ads found so far."""
-    remaining: RemainingSearches = field(default=RemainingSearches(1, 1, 1), compare=False)
+    remaining: RemainingSearches = field(default=RemainingSearches(), compare=False)
     """The estimates of the remaining searches that the scheduler uses."""
     minimum: int = field(default=1, compare=False)
     """The fewest searches that could finish, given the archive's total and the ads found."""
@@ -90,40 +95,58 @@ def read_first_checks(
     connection: Connection, domains: Collection[DomainName | str]
 ) -> Sequence[FirstCheck]:
     """Return the cost of completing each of the domains that is partly read, sorted by name."""
-    names = list(map(str, domains))
-    # One check per partly read domain: the latest that has stopped at its limit (`needs_consent`)
-    # or is in the middle of reading all ads (`until IS NULL`), or else simply the latest.
+    names = [str(domain) for domain in domains]
     last_checks = t"""
-        SELECT last.* FROM domains, LATERAL (
-            SELECT {CHECK_COLUMNS} FROM fetches WHERE domain = domains.domain
-            ORDER BY needs_consent OR state = 'active' AND until IS NULL AND pages > 0 DESC, id DESC
+        SELECT last_check.*
+        FROM domains, LATERAL (
+            SELECT {CHECK_COLUMNS} FROM fetches
+            WHERE fetches.domain = domains.domain
+            -- Prefer a check that has stopped at its limit, or is in the middle of reading all ads.
+            ORDER BY
+                (needs_consent OR (state = 'active' AND until IS NULL AND pages > 0)) DESC,
+                id DESC
             LIMIT 1
-        ) last
-        WHERE domains.domain = ANY(CAST({names} AS text[])) AND partly_read_at IS NOT NULL
+        ) last_check
+        WHERE domains.domain = ANY(CAST({names} AS text[])) AND domains.partly_read_at IS NOT NULL
         ORDER BY domains.domain
     """
     rows = run_sql(connection, last_checks).all()
-    sizes = read_sizes(connection, [row.domain for row in rows]) if rows else {}
+    if not rows:
+        return []
+    sizes = read_sizes(connection, [row.domain for row in rows])
     return [_estimate_completion(sizes[row.domain], check_from_row(row)) for row in rows]
 
 
 def _estimate_completion(size: DomainSize, last_check: Check) -> FirstCheck:
     is_active = last_check.state is CheckState.ACTIVE
-    if not (is_active or last_check.needs_consent):  # A failed check leaves no cursor.
+    if not is_active and not last_check.needs_consent:
+        # This check has ended and cannot be continued. Price it as if it had stopped at page one.
         last_check = replace(last_check, pages=0, needs_consent=True)
+
     price = price_remainder(size, last_check)
     remaining = estimate_first_check(size, last_check)
+    if is_active:
+        remaining = replace(remaining, to_continue=price.estimate)
+
     stored_ads = size.partly_read_ads
+    searches = price.estimate
+    if not price.is_known:
+        searches = stored_ads // PAGE_SIZE
+
     # The archive gives its total as a range. Without one, allow for twice the ads stored so far.
-    min_ads, max_ads = stored_ads, max(size.expected_ads, 2 * stored_ads)
-    if price.is_known and last_check.total:
-        min_ads = max(last_check.total.lower, min(stored_ads, last_check.total.upper))
-        max_ads = max(last_check.total.upper, size.expected_ads)
+    total = last_check.total
+    if price.is_known and total:
+        min_ads = max(total.lower, min(stored_ads, total.upper))
+        max_ads = max(total.upper, size.expected_ads)
+    else:
+        min_ads = stored_ads
+        max_ads = max(size.expected_ads, 2 * stored_ads)
+
     return FirstCheck(
-        last_check.domain,
-        price.estimate if price.is_known else stored_ads // PAGE_SIZE,
-        price.is_known,
-        replace(remaining, now=price.estimate) if is_active else remaining,
+        domain=last_check.domain,
+        searches=searches,
+        is_known=price.is_known,
+        remaining=remaining,
         minimum=max(min_ads // PAGE_SIZE - last_check.pages, 1),
         maximum=maximum_searches(max_ads, size.partly_read_running_ads),
     )
@@ -134,14 +157,19 @@ def read_awaiting_agreement(
 ) -> Sequence[FirstCheck]:
     """Return the first checks that await a user's agreement. `every` is the watch interval."""
     prompts = t"""
-        SELECT prompts.domain, coalesce(reason, '') AS failure FROM ({_prompts_sql(every)}) prompts
+        SELECT prompts.domain, coalesce(notice.reason, '') AS failure
+        FROM ({_prompts_sql(every)}) prompts
         LEFT JOIN watch_notices notice
-            ON (notice.user_id, notice.domain, kind) = (prompts.user_id, prompts.domain, 'asking')
+            ON notice.user_id = prompts.user_id
+            AND notice.domain = prompts.domain
+            AND notice.kind = 'asking'
         WHERE prompts.user_id = {user_id}
     """
     rows = run_sql(connection, prompts, plan_once=True)
     failures = {row.domain: row.failure for row in rows}
-    checks = read_first_checks(connection, failures) if failures else ()
+    if not failures:
+        return []
+    checks = read_first_checks(connection, failures)
     return [replace(check, last_failure=failures[check.domain.name]) for check in checks]
 
 
@@ -156,7 +184,9 @@ def describe_searches(checks: Sequence[FirstCheck]) -> str:
     else:
         price = _("an unknown number of searches")
     maximum = sum(check.maximum for check in checks)
-    return _("{}, at most {}").format(price, number(maximum)) if maximum else price
+    if not maximum:
+        return price
+    return _("{}, at most {}").format(price, number(maximum))
 
 
 def agree_to_first_checks(
@@ -181,17 +211,21 @@ def agree_to_first_checks(
         maximum_rose = check.maximum > maximums.get(check.domain, check.maximum)
         if cost_rose or maximum_rose:
             rejected.append(check.domain)
-    agreed = {domain.name: maximums.get(domain) for domain in shown.keys() - rejected}
-    # A form that is sent twice buys no second attempt.
+
+    accepted = shown.keys() - rejected
+    names = [domain.name for domain in accepted]
+    limits = [maximums.get(domain) for domain in accepted]
     upsert = t"""
-        INSERT INTO watch_agreements AS agreed (user_id, domain, goes_first, searches_left)
-        SELECT DISTINCT user_id, domain, true, maximum FROM ({WANTED_DOMAINS_SQL}) wanted
-        JOIN unnest(CAST({list(agreed)} AS text[]), CAST({list(agreed.values())} AS bigint[]))
-            AS shown (domain, maximum)
+        INSERT INTO watch_agreements (user_id, domain, goes_first, searches_left)
+        SELECT DISTINCT user_id, domain, true, maximum
+        FROM ({WANTED_DOMAINS_SQL}) wanted
+        JOIN unnest(CAST({names} AS text[]), CAST({limits} AS bigint[])) AS shown (domain, maximum)
             USING (domain)
         WHERE user_id = {user_id}
         ON CONFLICT (user_id, domain) DO UPDATE
-        SET goes_first = true, searches_left = least(agreed.searches_left, excluded.searches_left)
+        SET goes_first = true,
+            -- A form that is sent twice buys no second attempt.
+            searches_left = least(watch_agreements.searches_left, excluded.searches_left)
     """
     run_sql(connection, upsert)
     return rejected
@@ -199,31 +233,41 @@ def agree_to_first_checks(
 
 def record_agreement_prompts(connection: Connection, every: timedelta | None) -> None:
     """Delete ended agreements, and store which agreements notifications must ask for."""
-    # Deletes an enabled user's agreement once the domain is completely checked or no longer
-    # watched, and any stored agreement without `goes_first` that no longer counts.
+    still_needed = t"""
+        SELECT user_id, domain
+        FROM ({WANTED_DOMAINS_SQL}) wanted
+        LEFT JOIN domains USING (domain)
+        WHERE domains.checked_at IS NULL
+    """
     end_agreements = t"""
-        DELETE FROM watch_agreements WHERE (user_id, domain) IN (
+        DELETE FROM watch_agreements
+        -- The domain is completely checked or no longer watched. Disabled users keep theirs.
+        WHERE (user_id, domain) IN (
             SELECT user_id, domain FROM watch_agreements
-            JOIN users ON id = user_id AND disabled_at IS NULL
-            EXCEPT
-            SELECT user_id, domain FROM ({WANTED_DOMAINS_SQL}) wanted
-            LEFT JOIN domains USING (domain)
-            WHERE checked_at IS NULL
-        ) OR NOT goes_first
+            JOIN users ON users.id = user_id AND users.disabled_at IS NULL
+            EXCEPT {still_needed}
+        )
+        -- An agreement from an earlier release no longer counts.
+        OR (
+            NOT goes_first
             AND (user_id, domain) IN (SELECT user_id, domain FROM ({_UNAGREED_SQL}) unagreed)
+        )
     """
     run_sql(connection, end_agreements)
 
-    # Keeps exactly one 'asking' notice per open prompt, so that notifications report each prompt
-    # once.
+    # Keep exactly one 'asking' notice per open prompt, so that notifications report it only once.
     sync_notices = t"""
-        WITH prompts AS MATERIALIZED ({_prompts_sql(every)}), answered AS (
+        WITH prompts AS MATERIALIZED ({_prompts_sql(every)}),
+        answered AS (
             DELETE FROM watch_notices
-            WHERE kind = 'asking' AND (user_id, domain) NOT IN (TABLE prompts)
+            WHERE kind = 'asking' AND (user_id, domain) NOT IN (SELECT user_id, domain FROM prompts)
         )
         INSERT INTO watch_notices (user_id, domain, kind, payer, since, position)
-        SELECT user_id, domain, 'asking', user_id, now(), next_position() FROM (
-            TABLE prompts EXCEPT SELECT user_id, domain FROM watch_notices WHERE kind = 'asking'
+        SELECT user_id, domain, 'asking', user_id, now(), next_position()
+        FROM (
+            SELECT user_id, domain FROM prompts
+            EXCEPT
+            SELECT user_id, domain FROM watch_notices WHERE kind = 'asking'
         ) new_prompts
         ON CONFLICT DO NOTHING
     """

@@ -1,83 +1,28 @@
 """Track, for the scheduler, the large first checks that watchers have agreed to pay for.
 
-An agreement (see `agreements`) buys one attempt, up to a maximum number of a provider's paid
-searches. Each time the check is continued, it may spend at most what remains of that maximum.
+Ada has agreed to spend at most 140 of the provider's searches on reading all ads of a domain (see
+`agreements`). That buys one *attempt*. If the check uses 90 searches and then has to wait, it may
+spend at most 50 when it continues. If a newer check replaces it meanwhile, those 50 must pay for a
+restart from the first page.
 
 If the check fails permanently or cannot finish within the maximum, the agreement is deleted and the
-watcher is asked again. A waiting check keeps its agreement, but if a newer check replaces it, the
-remaining searches must pay for a restart from the first page.
+watcher is asked again.
 """
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.words import public_error
 from ppcfetch.checks.lifecycle.check import Check, CheckState
 from ppcfetch.formatting import _, sanitise_text
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.budget.agreements import FirstCheck, read_first_checks
 from ppcfetch.watches.budget.check_plan import DueDomain
 
-# One row per agreement whose domain is still only partly checked, for `AgreedAttempt`. Stored
-# agreements without `goes_first` are left out.
-_SELECT_ATTEMPTS = text("""
-SELECT user_id, agreed.domain,
-    -- Of the searches of the job, `counted_searches` have already been deducted.
-    searches_left - greatest(jobs.searches - counted_searches, 0) AS searches_left,
-    -- A check that has stopped at its spending limit (`needs_consent`) counts as waiting.
-    CASE WHEN NOT fetches.needs_consent THEN fetches.state END AS state, fetches.error,
-    EXISTS (
-        SELECT FROM fetches newer WHERE newer.domain = agreed.domain AND newer.id > agreed.fetch_id
-    ) AS is_replaced,
-    EXISTS (
-        SELECT FROM fetches stopped JOIN jobs read_all ON read_all.id = stopped.job_id
-        WHERE stopped.domain = agreed.domain AND (
-            -- Since agreeing, the user has withdrawn their agreement to a check,
-            CAST(read_all.task -> 'withdrawn_at' ->> CAST(user_id AS text) AS timestamptz)
-                > agreed_at
-            -- or has paid for a "Read all" that was cancelled, or stopped with no agreement left.
-            OR read_all.payer = CAST(user_id AS text) AND read_all.finished_at > agreed_at
-                AND (stopped.needs_consent AND read_all.task -> 'confirmed_by' = '[]'
-                    OR stopped.state = 'cancelled' AND read_all.task ? 'confirmed_by')
-        )
-    ) AS is_read_all_stopped
-FROM watch_agreements agreed
-JOIN domains USING (domain)
-LEFT JOIN fetches ON fetches.id = agreed.fetch_id AND asked_by = user_id
-LEFT JOIN jobs ON jobs.id = job_id
-WHERE goes_first AND partly_read_at IS NOT NULL
-ORDER BY agreed_at, user_id, agreed.domain
-""")
-
-_START_ATTEMPT = text("""
-UPDATE watch_agreements agreed
-SET searches_left = :left, fetch_id = fetches.id, counted_searches = jobs.searches
-FROM fetches JOIN jobs ON jobs.id = job_id
-WHERE fetches.id = :fetch AND agreed.user_id = :user AND agreed.domain = fetches.domain
-""")
-
-# The agreement keeps the count, because the job may be pruned or pass to another watcher.
-_DEDUCT_USED_SEARCHES = text("""
-UPDATE watch_agreements agreed
-SET searches_left = searches_left - greatest(jobs.searches - counted_searches, 0),
-    counted_searches = jobs.searches
-FROM fetches JOIN jobs ON jobs.id = job_id
-WHERE fetches.id = agreed.fetch_id AND asked_by = agreed.user_id
-    AND jobs.searches <> counted_searches
-""")
-
-# The 'asking' notice prompts the user again. Its new `position` makes notifications report it.
-_END_AGREEMENT_AND_ASK = text("""
-WITH ended AS (
-    DELETE FROM watch_agreements WHERE user_id = :user AND domain = :domain
-    RETURNING user_id, domain
-)
-INSERT INTO watch_notices (user_id, domain, kind, payer, since, position, reason)
-SELECT user_id, domain, 'asking', user_id, now(), next_position(), :reason FROM ended
-ON CONFLICT (user_id, domain, kind) DO UPDATE
-SET since = excluded.since, position = excluded.position, reason = excluded.reason
-""")
+_MAX_ERROR_LENGTH = 200
 
 
 @dataclass(frozen=True, slots=True)
@@ -109,35 +54,90 @@ class AgreedAttempt:
                 )
             return _("The maximum that you agreed to was not enough.")
         if self.state in {CheckState.PARTIAL, CheckState.FAILED}:
-            error = sanitise_text(public_error(self.error or ""), 200).rstrip(".")
+            error = sanitise_text(public_error(self.error or ""), _MAX_ERROR_LENGTH).rstrip(".")
             return _("The check that you agreed to failed: {}.").format(error)
         return ""
 
     def may_continue(self, stopped: Check) -> bool:
-        """Return whether the agreement is valid, and the check has not run since it was counted."""
-        return not self.failure and self.state in {None, stopped.state}
+        """Return whether this agreement allows the scheduler to continue a stopped check."""
+        if self.failure:
+            return False
+        # If the states differ, the check has run since this attempt was read, and `searches_left`
+        # is out of date.
+        return self.state is None or self.state == stopped.state
 
 
 def read_attempts(connection: Connection) -> Sequence[AgreedAttempt]:
     """Return everybody's agreed first checks, the oldest agreement first."""
-    rows = connection.execute(_SELECT_ATTEMPTS).all()
+    rows = _read_agreements(connection)
     if not rows:
         return ()
     first_checks = read_first_checks(connection, {row.domain for row in rows})
-    checks = {check.domain.name: check for check in first_checks}
-    return [
-        AgreedAttempt(
-            row.user_id,
-            checks[row.domain],
-            checks[row.domain].maximum if row.searches_left is None else row.searches_left,
-            CheckState(row.state) if row.state else None,
-            row.error,
-            row.is_replaced,
-            row.is_read_all_stopped,
+    checks_by_name = {check.domain.name: check for check in first_checks}
+
+    attempts = []
+    for row in rows:
+        check = checks_by_name.get(row.domain)
+        if check is None:
+            continue
+        searches_left = row.searches_left
+        if searches_left is None:
+            searches_left = check.maximum
+        attempt = AgreedAttempt(
+            user_id=row.user_id,
+            check=check,
+            searches_left=searches_left,
+            state=CheckState(row.state) if row.state else None,
+            error=row.error,
+            is_replaced=row.is_replaced,
+            is_read_all_stopped=row.is_read_all_stopped,
         )
-        for row in rows
-        if row.domain in checks
-    ]
+        attempts.append(attempt)
+    return attempts
+
+
+def _read_agreements(connection: Connection) -> Sequence[Row[Any]]:
+    """Return one row per agreement whose domain is still partly read, with its check's state."""
+    # A job's `task` lists the users who clicked "Read all" in `confirmed_by`, and has the time of
+    # each user's withdrawal in `withdrawn_at`.
+    has_withdrawn = t"""
+        CAST(read_all.task -> 'withdrawn_at' ->> CAST(agreed.user_id AS text) AS timestamptz)
+            > agreed.agreed_at
+    """
+    has_paid_for_stopped_check = t"""
+        read_all.payer = CAST(agreed.user_id AS text)
+        AND read_all.finished_at > agreed.agreed_at
+        AND (
+            -- The check has stopped at its limit, and nobody's confirmation is left.
+            (stopped.needs_consent AND read_all.task -> 'confirmed_by' = '[]')
+            OR (stopped.state = 'cancelled' AND read_all.task ? 'confirmed_by')
+        )
+    """
+    agreements = t"""
+        SELECT agreed.user_id, agreed.domain, fetches.error,
+            -- Of the searches of the job, `counted_searches` have already been deducted.
+            searches_left - greatest(jobs.searches - counted_searches, 0) AS searches_left,
+            -- A check that has stopped at its spending limit (`needs_consent`) counts as waiting.
+            CASE WHEN NOT fetches.needs_consent THEN fetches.state END AS state,
+            EXISTS (
+                SELECT FROM fetches newer
+                WHERE newer.domain = agreed.domain AND newer.id > agreed.fetch_id
+            ) AS is_replaced,
+            EXISTS (
+                SELECT FROM fetches stopped
+                JOIN jobs read_all ON read_all.id = stopped.job_id
+                WHERE stopped.domain = agreed.domain
+                    AND (({has_withdrawn}) OR ({has_paid_for_stopped_check}))
+            ) AS is_read_all_stopped
+        FROM watch_agreements agreed
+        JOIN domains USING (domain)
+        LEFT JOIN fetches ON fetches.id = agreed.fetch_id AND fetches.asked_by = agreed.user_id
+        LEFT JOIN jobs ON jobs.id = fetches.job_id
+        WHERE agreed.goes_first  -- False only for agreements from an earlier release.
+            AND domains.partly_read_at IS NOT NULL
+        ORDER BY agreed.agreed_at, agreed.user_id, agreed.domain
+    """
+    return run_sql(connection, agreements).all()
 
 
 def record_attempts(
@@ -147,14 +147,56 @@ def record_attempts(
 
     Commit soon: once an attempt has been ended, this transaction blocks checks from finishing.
     """
-    connection.execute(_DEDUCT_USED_SEARCHES)
-    continued = {(due.user_id, due.domain): due.plan.continues for due in chosen}
+    # The agreement keeps the count, because the job may be pruned or pass to another watcher.
+    deduct_used_searches = t"""
+        UPDATE watch_agreements agreed
+        SET searches_left = searches_left - greatest(jobs.searches - counted_searches, 0),
+            counted_searches = jobs.searches
+        FROM fetches
+        JOIN jobs ON jobs.id = fetches.job_id
+        WHERE fetches.id = agreed.fetch_id
+            AND fetches.asked_by = agreed.user_id
+            AND jobs.searches <> counted_searches
+    """
+    run_sql(connection, deduct_used_searches)
+
+    checks_to_continue = {(due.user_id, due.domain): due.plan.continues for due in chosen}
     for attempt in attempts:
-        watch = {"user": attempt.user_id, "domain": attempt.check.domain.name}
-        stopped = continued.get((attempt.user_id, attempt.check.domain))
+        check = checks_to_continue.get((attempt.user_id, attempt.check.domain))
         if attempt.failure:
-            connection.execute(_END_AGREEMENT_AND_ASK, {**watch, "reason": attempt.failure})
-        elif stopped:
-            connection.execute(
-                _START_ATTEMPT, {**watch, "fetch": stopped.id, "left": attempt.searches_left}
-            )
+            _end_agreement_and_ask_again(connection, attempt)
+        elif check:
+            _link_agreement(connection, attempt, check)
+
+
+def _link_agreement(connection: Connection, attempt: AgreedAttempt, check: Check) -> None:
+    """Make the check's further searches count against the agreement."""
+    link = t"""
+        UPDATE watch_agreements agreed
+        SET searches_left = {attempt.searches_left},
+            fetch_id = fetches.id,
+            counted_searches = jobs.searches
+        FROM fetches
+        JOIN jobs ON jobs.id = fetches.job_id
+        WHERE fetches.id = {check.id}
+            AND agreed.user_id = {attempt.user_id}
+            AND agreed.domain = fetches.domain
+    """
+    run_sql(connection, link)
+
+
+def _end_agreement_and_ask_again(connection: Connection, attempt: AgreedAttempt) -> None:
+    # The 'asking' notice prompts the user. Its new `position` makes notifications report it.
+    end_and_ask = t"""
+        WITH ended AS (
+            DELETE FROM watch_agreements
+            WHERE user_id = {attempt.user_id} AND domain = {attempt.check.domain.name}
+            RETURNING user_id, domain
+        )
+        INSERT INTO watch_notices (user_id, domain, kind, payer, since, position, reason)
+        SELECT user_id, domain, 'asking', user_id, now(), next_position(), {attempt.failure}
+        FROM ended
+        ON CONFLICT (user_id, domain, kind) DO UPDATE
+        SET since = excluded.since, position = excluded.position, reason = excluded.reason
+    """
+    run_sql(connection, end_and_ask)

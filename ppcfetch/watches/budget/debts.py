@@ -1,18 +1,18 @@
-"""Throttle scheduled checks of watched domains to their share of the ad archive's rate limit.
+"""Keep scheduled checks of watched domains within their part of the ad archive's rate limit.
 
-The scheduler uses this throttle unless the operator has fixed the watch interval, or a provider
-bills the searches. With a provider, `selection` takes its place and reuses only
-`read_recent_requests`.
+Say all watches together may send 2,000 requests a day, which is called `share` here. Two things
+keep them to that:
 
-`share` is the number of requests a day for all watches together. `update_stretches` lengthens the
-intervals of the heaviest users until demand fits the share, and `Debts` keeps a backlog from
-reaching the job queue.
+- If the watches need 3,000 a day, `update_stretches` lengthens the heaviest users' intervals.
+- If many checks are due at once, as after an outage, `Debts` lets only a few into the job queue.
+
+Neither applies if the operator has fixed the watch interval. If a provider bills the searches,
+`selection` takes their place and reuses only `read_recent_requests`.
 """
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import timedelta
-from itertools import zip_longest
 from math import inf
 from typing import Any
 
@@ -34,16 +34,6 @@ BURST_PERIOD = timedelta(minutes=10)
 _MAX_LARGE_DEBTS = 10
 """When this many users have a large debt, all users wait, to keep the queue short."""
 
-# A check without ads costs one more request, which verifies that the archive is working.
-_REQUEST_COUNT_SQL = t"greatest(pages, 1) + CAST(found = 0 AND state = 'done' AS int)"
-
-# The pages that a check had read for somebody else before the watcher's schedule continued it.
-_OTHERS_PAGES_SQL = t"""coalesce(
-    CASE WHEN started_at < asked_at AND promoted_by IS DISTINCT FROM asked_by THEN (
-        SELECT CAST(task #>> '{{resumed,pages}}' AS bigint) FROM jobs WHERE jobs.id = job_id
-    ) END, 0
-)"""
-
 
 class Debts:
     """A leaky bucket per user: each request adds to the user's debt, which time pays off.
@@ -60,15 +50,14 @@ class Debts:
         self._large_debt = self._burst_limit + max(share * (BURST_PERIOD / DAY), 1)
         self._used = Counter[int]()
         self._debts: dict[int, float] = {}
+
         rows = read_recent_requests(connection)
-        # Charge each row, then pay off debts for the minutes until the next row, or until now.
-        for row, next_row in zip_longest(rows, rows[1:]):
+        minutes_ago = rows[0].minutes_ago if rows else 0
+        for row in rows:
+            self._pay_off(share, minutes=minutes_ago - row.minutes_ago)
             self._charge(row.asked_by, row.requests)
-            minutes = row.minutes_ago - (next_row.minutes_ago if next_row else 0)
-            if minutes:
-                paid = divide_fairly(self._debts, share * (timedelta(minutes=minutes) / DAY))
-                unpaid = {user: debt - paid[user] for user, debt in self._debts.items()}
-                self._debts = {user: debt for user, debt in unpaid.items() if debt > 0}
+            minutes_ago = row.minutes_ago
+        self._pay_off(share, minutes=minutes_ago)
 
     @property
     def large_debtors(self) -> list[int]:
@@ -78,7 +67,9 @@ class Debts:
     @property
     def debtors(self) -> list[int]:
         """The IDs of users whose next check may have to wait until debts are paid off."""
-        return self.large_debtors if self._has_capacity() else list(self._debts)
+        if self._has_capacity():
+            return self.large_debtors
+        return list(self._debts)  # No check may start, so everybody with a debt waits.
 
     def choose(self, due: Sequence[DueDomain]) -> list[DueDomain]:
         """Select and charge the checks that may start now, the last day's lightest user first."""
@@ -100,40 +91,70 @@ class Debts:
         self._used[user] += requests
         self._debts[user] = self._debts.get(user, 0) + requests
 
+    def _pay_off(self, share: float, minutes: int) -> None:
+        """Reduce the debts by the requests that the daily share allows in some minutes."""
+        if not minutes:
+            return
+        paid = divide_fairly(self._debts, share * (timedelta(minutes=minutes) / DAY))
+        unpaid = {user: debt - paid[user] for user, debt in self._debts.items()}
+        self._debts = {user: debt for user, debt in unpaid.items() if debt > 0}
+
     def _has_capacity(self) -> bool:
+        """Return whether a user without a large debt may start another check."""
         small_debts = sum(debt for debt in self._debts.values() if debt < self._large_debt)
         return small_debts < self._burst_limit and len(self.large_debtors) < _MAX_LARGE_DEBTS
 
 
 def read_recent_requests(connection: Connection) -> Sequence[Row[Any]]:
-    """Return the requests of each user's automatic checks within a day, by minute, oldest first."""
-    # `is_paced` marks the checks that use the share.
-    query = t"""
-        WITH spent AS (
-            SELECT asked_by, finished_at AS at,
-                {_REQUEST_COUNT_SQL} - {_OTHERS_PAGES_SQL} AS requests
-            FROM fetches
-            WHERE state <> 'active' AND finished_at > now() - interval '1 day' AND is_paced
-                AND NOT finished_at {IN_THE_FUTURE}
-            UNION ALL
-            -- A check that is progressing counts with its full expected cost, as of now. One that
-            -- is backing off or waiting for a plan counts only what it has used, so that it delays
-            -- no others.
-            SELECT asked_by, CASE WHEN is_progressing THEN now() ELSE asked_at END,
-                greatest(running.pages, CASE WHEN is_progressing THEN (
-                    SELECT previous_requests FROM check_sizes WHERE domain = running.domain
-                ) ELSE 1 END) - {_OTHERS_PAGES_SQL}
-            FROM fetches running JOIN jobs ON jobs.id = running.job_id, LATERAL (
-                SELECT attempts = 0
-                    AND NOT (due_at > now() AND EXISTS (SELECT FROM quota)) AS is_progressing
-            ) progress
-            WHERE running.state = 'active' AND is_paced
-        )
-        SELECT asked_by, CAST(sum(requests) AS bigint) AS requests,
-            CAST(greatest(floor(extract(epoch FROM now() - at) / 60), 0) AS int) AS minutes_ago
-        FROM spent GROUP BY asked_by, minutes_ago ORDER BY minutes_ago DESC
+    """Return the last day's requests that count against the share, oldest first.
+
+    One row has the `requests` of one user (`asked_by`) in one minute (`minutes_ago`).
     """
-    return run_sql(connection, query).all()
+    # The pages that a check had read for somebody else before the watcher's schedule continued it.
+    pages_of_others = t"""coalesce(
+        CASE WHEN started_at < asked_at AND promoted_by IS DISTINCT FROM asked_by THEN (
+            SELECT CAST(task #>> '{{resumed,pages}}' AS bigint) FROM jobs WHERE jobs.id = job_id
+        ) END,
+        0
+    )"""
+    # A check without ads costs one more request, which verifies that the archive is working.
+    verifying_request = t"CAST(found = 0 AND state = 'done' AS int)"
+    finished_checks = t"""
+        SELECT asked_by, finished_at AS at,
+            greatest(pages, 1) + {verifying_request} - {pages_of_others} AS requests
+        FROM fetches
+        WHERE state <> 'active'
+            AND finished_at > now() - interval '1 day'
+            AND is_paced  -- The check uses the share.
+            AND NOT (finished_at {IN_THE_FUTURE})
+    """
+
+    # A check that is progressing counts with its full expected cost, as of now. One that is backing
+    # off or waiting for a plan counts only what it has used, so that it delays no others.
+    expected_requests = t"(SELECT previous_requests FROM check_sizes WHERE domain = running.domain)"
+    active_checks = t"""
+        SELECT asked_by,
+            CASE WHEN is_progressing THEN now() ELSE asked_at END AS at,
+            greatest(running.pages, CASE WHEN is_progressing THEN {expected_requests} ELSE 1 END)
+                - {pages_of_others} AS requests
+        FROM fetches running
+        JOIN jobs ON jobs.id = running.job_id
+        CROSS JOIN LATERAL (
+            SELECT attempts = 0 AND NOT (due_at > now() AND EXISTS (SELECT FROM quota))
+        ) progress (is_progressing)
+        WHERE running.state = 'active' AND is_paced
+    """
+
+    requests_by_minute = t"""
+        WITH spent AS ({finished_checks} UNION ALL {active_checks})
+        SELECT asked_by,
+            CAST(sum(requests) AS bigint) AS requests,
+            CAST(greatest(floor(extract(epoch FROM now() - at) / 60), 0) AS int) AS minutes_ago
+        FROM spent
+        GROUP BY asked_by, minutes_ago
+        ORDER BY minutes_ago DESC
+    """
+    return run_sql(connection, requests_by_minute).all()
 
 
 def update_stretches(connection: Connection, every: timedelta | None, share: float) -> None:
@@ -145,19 +166,23 @@ def update_stretches(connection: Connection, every: timedelta | None, share: flo
     store_stretches(connection, factors)
 
 
-def _read_demands(connection: Connection, every: timedelta) -> dict[int, float]:
-    # One row per user: the requests to check all their watches once. A domain's watchers split its
-    # cost, and pay nothing if a list or alert already has it checked at least as often.
-    query = t"""
-        SELECT user_id, CAST(sum(cost) AS float8) AS requests FROM (
-            SELECT array_agg(DISTINCT user_id) FILTER (WHERE every IS NULL) AS watchers,
-                coalesce((
-                    SELECT previous_requests FROM check_sizes WHERE domain = wanted.domain
-                ), 1) AS requests
-            FROM ({WANTED_DOMAINS_SQL}) wanted GROUP BY domain
-            HAVING coalesce(min(every) > {every}, true)
-        ) watched, unnest(watchers) AS user_id,
-            LATERAL (SELECT CAST(requests AS float8) / cardinality(watchers) AS cost) shared
+def _read_demands(connection: Connection, watch_interval: timedelta) -> dict[int, float]:
+    """Return by user ID the requests that it takes to check all of the user's watches once."""
+    # `wanted.every` is the interval of a scheduled list or a brand alert, and null for a watch.
+    watched_domains = t"""
+        SELECT array_agg(DISTINCT user_id) FILTER (WHERE wanted.every IS NULL) AS watchers,
+            coalesce(
+                (SELECT previous_requests FROM check_sizes WHERE domain = wanted.domain), 1
+            ) AS requests
+        FROM ({WANTED_DOMAINS_SQL}) wanted
+        GROUP BY domain
+        -- Watchers pay nothing if a list or an alert has the domain checked at least as often.
+        HAVING coalesce(min(wanted.every) > {watch_interval}, true)
+    """
+    # A domain's watchers split its cost.
+    demands = t"""
+        SELECT user_id, sum(CAST(requests AS float8) / cardinality(watchers)) AS requests
+        FROM ({watched_domains}) watched, unnest(watchers) AS user_id
         GROUP BY user_id
     """
-    return {row.user_id: row.requests for row in run_sql(connection, query)}
+    return {row.user_id: row.requests for row in run_sql(connection, demands)}

@@ -1,10 +1,12 @@
 """Divide one user's share of a provider's paid searches among the domains that the user watches.
 
-A check costs one search per page of ads. The searches must last until the provider's plan renews,
-at the end of its *period*. Each domain's allocation is proportional to the square root of its
-check's cost, which minimises the mean age of the data: four times the cost gets twice the searches.
-What a domain does not need goes to the others. The scheduler divides the remaining searches afresh
-in every round, so an allocation is not a balance: it only sets a check interval.
+Ada has 90 searches until the plan renews, at the end of its *period*. She watches two domains,
+whose checks cost 1 and 4 searches. If both could use more, their *allocations* are 30 and 60: in
+proportion to the square root of the cost, which minimises the mean age of the data. What a domain
+does not need goes to the others.
+
+The scheduler divides the remaining searches afresh in every round, so an allocation is not a
+balance: it only sets a check interval.
 """
 
 from bisect import bisect_left
@@ -47,7 +49,8 @@ class Demand:
         return self.checks_a_day * self.cost * days
 
     def weekly_need(self, days: float) -> float:
-        """Return the searches for `days` days if each check or name search runs at most weekly."""
+        """Return the searches needed for `days` days if checks run at most once a week."""
+        # This exceeds 1 for a user's brand alerts, which search for several names each time.
         checks = max(self.checks_a_day * self.interval_days, 1)
         return min(self.need(days), checks * self.cost * days / _WEEK_DAYS)
 
@@ -95,74 +98,87 @@ class DomainShares:
             if name not in without
         }
         weights = {name: sqrt(self.demands[name].cost) for name in needs}
-        minimums = divide_fairly(self.weekly_needs, self.searches) if self.has_agreed else {}
+        minimums: Mapping[str, float] = {}
+        if self.has_agreed:
+            minimums = divide_fairly(self.weekly_needs, self.searches)
+
         # A domain that falls below its minimum is pinned at it. Then divide again among the others.
-        pinned = dict[str, float]()
+        pinned: dict[str, float] = {}
         while True:
-            others = {name: need for name, need in needs.items() if name not in pinned}
-            parts = divide_fairly(others, max(self.searches - sum(pinned.values()), 0), weights)
-            too_low = {
-                name: minimums[name] for name in parts if parts[name] < minimums.get(name, 0)
-            }
+            unpinned_needs = {name: need for name, need in needs.items() if name not in pinned}
+            unpinned_searches = max(self.searches - sum(pinned.values()), 0)
+            parts = divide_fairly(unpinned_needs, unpinned_searches, weights)
+            too_low = [name for name in parts if parts[name] < minimums.get(name, 0)]
             if not too_low:
                 return parts | pinned
-            pinned |= too_low
+            for name in too_low:
+                pinned[name] = minimums[name]
 
     def too_large(self) -> set[str]:
         """Return the large domains whose allocation for a whole period cannot pay for one check.
 
         These get only their newest page checked. They are dropped, costliest first, until the
-        others fit. An out-of-order domain is exempt unless it exceeds the entire share, because
-        only a complete check makes it cheap again.
+        others fit.
         """
-        renewed = self.renewed
-
-        def is_candidate(demand: Demand) -> bool:
-            is_exempt = demand.is_out_of_order and demand.cost <= renewed.searches
-            return demand.cost > self.ordinary and not is_exempt
-
-        large = [name for name, demand in self.demands.items() if is_candidate(demand)]
+        large = []
+        for name, demand in self.demands.items():
+            # Only a complete check makes an out-of-order domain cheap again, so that check may use
+            # the entire share.
+            is_exempt = demand.is_out_of_order and demand.cost <= self.renewed.searches
+            if demand.cost > self.ordinary and not is_exempt:
+                large.append(name)
         large.sort(key=lambda name: (-self.demands[name].cost, name))
 
-        def fits(index: int) -> bool:
-            """Return whether a domain can afford one check if costlier ones get only one page."""
-            name = large[index]
-            cost = self.demands[name].cost
-            demands = renewed.with_costs(dict.fromkeys(large[:index], 1)).demands
-            with_unlimited_need = replace(renewed, demands={**demands, name: Demand(inf, cost)})
-            return with_unlimited_need.allocations()[name] + _EPSILON >= cost
+        def fits_after_dropping(count: int) -> bool:
+            """Return whether the next domain fits, once the `count` costliest get only one page."""
+            shares = self.renewed.with_costs(dict.fromkeys(large[:count], 1))
+            return shares.can_pay_for_one_check(large[count])
 
-        first_that_fits = bisect_left(range(len(large)), True, key=fits)  # noqa: FBT003
-        return set(large[:first_that_fits])
+        # A binary search for the fewest domains to drop.
+        drop_count = bisect_left(range(len(large)), True, key=fits_after_dropping)  # noqa: FBT003
+        return set(large[:drop_count])
+
+    def can_pay_for_one_check(self, domain: str) -> bool:
+        """Return whether the largest allocation that a domain could claim covers one check."""
+        cost = self.demands[domain].cost
+        unlimited_demand = Demand(checks_a_day=inf, cost=cost)
+        shares = replace(self, demands={**self.demands, domain: unlimited_demand})
+        return shares.allocations()[domain] + _EPSILON >= cost
 
     def limit_by_domain(self) -> dict[str, float]:
         """Return the most searches that a check of each domain may use now.
 
         A check may exceed its domain's allocation, or costly domains would go unchecked from
         mid-period on. It must leave half the allocation of each cheaper domain that is not large.
-        With `has_agreed`, the domains in `weekly_needs` may use everything, and the others must
-        also leave those needs covered.
         """
         allocations = self.allocations()
-        weekly_needs = self.weekly_needs if self.has_agreed else {}
-        for_others = self.searches - sum(weekly_needs.values())
+        limit_by_cost: dict[int, float] = {}
         remaining = self.searches
-        limits_by_cost: dict[int, float] = {}
-        limits = {}
         for name, demand in sorted(self.demands.items(), key=lambda entry: entry[1].cost):
-            # Domains of equal cost get the same limit, whichever of them is sorted first.
-            cost_limit = limits_by_cost.setdefault(demand.cost, remaining)
-            limit = self.searches if name in weekly_needs else min(cost_limit, for_others)
-            limits[name] = limit + _EPSILON
+            if demand.cost not in limit_by_cost:
+                limit_by_cost[demand.cost] = remaining
             if demand.cost <= self.ordinary:
                 remaining -= allocations[name] / 2
+
+        # After a large first check, the user's own and clients' domains may use everything, and
+        # the other domains must leave enough for their weekly checks.
+        priority_needs = self.weekly_needs if self.has_agreed else {}
+        for_others = self.searches - sum(priority_needs.values())
+        limits = {}
+        for name, demand in self.demands.items():
+            if name in priority_needs:
+                limits[name] = self.searches + _EPSILON
+            else:
+                limits[name] = min(limit_by_cost[demand.cost], for_others) + _EPSILON
         return limits
 
     def available_for(self, domain: str, cost: int) -> float:
         """Return a domain's search limit if its check cost `cost`; 0 if that is too large."""
         demand = replace(self.demands.get(domain, Demand(1)), cost=cost)
         shares = replace(self, demands={**self.demands, domain: demand})
-        return 0 if domain in shares.too_large() else shares.limit_by_domain()[domain]
+        if domain in shares.too_large():
+            return 0
+        return shares.limit_by_domain()[domain]
 
     def waiting(self) -> set[str]:
         """Return the domains whose next check has to wait for the renewal.
@@ -180,11 +196,7 @@ class DomainShares:
         return waiting
 
     def stretch_by_domain(self) -> dict[str, float]:
-        """Return the factor, at least 1, that lengthens each domain's interval to fit the share.
-
-        An interval ends by the renewal, unless it would be longer in a fresh period too. A large
-        domain is due within one period, before other domains have spent its searches.
-        """
+        """Return the factor, at least 1, that lengthens each domain's interval to fit the share."""
         waiting = self.waiting()
         allocations = self.allocations(without=waiting)
         renewed_allocations = self.renewed.allocations()
@@ -192,10 +204,15 @@ class DomainShares:
         for name, demand in self.demands.items():
             # Needing 60 searches with an allocation of 20 gives 3. `_EPSILON` avoids dividing by 0.
             factor = demand.need(self.days) / (allocations.get(name, 0) + _EPSILON)
-            renewed_factor = demand.need(PERIOD_DAYS) / (renewed_allocations[name] + _EPSILON)
+
+            # The next check is due by the renewal at the latest. A large domain is also due within
+            # one period, before other domains have spent its searches.
             max_days = demand.days_since_check + self.days
             if demand.cost > self.ordinary and name not in waiting:
                 max_days = min(max_days, PERIOD_DAYS / MEAN_JITTER_FACTOR)
+
+            # That deadline gives way if even a fresh period's searches need a longer interval.
+            renewed_factor = demand.need(PERIOD_DAYS) / (renewed_allocations[name] + _EPSILON)
             max_factor = max(max_days / demand.interval_days, renewed_factor)
             factors[name] = round_stretch(min(factor, max_factor))
         return factors

@@ -1,8 +1,14 @@
-"""Estimate the cost of a user's agreed first checks, and forecast when each can start.
+"""Estimate what a large domain's first check still costs, and when a user can afford it.
 
-A domain's *first check* downloads all of its ads, one paid search per page. Once the user agrees to
-its cost, it goes before their regular checks, the cheapest first. It may use all that remains of
-their share of the provider's plan, except a reserve for weekly checks of own and clients' domains.
+A *first check* downloads all ads of a domain, for one paid search per page of 100 ads. Say it has
+stopped after 20 of 80 pages, and its watcher has agreed to pay for the other 60. If 60 searches of
+the watcher's share of the provider's plan remain, the check continues now. If not, it waits until
+the plan renews.
+
+- Agreed first checks go before the user's regular checks, the cheapest first. They leave only the
+  *weekly needs*: enough searches to check the user's own and clients' domains once a week.
+- A stopped check continues from its *cursor*, the link to its next page. A newer check of the same
+  domain discards the cursor, and the first check then has to restart at page one.
 """
 
 from collections.abc import Iterable, Mapping
@@ -18,19 +24,20 @@ from ppcfetch.checks.lifecycle.check import Check, CheckDepth, CheckReason
 from ppcfetch.watches.budget.domain_shares import DomainShares
 
 _GROWTH_MARGIN = 1.05
+"""Allows for ads that appear after the estimate."""
 _EXTRA_PAGES = 2
 """The page on which the second pass over the ads ends, and a final reread of the first page."""
 
 
-@dataclass(frozen=True, slots=True, order=True)
+@dataclass(frozen=True, slots=True)
 class RemainingSearches:
     """The searches that a domain with an unfinished first check is expected to need."""
 
-    now: int
-    """The cost of continuing from where the last check stopped."""
-    later: int
-    """The cost once a check of only the newest page has replaced the stopped check."""
-    regular: int
+    to_continue: int = 1
+    """The cost of finishing the first check from its cursor."""
+    to_restart: int = 1
+    """The cost of the first check from page one."""
+    regular: int = 1
     """The cost of each check after the first."""
     has_begun: bool = False
     """Whether an agreement has paid for some of the pages so far."""
@@ -46,29 +53,39 @@ class Start(Enum):
 
 
 def estimate_first_check(size: DomainSize, stopped: Check) -> RemainingSearches:
-    """Return the searches that a stopped first check still needs, if its cursor is still valid.
-
-    After a delay, `estimate_remaining` allows for rereading every page. This estimate can be lower,
-    because only running ads move to the top of the archive's listing.
-    """
+    """Return the searches that a stopped first check still needs."""
     regular = estimate_regular_check(size, CheckDepth())
     if regular > 1:
-        regular += 1  # A check of several pages ends by reading the top again.
-    unread = estimate_remaining(size, replace(stopped, finished_at=None))
-    # After a pause, it can take a regular check to catch up with the top of the listing.
-    catching_up = regular if may_have_to_restart(stopped, size.now) else 0
-    cost_now = min(estimate_remaining(size, stopped), unread + catching_up)
+        regular += 1  # A check of several pages ends by reading the first page again.
+
+    # For a check that stopped a while ago, `estimate_remaining` allows for rereading every page.
+    # Without the time of the stop, it counts only the unread pages.
+    unread_pages = estimate_remaining(size, replace(stopped, finished_at=None))
+    worst_case = estimate_remaining(size, stopped)
+
+    # The archive lists the most recently shown ads first. Only running ads move to the top during
+    # a pause, so one regular check is enough to catch up with them.
+    expected = unread_pages
+    if may_have_to_restart(stopped, size.now):
+        expected += regular
+
+    # It takes an agreement to get a scheduled first check past the default ceiling.
     has_begun = stopped.reason is CheckReason.SCHEDULE and stopped.pages > size.default_ceiling
-    return RemainingSearches(cost_now, unread + stopped.pages, regular, has_begun)
+    return RemainingSearches(
+        to_continue=min(worst_case, expected),
+        to_restart=unread_pages + stopped.pages,
+        regular=regular,
+        has_begun=has_begun,
+    )
 
 
 def maximum_searches(max_ads: int, running_ads: int | None) -> int:
-    """Return a cap that a first check without faults stays below, even if it starts at the top.
-
-    Running ads move to the top during a check and are read twice. If uncounted, assume all run.
-    """
-    read_twice = max_ads if running_ads is None else running_ads
-    return ceil((max_ads + read_twice) * _GROWTH_MARGIN / PAGE_SIZE) + _EXTRA_PAGES + RETRY_SEARCHES
+    """Return a cap that a first check without faults stays below, even if it has to restart."""
+    if running_ads is None:
+        running_ads = max_ads  # They have not been counted, so assume that all ads run.
+    # Running ads move to the top during a check, and are read twice.
+    ads_to_read = (max_ads + running_ads) * _GROWTH_MARGIN
+    return ceil(ads_to_read / PAGE_SIZE) + _EXTRA_PAGES + RETRY_SEARCHES
 
 
 class FirstCheckBudget:
@@ -80,40 +97,55 @@ class FirstCheckBudget:
     def __init__(
         self, shares: DomainShares, costs: Mapping[str, RemainingSearches], per_day: int | None
     ) -> None:
-        self.cheapest_first = sorted(costs, key=lambda domain: (costs[domain], domain))
-        self._shares, self._costs, self._per_day = shares, costs, per_day or inf
-        self._limits = _share_limits(shares, costs)
-        self._renewed_limits = _share_limits(shares.renewed, costs)
+        self._shares = shares
+        self._costs = costs
+        self._per_day = per_day or inf
+        self._available_now = _available_by_domain(shares, costs)
+        self._available_after_renewal = _available_by_domain(shares.renewed, costs)
+        self.cheapest_first = sorted(costs, key=self._sort_key)
+
+    def _sort_key(self, domain: str) -> tuple[int, int, int, bool, str]:
+        cost = self._costs[domain]
+        return cost.to_continue, cost.to_restart, cost.regular, cost.has_begun, domain
 
     def limit(self, domain: str, taken: float = 0) -> float:
         """Return the searches that a domain may use now, if other checks have `taken` some."""
-        return min(self._limits[domain] - taken, self._per_day)
+        return min(self._available_now[domain] - taken, self._per_day)
 
     def earliest_start(self, domain: str, taken: float = 0) -> Start:
         """Return when a domain's check fits, if other checks have `taken` some searches."""
         cost = self._costs[domain]
-        if cost.now <= self.limit(domain, taken):
+        if cost.to_continue <= self.limit(domain, taken):
             return Start.NOW
-        cost_after_waiting = cost.now if self.keeps_cursor(domain) else cost.later
-        if cost_after_waiting > self._renewed_limits[domain]:
+
+        cost_after_waiting = cost.to_restart
+        if self.keeps_cursor(domain):
+            cost_after_waiting = cost.to_continue
+        if cost_after_waiting > self._available_after_renewal[domain]:
             return Start.ABOVE_SHARE
         if cost_after_waiting > self._per_day:
             return Start.ABOVE_ALLOWANCE
         return Start.AFTER_RENEWAL
 
     def keeps_cursor(self, domain: str) -> bool:
-        """Return whether to skip a domain's newest-page checks while it waits for the renewal.
+        """Return whether a first check keeps its cursor while it waits for the renewal.
 
-        They would discard the paging progress already paid for. A client's domain still gets them.
+        A waiting domain normally has its newest page checked, which discards the cursor. Those
+        checks are skipped to save pages that an agreement has paid for, except for the user's own
+        and clients' domains.
         """
-        return self._costs[domain].has_begun and domain not in self._shares.weekly_needs
+        is_own = domain in self._shares.weekly_needs
+        return self._costs[domain].has_begun and not is_own
 
 
-def _share_limits(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
-    """Return for each domain the share, less the reserves for other domains' weekly checks."""
-    weekly = shares.weekly_needs
-    reserved = sum(weekly.values())
-    return {name: shares.searches - ceil(reserved - weekly.get(name, 0)) for name in domains}
+def _available_by_domain(shares: DomainShares, domains: Iterable[str]) -> dict[str, float]:
+    """Return for each domain the user's share, less the weekly needs of the other domains."""
+    all_weekly_needs = sum(shares.weekly_needs.values())
+    available = {}
+    for name in domains:
+        needs_of_others = all_weekly_needs - shares.weekly_needs.get(name, 0)
+        available[name] = shares.searches - ceil(needs_of_others)
+    return available
 
 
 def forecast_first_checks(
@@ -121,17 +153,22 @@ def forecast_first_checks(
 ) -> tuple[dict[str, Start], DomainShares]:
     """Return when each first check can start, and the shares after those that start now."""
     budget = FirstCheckBudget(shares, costs, per_day)
-    starts, regular_costs = {}, {}
-    used, reserved = 0, 0.0
+    starts = {}
+    regular_costs = {}
+    spent = 0
+    added_weekly_needs = 0.0
     for name in budget.cheapest_first:
-        starts[name] = budget.earliest_start(name, taken=used + reserved)
-        if starts[name] is Start.NOW:
-            cost = costs[name]
-            regular_costs[name] = cost.regular
-            used += cost.now
-            # The domain's weekly need assumed checks of one page.
-            reserved += shares.weekly_needs.get(name, 0) * (cost.regular - 1)
-    after = replace(
-        shares.with_costs(regular_costs), searches=shares.searches - used, has_agreed=True
+        starts[name] = budget.earliest_start(name, taken=spent + added_weekly_needs)
+        if starts[name] is not Start.NOW:
+            continue
+        cost = costs[name]
+        spent += cost.to_continue
+        regular_costs[name] = cost.regular
+        # So far, each weekly check of this domain was counted as one search, for its newest page.
+        # Once the first check is complete, each costs `regular` searches.
+        added_weekly_needs += shares.weekly_needs.get(name, 0) * (cost.regular - 1)
+
+    remaining_shares = replace(
+        shares.with_costs(regular_costs), searches=shares.searches - spent, has_agreed=True
     )
-    return starts, after
+    return starts, remaining_shares

@@ -1,8 +1,8 @@
-"""Explain to a watcher when first checks can start, and how much they will slow other watches.
+"""Tell a watcher when a costly first check can start, and how much it will slow other watches.
 
-If a first check (see `first_checks`) takes many of a provider's paid searches, the domain stays
-*partly read* until the watcher agrees to the cost. The searches come from the watcher's *share* of
-the provider's plan, so fewer remain for regular checks until the plan renews.
+Before Ada agrees to pay for reading all ads of a large domain (see `agreements`), her form says:
+"Reading can start now. Your watches are then checked about every 3 days until …". The first check
+and her regular checks both come out of her *share*, her part of the provider's plan of searches.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -42,34 +42,41 @@ _DELAY_TEMPLATES = {
 
 @dataclass(frozen=True, slots=True)
 class Outlook:
-    """A user's share, unfinished first checks and daily allowance of searches (`per_day`)."""
+    """What a user's unfinished first checks cost, and what the user can spend on them."""
 
     shares: DomainShares
     agreed: Sequence[FirstCheck]
+    """The first checks that the user has agreed to pay for."""
     unagreed: Sequence[FirstCheck]
     quota: Quota
     per_day: int | None
+    """The operator's limit on a user's searches in 24 hours; None if there is none."""
 
     def describe(self, checks: Sequence[FirstCheck], *, is_brief: bool = False) -> str:
         """Describe when the checks would start and, unless `is_brief`, the effect on watches."""
         starts, shares_after = self._forecast(checks)
-        domains_by_start = {
-            start: [check.domain for check in checks if starts[check.domain.name] is start]
-            for start in Start
-        }
-        sentences = [
-            self._describe_delay(start, _format_domains(domains_by_start[start]))
-            for start in _DELAY_TEMPLATES
-            if domains_by_start[start]
-        ]
+        domains_by_start: dict[Start, list[DomainName]] = {start: [] for start in Start}
+        for check in checks:
+            domains_by_start[starts[check.domain.name]].append(check.domain)
+
+        delays = []
+        for start in _DELAY_TEMPLATES:
+            if domains_by_start[start]:
+                delays.append(self._describe_delay(start, _format_domains(domains_by_start[start])))
+
+        sentences = []
         starting = domains_by_start[Start.NOW]
-        if starting and sentences:
-            sentences.insert(0, _("Reading {} can start now.").format(_format_domains(starting)))
+        if starting and delays:
+            sentences.append(_("Reading {} can start now.").format(_format_domains(starting)))
         elif starting:
             sentences.append(_("Reading can start now."))
-        if starting and not is_brief:
+        sentences += delays
+        if is_brief:
+            return " ".join(sentences)
+
+        if starting:
             sentences += self._describe_intervals(shares_after)
-        if Start.AFTER_RENEWAL in starts.values() and not is_brief:
+        if Start.AFTER_RENEWAL in starts.values():
             sentences.append(_("A check that waits will slow your watches in the next period."))
         return " ".join(sentences)
 
@@ -82,9 +89,9 @@ class Outlook:
                 reasons[name] = _("The rest of its ads is read next.")
             else:
                 reasons[name] = self._describe_delay(start, _("its ads"))
-        return reasons | {
-            check.domain.name: self._explain_unagreed(check) for check in self.unagreed
-        }
+        for check in self.unagreed:
+            reasons[check.domain.name] = self._explain_unagreed(check)
+        return reasons
 
     def _explain_unagreed(self, check: FirstCheck) -> str:
         starts, _shares = self._forecast([check])
@@ -101,7 +108,9 @@ class Outlook:
         """The words that follow "until" or "after", such as "searches are added"."""
         if self.quota.renews_on:
             return _("the plan renews on {}").format(day(self.quota.renews_on))
-        return day(self.quota.ends_at) if self.quota.per_month else _("searches are added")
+        if self.quota.per_month:
+            return day(self.quota.ends_at)
+        return _("searches are added")
 
     def _forecast(self, checks: Sequence[FirstCheck]) -> tuple[dict[str, Start], DomainShares]:
         """Return each domain's start and the remaining shares, were `checks` agreed to as well."""
@@ -113,17 +122,25 @@ class Outlook:
 
     def _describe_intervals(self, shares: DomainShares) -> list[str]:
         """Describe how often the watches can be checked with what remains of the share."""
+        # A domain that is too large for the share gets only its newest page, at one search. The
+        # entry for brand alerts' searches by name is no domain, and has no pages.
         too_large = sorted(shares.too_large() - {NAME_SEARCHES})
-        # A domain that is too large for the share gets only its newest page, at one search.
         shares = shares.with_costs(dict.fromkeys(too_large, 1))
-        intervals, factors = _interval_days(shares), shares.stretch_by_domain()
-        served_intervals = [
-            days for name, days in intervals.items() if days < shares.days or factors[name] == 1
-        ]
+
+        # Collect the intervals of the watches that need not wait for the renewal.
+        served_intervals = []
+        for name, factor in shares.stretch_by_domain().items():
+            days = shares.demands[name].interval_days
+            is_slowed = factor > 1
+            if is_slowed:
+                days *= factor * MEAN_JITTER_FACTOR
+            if not is_slowed or days < shares.days:
+                served_intervals.append(days)
+
         frequency = describe_intervals(served_intervals) if served_intervals else ""
         if not served_intervals:
             template = _("Your watches must then wait until {renewal}.")
-        elif len(served_intervals) < len(intervals):
+        elif len(served_intervals) < len(shares.demands):
             template = _(
                 "Some of your watches are then checked {now}, and the others must wait until"
                 " {renewal}."
@@ -156,28 +173,36 @@ def read_outlook(
     if quota is None or quota.ends_at is None:
         return None
     demands = read_domain_demands(connection, every, quota)
-    user_demands = demands.setdefault(user_id, {})
+    user_demands = demands.get(user_id, {})
     partly_read = [name for name, demand in user_demands.items() if demand.is_partly_read]
+
     # Add the expected demand of each given domain that the user does not watch yet.
-    client_names = set(map(str, clients))
-    unwatched = {*map(str, rivals), *client_names} - user_demands.keys()
-    days = (every or DAY) / DAY
+    client_names = {str(domain) for domain in clients}
+    rival_names = {str(domain) for domain in rivals}
+    unwatched = (rival_names | client_names) - user_demands.keys()
+    interval_days = (every or DAY) / DAY
     for name, size in read_sizes(connection, unwatched).items():
         user_demands[name] = Demand(
-            1 / days / MEAN_JITTER_FACTOR, size.short_check_pages, days, is_own=name in client_names
+            checks_a_day=1 / interval_days / MEAN_JITTER_FACTOR,
+            cost=size.short_check_pages,
+            interval_days=interval_days,
+            is_own=name in client_names,
         )
     if not user_demands:
         return None
+    demands[user_id] = user_demands
     shares = read_shares(connection, demands, pace, quota).for_first_check(user_id, quota.days_left)
+
     checks = read_first_checks(connection, partly_read)
-    unagreed = read_unagreed(connection, partly_read)
-    return Outlook(
-        shares,
-        [check for check in checks if (user_id, check.domain.name) not in unagreed],
-        [check for check in checks if (user_id, check.domain.name) in unagreed],
-        quota,
-        read_daily_allowance(connection),
-    )
+    unagreed_watches = read_unagreed(connection, partly_read)
+    agreed = []
+    unagreed = []
+    for check in checks:
+        if (user_id, check.domain.name) in unagreed_watches:
+            unagreed.append(check)
+        else:
+            agreed.append(check)
+    return Outlook(shares, agreed, unagreed, quota, per_day=read_daily_allowance(connection))
 
 
 def read_waiting_reasons(
@@ -188,7 +213,9 @@ def read_waiting_reasons(
 ) -> Mapping[str, str]:
     """Return `Outlook.explain_waiting` for the given domains, as far as the user watches them."""
     names = set(map(str, domains))
-    outlook = read_outlook(connection, user_id, every) if names else None
+    if not names:
+        return {}
+    outlook = read_outlook(connection, user_id, every)
     if outlook is None:
         return {}
     unagreed = [check for check in outlook.unagreed if check.domain.name in names]
@@ -196,27 +223,22 @@ def read_waiting_reasons(
     return {name: reasons[name] for name in names & reasons.keys()}
 
 
-def _interval_days(shares: DomainShares) -> dict[str, float]:
-    """Return each domain's days between checks, once intervals are lengthened to fit the share."""
-    factors = shares.stretch_by_domain()
-    intervals = {}
-    for name, demand in shares.demands.items():
-        factor = factors[name] * MEAN_JITTER_FACTOR if factors[name] > 1 else 1
-        intervals[name] = demand.interval_days * factor
-    return intervals
-
-
 def describe_intervals(intervals: Collection[float]) -> str:
     """Return intervals in days as words, such as "about every 2 to 10 days"."""
     if max(intervals) < 1:
         return _("about every {}").format(duration(max(intervals) * DAY))
-    shortest, longest = max(round(min(intervals)), 1), round(max(intervals))
+    shortest = max(round(min(intervals)), 1)
+    longest = round(max(intervals))
     if shortest != longest:
         return _("about every {} to {} days").format(shortest, longest)
-    return _("about every {} days").format(longest) if longest > 1 else _("about once a day")
+    if longest > 1:
+        return _("about every {} days").format(longest)
+    return _("about once a day")
 
 
 def _format_domains(domains: Sequence[DomainName]) -> str:
     names = ", ".join(domain.unicode for domain in domains[:_MAX_NAMES])
     more = len(domains[_MAX_NAMES:])
-    return names + _(" and {} more").format(number(more)) if more else names
+    if more:
+        names += _(" and {} more").format(number(more))
+    return names

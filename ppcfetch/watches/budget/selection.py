@@ -1,14 +1,18 @@
 """Select the checks that start in one round of the scheduler, if a provider bills each search.
 
-Agreed first checks go before repeated checks. Each user's checks must fit their share (see
-`plan_share`), which a `SweepBudget` tracks. The *spare* searches, which nobody's share needs, are
-common to all users.
+Say Ada has ten domains due, and has agreed to pay for reading all ads of an eleventh. That first
+check is considered first. Her ten *repeated checks* follow, as far as her share of the provider's
+plan allows (see `plan_share`). A `SweepBudget` keeps this account for each user.
+
+The *spare* searches, which nobody's share needs, are common to all users. They pay for optional
+work, such as reading all of a domain's ads where the recent ones would do.
 """
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import timedelta
+from typing import Protocol
 
 from sqlalchemy import Connection
 
@@ -24,37 +28,46 @@ from ppcfetch.watches.budget.plan_share import Shares
 from ppcfetch.watches.budget.share import DAY, record_deferred_users, watch_key
 from ppcfetch.watches.budget.sweep_budget import ChecksInProgress, SweepBudget
 
-type _ReadDue = Callable[..., list[DueDomain]]
 _EXTRA_FRACTION = 0.1
-"""Work that could wait may use the spare searches, or this part of the user's remaining share."""
+"""Optional work may use this part of a user's remaining share, if the spare searches are fewer."""
+
+
+class DueReader(Protocol):
+    """Reads the domains that are due for a check."""
+
+    def __call__(
+        self, *, skipped_users: Sequence[int], skipped_watches: Sequence[str]
+    ) -> list[DueDomain]:
+        """Leave out some users by ID, and some watches by `watch_key`."""
 
 
 class CheckSelection:
-    """The checks of one round. `per_day` is each user's daily allowance, or None if unlimited."""
+    """The checks of one round. `daily_allowance` limits each user's searches, unless it is None."""
 
     def __init__(
-        self, connection: Connection, shares: Shares, days_left: float, per_day: int | None
+        self, connection: Connection, shares: Shares, days_left: float, daily_allowance: int | None
     ) -> None:
         self._connection = connection
         self._shares = shares
         self._days_left = days_left
-        self._per_day = per_day
+        self._daily_allowance = daily_allowance
         self._budgets = _read_budgets(connection, shares, days_left)
-        self._spare = shares.spare
+        self._spare_left = shares.spare
         self._selected: dict[DomainName, DueDomain] = {}
 
     def choose(
-        self, read_due: _ReadDue, stopped: Sequence[DueDomain], depth: CheckDepth
+        self, read_due: DueReader, stopped: Sequence[DueDomain], depth: CheckDepth
     ) -> list[DueDomain]:
         """Return the checks that start or continue now. Call this only once.
 
-        `stopped` has each stopped check once for everybody who wants its domain now.
+        `stopped` has the checks that have stopped at a limit, with an entry for each user who
+        wants the domain checked.
         """
         due = [*stopped, *self._read_undeferred(read_due)]
         if not due:
             return []
         sizes = read_sizes(self._connection, {check.domain.name for check in due})
-        self._spare -= _sum_full_check_pages_left(self._connection)
+        self._spare_left -= _sum_full_check_pages_left(self._connection)
         for user, agreed in _agreed_first_checks(stopped, sizes).items():
             if user in self._budgets:
                 self._select_first_check(user, agreed, sizes)
@@ -65,47 +78,53 @@ class CheckSelection:
                 self._select_repeated_check(check, sizes[check.domain.name], depth)
         return list((free | self._selected).values())
 
-    def _read_undeferred(self, read_due: _ReadDue) -> list[DueDomain]:
+    def _read_undeferred(self, read_due: DueReader) -> list[DueDomain]:
         """Record the users whose checks have to wait, and return the due checks that need not."""
         used_up = self._shares.used_up
-        deferred_users, deferred_watches = set(used_up), []
+        deferred_users = set(used_up)
+        deferred_watches = []
         for user, budget in self._budgets.items():
             for name in budget.deferred_domains:
                 deferred_users.add(user)
                 deferred_watches.append(watch_key(user, name))
-        record_deferred_users(self._connection, deferred_users, self._per_day)
-        return read_due(without=used_up, waiting=deferred_watches)
+        record_deferred_users(self._connection, deferred_users, self._daily_allowance)
+        return read_due(skipped_users=used_up, skipped_watches=deferred_watches)
 
     def _select_first_check(
         self, user: int, agreed: Sequence[DueDomain], sizes: Mapping[str, DomainSize]
     ) -> None:
         """Select at most one of a user's agreed first checks."""
-        first_check = self._budgets[user].start_first_check(
-            [check for check in agreed if check.domain not in self._selected],
-            sizes,
-            self._shares.for_first_check(user, self._days_left),
-            self._check_budget(user, checks_left(self._connection, user, self._per_day)),
-        )
+        candidates = [check for check in agreed if check.domain not in self._selected]
+        shares = self._shares.for_first_check(user, self._days_left)
+        left_today = checks_left(self._connection, user, self._daily_allowance)
+        budget = self._check_budget(user, left_today)
+        first_check = self._budgets[user].start_first_check(candidates, sizes, shares, budget)
         if first_check:
             self._selected[first_check.domain] = first_check
-            self._spare -= first_check.plan.requests
+            self._spare_left -= first_check.plan.requests
 
     def _select_repeated_check(self, due: DueDomain, size: DomainSize, depth: CheckDepth) -> None:
         """Select a check if it fits. Any cost above a usual short check uses up spare searches."""
         if due.domain in self._selected:
             return
         user = due.user_id
-        left_today = checks_left(self._connection, user, self._per_day) if due.stopped else None
+        left_today = None
+        if due.stopped:
+            left_today = checks_left(self._connection, user, self._daily_allowance)
         budget = self._check_budget(user, left_today)
         is_too_large = due.domain.name in self._shares.too_large
         plan = self._budgets[user].fit(due, size, depth, budget, is_too_large=is_too_large)
         if plan:
             self._selected[due.domain] = replace(due, plan=plan)
-            self._spare -= max(plan.requests - size.short_check_pages, 0)
+            self._spare_left -= max(plan.requests - size.short_check_pages, 0)
 
     def _check_budget(self, user: int, left_today: int | None) -> CheckBudget:
-        extra = max(self._spare, self._shares.left[user] * _EXTRA_FRACTION, 1)
-        return CheckBudget(extra, self._per_day, left_today)
+        own_extra = self._shares.left[user] * _EXTRA_FRACTION
+        return CheckBudget(
+            extra_requests=max(self._spare_left, own_extra, 1),
+            per_day=self._daily_allowance,
+            left_today=left_today,
+        )
 
 
 def _sum_full_check_pages_left(connection: Connection) -> int:
@@ -130,15 +149,16 @@ def _read_budgets(
     for row in read_recent_requests(connection):
         if timedelta(minutes=row.minutes_ago) < DAY:
             spent_today[row.asked_by] += row.requests
-    return {
-        user: SweepBudget(
+
+    budgets = {}
+    for user in shares.left.keys() - shares.used_up:
+        budgets[user] = SweepBudget(
             shares.domain_shares(user, days_left, shares.spare),
             shares.in_progress.get(user, ChecksInProgress()),
             per_day=(shares.left[user] + shares.spare) / days_left,
             spent_today=spent_today[user],
         )
-        for user in shares.left.keys() - shares.used_up
-    }
+    return budgets
 
 
 def _agreed_first_checks(

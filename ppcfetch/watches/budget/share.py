@@ -33,22 +33,26 @@ _FACTORS_SQL = t"(SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch')
 
 def total_daily_share(pace: Pace) -> float:
     """Return the daily requests for all watches; with a provider, for lists and alerts too."""
-    by_rate = pace.per_second * DAY.total_seconds() if pace.per_second else inf
-    daily_limit = min(by_rate, pace.per_day or inf)
-    if pace.quota:
-        return min(
-            pace.quota.automatic_per_day, background_searches_per_day(pace.quota), daily_limit
-        )
-    return WATCH_PACE_FRACTION * daily_limit
+    daily_limit: float = pace.per_day or inf
+    if pace.per_second:
+        daily_limit = min(pace.per_second * DAY.total_seconds(), daily_limit)
+    if not pace.quota:
+        return WATCH_PACE_FRACTION * daily_limit
+
+    # A provider limits both the searches of a billing period and those of an hour.
+    by_plan = pace.quota.automatic_per_day
+    by_hourly_limit = background_searches_per_day(pace.quota)
+    return min(by_plan, by_hourly_limit, daily_limit)
 
 
 def stretch_factors[Key](demands: Mapping[Key, float], share: float) -> Mapping[Key, float]:
     """Return the stretch factor of each demand that exceeds its fair part of the total `share`."""
-    return {
-        key: round_stretch(demands[key] / part if part else inf)
-        for key, part in divide_fairly(demands, share).items()
-        if demands[key] > part
-    }
+    factors = {}
+    for key, part in divide_fairly(demands, share).items():
+        if demands[key] > part:
+            factor = demands[key] / part if part else inf
+            factors[key] = round_stretch(factor)
+    return factors
 
 
 def round_stretch(factor: float) -> float:
@@ -79,6 +83,7 @@ def divide_remaining(
     """Divide the requests `left` by user ID, evening out totals that include those already `used`.
 
     No user gets more than they need. A user who has already exceeded the even total gets nothing.
+    For example, two users with large needs who have used 10 and 30 get 40 and 20 of the last 60.
     """
     spent = {user: used.get(user, 0) for user in needs}
     # Drop the users who have spent more than their part, and divide again until none has.
@@ -108,15 +113,16 @@ def store_stretches(
 
 
 def stretch_factor_sql(user_id: Template, every: Template, domain: Template = t"NULL") -> Template:
-    """Return SQL for a stored stretch factor. The arguments are SQL too.
+    """Return SQL for a stored stretch factor, or 1 if none applies. The arguments are SQL too.
 
-    `every` is a list's or alert's interval, or null for a watch. Without a provider only watches
-    are stretched. With one, any interval can be, and a large domain has its own factor.
+    `every` is a list's or alert's interval, or null for a watch.
     """
-    return t"""coalesce(CASE WHEN {every} IS NULL OR EXISTS (SELECT FROM quota) THEN CAST(coalesce(
-        {_FACTORS_SQL} ->> ({user_id} || ' ' || {domain}),
-        {_FACTORS_SQL} ->> CAST({user_id} AS text)
-    ) AS float8) END, 1)"""
+    # Without a provider, and so without a quota, only watches are stretched.
+    may_be_stretched = t"{every} IS NULL OR EXISTS (SELECT FROM quota)"
+    factor_of_domain = t"{_FACTORS_SQL} ->> ({user_id} || ' ' || {domain})"
+    factor_of_user = t"{_FACTORS_SQL} ->> CAST({user_id} AS text)"
+    factor = t"CAST(coalesce({factor_of_domain}, {factor_of_user}) AS float8)"
+    return t"coalesce(CASE WHEN {may_be_stretched} THEN {factor} END, 1)"
 
 
 def record_deferred_users(

@@ -1,7 +1,11 @@
 """Decide which of one user's due checks start in a sweep (one round of the scheduler).
 
-`selection` calls this to spread the user's share of a provider's paid searches over time.
-*Repeated checks* keep a domain up to date after its first check (see `first_checks`).
+After an outage, all of Ada's domains are due at once. Checking them together could use up her share
+of the provider's paid searches weeks before the plan renews. So `selection` asks her `SweepBudget`
+about each check: first about the first checks that she has agreed to pay for, and then about the
+*repeated checks* that keep her other domains up to date.
+
+A check that is not chosen stays due, and is considered again in the next sweep.
 """
 
 from collections import Counter
@@ -28,11 +32,14 @@ class ChecksInProgress:
 
 
 class SweepBudget:
-    """Tracks one user's search budget during a sweep.
+    """Tracks one user's searches during a sweep.
 
-    A backlog is worked off at `per_day` searches a day. An expensive check was saved up for over
-    days, so it must not delay cheaper checks: 40 searches spent on one check count against checks
-    that cost 40 or more, but not against a check that costs 1.
+    A repeated check has to pass two tests:
+
+    - The user has spent fewer than `per_day` searches in the last 24 hours. Only checks that cost
+      no more than this one count. An expensive check was saved up for over days, so 40 searches
+      for one large domain must not delay a domain that costs 1.
+    - The check fits its domain's limit, after the searches that are reserved for other checks.
     """
 
     def __init__(
@@ -46,11 +53,13 @@ class SweepBudget:
         self._shares = shares
         self._running = in_progress
         self._per_day = per_day
-        self._limits = shares.limit_by_domain()
-        self._waiting = shares.waiting()  # The domains that must skip this sweep.
-        # The searches set aside for a running first check, and then for the checks of this sweep.
-        self._reserved = in_progress.searches if in_progress.has_first_check else 0
+        self._limit_by_domain = shares.limit_by_domain()
+        self._skipped_domains = shares.waiting()
         self._spent_by_cost = _group_spending(shares.demands.values(), spent_today)
+        # The searches set aside for a running first check, and then for the checks of this sweep.
+        self._reserved = 0
+        if in_progress.has_first_check:
+            self._reserved = in_progress.searches
 
     @property
     def deferred_domains(self) -> Collection[str]:
@@ -61,35 +70,50 @@ class SweepBudget:
         self,
         agreed: Sequence[DueDomain],
         sizes: Mapping[str, DomainSize],
-        shares: DomainShares,
+        first_check_shares: DomainShares,
         budget: CheckBudget,
     ) -> DueDomain | None:
         """Return the cheapest agreed first check that fits; None if none fits or one is running.
 
-        The other checks that fit keep their paging cursors, and their searches are reserved. A
-        check need not fit into what remains of today's allowance, as repeated checks keep using it.
+        `first_check_shares` has all the searches that the user could claim; see
+        `Shares.for_first_check`.
         """
-        due_by_name = {due.domain.name: due for due in agreed if due.stopped}
-        stopped = {due.domain.name: due.stopped for due in agreed if due.stopped}
-        costs = {name: estimate_first_check(sizes[name], check) for name, check in stopped.items()}
-        first_checks = FirstCheckBudget(shares, costs, budget.per_day)
+        due_by_name = {}
+        stopped_checks = {}
+        costs = {}
+        for due in agreed:
+            if due.stopped:
+                name = due.domain.name
+                due_by_name[name] = due
+                stopped_checks[name] = due.stopped
+                costs[name] = estimate_first_check(sizes[name], due.stopped)
+        first_checks = FirstCheckBudget(first_check_shares, costs, budget.per_day)
+
+        # One search of today's allowance is enough to start. The whole check might never fit,
+        # because repeated checks keep using the allowance.
+        is_allowance_used_up = budget.left_today == 0
         started = None
-        has_first_check = self._running.has_first_check
         for name in first_checks.cheapest_first:
             start = first_checks.earliest_start(name)
             if start is Start.AFTER_RENEWAL and first_checks.keeps_cursor(name):
-                self._waiting.add(name)
+                self._skipped_domains.add(name)
             if start is not Start.NOW:
                 continue
-            cost, limit = costs[name].now, first_checks.limit(name, taken=self._running.searches)
-            if not has_first_check and budget.left_today != 0 and cost <= limit:
-                due, check = due_by_name[name], stopped[name]
-                ceiling = continuation_ceiling(check, sizes[name], due.agreed_requests, limit)
-                started = replace(due, plan=CheckPlan(cost, ceiling, continues=check))
-                has_first_check = True
-            if has_first_check:
-                self._waiting.add(name)
-                self._reserved += with_margin(cost)
+
+            cost = costs[name].to_continue
+            if started is None and not self._running.has_first_check:
+                limit = first_checks.limit(name, taken=self._running.searches)
+                if is_allowance_used_up or cost > limit:
+                    continue
+                due = due_by_name[name]
+                stopped = stopped_checks[name]
+                ceiling = continuation_ceiling(stopped, sizes[name], due.agreed_requests, limit)
+                started = replace(due, plan=CheckPlan(cost, ceiling, continues=stopped))
+
+            # This check starts now, or is in line behind another. A repeated check of its domain
+            # would replace it, and the pages that it has read would be paid for again.
+            self._skipped_domains.add(name)
+            self._reserved += with_margin(cost)
         return started
 
     def fit(
@@ -107,15 +131,20 @@ class SweepBudget:
             return None
         usual_cost = self._shares.demands[name].cost
 
-        def available(cost: int) -> float:
-            """Return the search limit, recomputed for a stopped or unusually costly check."""
-            if due.stopped or cost > usual_cost:
-                return 0 if is_too_large else self._shares.available_for(name, cost)
-            return self._limits[name]
+        def limit_for_cost(cost: int) -> float:
+            """Return the searches that the domain may use, given what its check would cost."""
+            if not due.stopped and cost <= usual_cost:
+                return self._limit_by_domain[name]
+            if is_too_large:
+                return 0
+            return self._shares.available_for(name, cost)
 
-        # Only `start_first_check` may continue a first check that has stopped at a limit.
-        candidate = replace(due, may_continue=False) if size.checked_at is None else due
-        domain_budget = replace(budget, paid_share=available, reserved=self._promised)
+        candidate = due
+        if size.checked_at is None:
+            # Only `start_first_check` may continue a first check that has stopped at a limit.
+            candidate = replace(due, may_continue=False)
+        reserved = self._reserved_with_running
+        domain_budget = replace(budget, paid_share=limit_for_cost, reserved=reserved)
         plan = fit_check(candidate, size, depth, domain_budget)
         if plan:
             self._reserved += plan.requests
@@ -123,23 +152,28 @@ class SweepBudget:
         return plan
 
     @property
-    def _promised(self) -> int:
+    def _reserved_with_running(self) -> int:
         """The reserved searches, but at least those that running large checks may still use."""
         return max(self._reserved, self._running.searches)
 
     def _may_check_now(self, name: str) -> bool:
         """Return whether a domain's check fits both today's rate and the unreserved searches."""
-        if name in self._waiting:
+        if name in self._skipped_domains:
             return False
         check_cost = self._shares.demands[name].cost
-        spent_today = sum(
-            spent for cost, spent in self._spent_by_cost.items() if cost <= check_cost
-        )
+
+        spent_today = 0
+        for cost, spent in self._spent_by_cost.items():
+            if cost <= check_cost:
+                spent_today += spent
         if spent_today >= self._per_day:
             return False
+
+        reserved = self._reserved
         is_large = check_cost > self._shares.ordinary
-        reserved = self._promised if is_large else self._reserved
-        return reserved == 0 or check_cost <= self._limits[name] - reserved
+        if is_large:
+            reserved = self._reserved_with_running
+        return reserved == 0 or check_cost <= self._limit_by_domain[name] - reserved
 
 
 def _group_spending(demands: Iterable[Demand], spent_today: int) -> Counter[int]:

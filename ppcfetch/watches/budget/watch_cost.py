@@ -1,8 +1,9 @@
 """Describe the cost of watching a domain: before the watch begins, and again if the cost grows.
 
-A watched domain has its ads checked at the interval `every`. A provider bills each request (a
-*search*), and each user's watches are limited to a *share* of the provider's monthly plan. Pages
-and notifications show the sentences that are built here.
+If a provider bills each search, the form for watching a large domain says, for example, "Watching
+costs about 120 searches a month today". It also names the user's *share* of the provider's plan,
+and says whether their other watches would be slowed. If the domain's running ads later grow by a
+third, the user is warned once. Throughout, `every` is the check interval of watches.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -45,15 +46,14 @@ def describe_watch_cost(
     sizes_by_name = read_sizes(connection, list(map(str, domains)))
     quota = read_quota(connection)
     sizes = sizes_by_name.values()
-    if quota is None or not any(price_check(size, _FULL_CHECK).needs_agreement for size in sizes):
+    if quota is None:
         return ""
+    if not any(price_check(size, _FULL_CHECK).needs_agreement for size in sizes):
+        return ""
+
     cost = sum(_searches_a_month(size, every, depth) for size in sizes)
     share = _read_share(connection, user_id, every, quota)
-    # If a first check has not yet counted the running ads, the estimate assumes that all run.
-    if any(
-        size.expected_ads and size.checked_at is None and size.partly_read_running_ads is None
-        for size in sizes
-    ):
+    if any(_assumes_all_ads_run(size) for size in sizes):
         template = _("Watching costs up to {} searches a month today, unless checks are slowed.")
     elif any(size.is_unknown for size in sizes):
         template = _("Watching costs at least {} searches a month today, unless checks are slowed.")
@@ -61,14 +61,29 @@ def describe_watch_cost(
         template = _("Watching costs about {} searches a month today, unless checks are slowed.")
     limit = _LIMIT_TEMPLATE.format(number(int(share)))
     price = f"{template.format(number(round(cost)))} {limit}"
-    if any(size.partly_read_ads for size in sizes):  # Their agreement form describes the effect.
+
+    # A first check has stopped half-way. The form that offers to finish it describes the effect.
+    if any(size.partly_read_ads for size in sizes):
         return price
+
     watched = read_domain_demands(connection, every, quota, user_id).get(user_id, {})
     others = {name: demand for name, demand in watched.items() if name not in sizes_by_name}
-    new = {name: _demand_of(size, every, depth) for name, size in sizes_by_name.items()}
-    ordinary = read_default_ceiling(connection)
-    effect = _describe_effect(new, others, share, every=every, ordinary=ordinary)
+    new = {}
+    for name, size in sizes_by_name.items():
+        new[name] = Demand(
+            checks_a_day=DAY / every / MEAN_JITTER_FACTOR,
+            cost=estimate_regular_check(size, depth),
+            interval_days=every / DAY,
+        )
+    default_ceiling = read_default_ceiling(connection)
+    effect = _describe_effect(new, others, share, every=every, default_ceiling=default_ceiling)
     return f"{price} {effect}".strip()
+
+
+def _assumes_all_ads_run(size: DomainSize) -> bool:
+    """Return whether a domain has ads, but no check has counted how many of them are running."""
+    is_counted = size.checked_at is not None or size.partly_read_running_ads is not None
+    return bool(size.expected_ads) and not is_counted
 
 
 def describe_share(connection: Connection, user_id: int, every: timedelta | None) -> str:
@@ -85,7 +100,8 @@ def _read_share(
     """Return the searches a month that a user's watches may use."""
     demands = read_demands(connection, every, quota)
     needs = {watcher: daily * (_MONTH / DAY) for watcher, daily in demands.items()}
-    return divide_fairly(needs | {user_id: inf}, quota.automatic_per_month)[user_id]
+    needs[user_id] = inf  # Find out how much the user would get if they asked for everything.
+    return divide_fairly(needs, quota.automatic_per_month)[user_id]
 
 
 def _searches_a_month(size: DomainSize, every: timedelta, depth: CheckDepth) -> float:
@@ -97,35 +113,31 @@ def _searches_a_month(size: DomainSize, every: timedelta, depth: CheckDepth) -> 
     return short_cost * checks + extra_cost_of_full * full_checks
 
 
-def _demand_of(size: DomainSize, every: timedelta, depth: CheckDepth) -> Demand:
-    cost = estimate_regular_check(size, depth)
-    return Demand(DAY / every / MEAN_JITTER_FACTOR, cost, every / DAY)
-
-
 def _describe_effect(
     new: Mapping[str, Demand],
     others: Mapping[str, Demand],
     share: float,
     *,
     every: timedelta,
-    ordinary: int,
+    default_ceiling: int,
 ) -> str:
     """Describe how often the new watches would be checked, and whether they slow the others."""
     days = _MONTH / DAY
-    with_new = DomainShares({**others, **new}, share, days, ordinary)
+    with_new = DomainShares({**others, **new}, share, days, default_ceiling)
     too_large = with_new.too_large()
     if too_large & new.keys():
         return _("A domain whose check does not fit into that gets only its newest 100 ads read.")
-    without_new = DomainShares(others, share, days, ordinary)
-    # Compare the factors that lengthen each interval. A domain that is too large costs one page.
-    before = without_new.with_costs(dict.fromkeys(without_new.too_large(), 1)).stretch_by_domain()
-    after = with_new.with_costs(dict.fromkeys(too_large, 1)).stretch_by_domain()
+
+    without_new = DomainShares(others, share, days, default_ceiling)
+    too_large_before = without_new.too_large()
+    before = _stretch_factors(without_new, too_large_before)
+    after = _stretch_factors(with_new, too_large)
     stretch = max(after[name] for name in new)
     sentences = []
     if stretch > 1:
         template = _("So checks would come only about every {}.")
         sentences.append(template.format(duration(every * stretch)))
-    if too_large - without_new.too_large():
+    if too_large - too_large_before:
         sentences.append(_("Your largest watch would get only its newest 100 ads read."))
     elif any(after[name] > before[name] for name in others):
         sentences.append(_("Some of your other watches would be checked less often."))
@@ -134,50 +146,66 @@ def _describe_effect(
     return " ".join(sentences)
 
 
+def _stretch_factors(shares: DomainShares, too_large: Collection[str]) -> dict[str, float]:
+    """Return the factor that lengthens each interval, if `too_large` domains cost one page."""
+    one_page_each = dict.fromkeys(too_large, 1)
+    return shares.with_costs(one_page_each).stretch_by_domain()
+
+
 def record_watch_costs(connection: Connection) -> None:
-    """Record the size of new watches, and flag large watches that have since grown by a third."""
+    """Record the size of new watches, and flag large watches that have since grown by a third.
+
+    A watch's original size, its *baseline*, is stored as a notice of the kind 'cost'. That notice
+    stays hidden until it gets a `position`, a serial number in the news.
+    """
     _record_baselines(connection)
-    ordinary_ads = (read_default_ceiling(connection) - 1) * PAGE_SIZE
-    # Flags a watch whose running ads exceed both its baseline by a third and `ordinary_ads`, the
-    # most that a check reads without agreement. The latest check must be complete. Setting
-    # `position` makes the notice reportable. Ads are compared, because searches also rise after an
-    # outage or a retry.
+    # A domain is large if it has more ads than a check may read without agreement.
+    large_above = (read_default_ceiling(connection) - 1) * PAGE_SIZE
     flag_grown_watches = t"""
-        UPDATE watch_notices noted SET since = now(), position = next_position()
+        UPDATE watch_notices baseline
+        SET since = now(), position = next_position()
         FROM domains
-        WHERE kind = 'cost' AND position IS NULL AND domains.domain = noted.domain
-            AND ads > {ordinary_ads} AND attempted_at = checked_at
-            AND NOT EXISTS (SELECT FROM fetches WHERE domain = noted.domain AND state = 'active')
-            AND (SELECT running_ads FROM check_sizes WHERE domain = noted.domain)
-                > greatest({ordinary_ads}, noted.running_ads * 4 / 3)
+        WHERE baseline.kind = 'cost' AND baseline.position IS NULL
+            AND domains.domain = baseline.domain
+            AND domains.ads > {large_above}
+            -- The latest check is complete, and no other has begun.
+            AND domains.attempted_at = domains.checked_at
+            AND NOT EXISTS (SELECT FROM fetches WHERE domain = baseline.domain AND state = 'active')
+            -- Measure growth in ads. A check's searches also rise after an outage or a retry.
+            AND (SELECT running_ads FROM check_sizes WHERE domain = baseline.domain)
+                > greatest({large_above}, baseline.running_ads * 4 / 3)
     """
     run_sql(connection, flag_grown_watches)
 
 
 def _record_baselines(connection: Connection) -> None:
-    # Stores each new watch's running ads as a baseline, once a complete check has read them all,
-    # and deletes the baselines of ended watches. Ads that only a stopped check has found are
-    # excluded: they are growth that nobody has agreed to pay for.
-    statement = t"""
+    """Store the running ads of each new watch, and delete the baselines of ended watches."""
+    # Leave out ads that only a stopped check has found: nobody has agreed to pay for that growth.
+    running_ads = t"""
+        SELECT least(running_ads, agreed_ads) FROM check_sizes WHERE domain = wanted.domain
+    """
+    sync_baselines = t"""
         WITH wanted AS MATERIALIZED (
             SELECT DISTINCT user_id, domain FROM ({WANTED_DOMAINS_SQL}) reasons
         ), ended AS (
-            DELETE FROM watch_notices noted WHERE kind = 'cost' AND NOT EXISTS (
-                SELECT FROM wanted WHERE (user_id, domain) = (noted.user_id, noted.domain)
+            DELETE FROM watch_notices baseline
+            WHERE kind = 'cost' AND NOT EXISTS (
+                SELECT FROM wanted WHERE (user_id, domain) = (baseline.user_id, baseline.domain)
             )
         )
         INSERT INTO watch_notices (user_id, domain, kind, payer, running_ads)
-        SELECT user_id, domain, 'cost', user_id, coalesce((
-            SELECT least(running_ads, agreed_ads) FROM check_sizes WHERE domain = wanted.domain
-        ), 0)
-        FROM wanted JOIN domains USING (domain)
-        WHERE checked_at IS NOT NULL AND gap_after IS NULL AND NOT EXISTS (
-            SELECT FROM watch_notices
-            WHERE (user_id, domain, kind) = (wanted.user_id, wanted.domain, 'cost')
-        )
+        SELECT user_id, domain, 'cost', user_id, coalesce(({running_ads}), 0)
+        FROM wanted
+        JOIN domains USING (domain)
+        -- Wait until a complete check has read all running ads, without a gap.
+        WHERE domains.checked_at IS NOT NULL AND domains.gap_after IS NULL
+            AND NOT EXISTS (
+                SELECT FROM watch_notices
+                WHERE (user_id, domain, kind) = (wanted.user_id, wanted.domain, 'cost')
+            )
         ON CONFLICT DO NOTHING
     """
-    run_sql(connection, statement)
+    run_sql(connection, sync_baselines)
 
 
 def read_growth(connection: Connection, user_id: int) -> str:

@@ -1,7 +1,10 @@
 """Explain why a user's watched domains were not checked on time, and who can fix that.
 
-`lateness` finds the late watches; this module groups them by reason for pages and notifications. A
-reason may lie with the site (no worker), with the check (an error), or with the *payer*, the user
+`lateness` finds the late watches. This module groups them by reason for pages and notifications:
+"Not checked since 4 January: Oak, Elm. No worker is running. The operator of this site can fix
+that."
+
+A reason may lie with the site (no worker), with the check (an error), or with the *payer*, the user
 who is charged for the checks. A payer has a daily allowance and a *share* of all automatic
 requests. If the share is too small, check intervals are *stretched* by a factor.
 """
@@ -12,7 +15,7 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.archive.postgres.quota import QuotaPause, read_quota
@@ -31,11 +34,12 @@ from ppcfetch.pool import Pool
 from ppcfetch.watches.budget.outlook import describe_intervals
 from ppcfetch.watches.budget.share import DAY, watch_key
 from ppcfetch.watches.lateness.lateness import WatchConcern, WatchNotice
-from ppcfetch.watches.lateness.standstills import read_standstills
+from ppcfetch.watches.lateness.standstills import Standstill, read_standstills
 from ppcfetch.watches.lateness.stoppages import who_can_fix
 
 _MAX_NAMES = 10
 """The most domains that a `Stoppage` names. The others are only counted."""
+_MAX_ERROR_LENGTH = 200
 _LATE_AFTER_INTERVALS = 2
 """A watch is late after this many intervals, so such a stretch factor alone explains lateness."""
 
@@ -64,8 +68,24 @@ _SMALL_PLAN = _SMALL_SHARE._replace(
 
 
 @dataclass(frozen=True, slots=True)
+class _SiteStatus:
+    """The state of the scheduler and the workers."""
+
+    has_plan: bool
+    """Whether a provider bills the searches."""
+    has_worker: bool
+    has_fault: bool
+    daily_allowance: int | None
+    stretch_factors: Mapping[str, float]
+    """By `watch_key`, or by user ID for all of a user's other watches."""
+    deferred_users: Collection[int]
+    """The users whose checks the scheduler has put off for now."""
+    disabled_payers: Collection[int]
+
+
+@dataclass(frozen=True, slots=True)
 class Stoppage:
-    """Watches that are late for the same reason."""
+    """Watches that have stopped, slowed or resumed (see `kind`) for the same reason."""
 
     titles: Mapping[DomainName, str]
     """The display names of the first few domains."""
@@ -93,7 +113,9 @@ class Stoppage:
     def more(self) -> str:
         """The text that follows the domain names; empty if all are named."""
         others = self.count - len(self.titles)
-        return _(" and {} more").format(number(others)) if others else ""
+        if not others:
+            return ""
+        return _(" and {} more").format(number(others))
 
 
 def explain_late(
@@ -113,37 +135,44 @@ def explain_late(
         return ()
     contact = who_can_fix(connection, None if may_reach_client else user_id)
     explained = list(zip(late, _read_reasons(connection, late), strict=True))
-    at_own_limit = {
-        watch.domain for watch, reason in explained if reason.is_limit and watch.payer == user_id
-    }
-    costliest_note = _describe_costliest_domain(connection, user_id, at_own_limit, may_name)
-    # Watches with the same explanation and kind form one `Stoppage`.
-    groups = defaultdict[tuple[str, WatchConcern], list[WatchNotice]](list)
-    intervals = defaultdict[tuple[str, WatchConcern], list[float]](list)
+    at_own_limit = set()
     for watch, reason in explained:
-        sentences = [without_error(reason.sentence) if may_reach_client else reason.sentence]
+        if reason.is_limit and watch.payer == user_id:
+            at_own_limit.add(watch.domain)
+    costliest_note = _describe_costliest_domain(connection, user_id, at_own_limit, may_name)
+
+    # Watches with the same explanation and kind form one `Stoppage`.
+    groups = defaultdict[tuple[str, WatchConcern], list[tuple[WatchNotice, _Reason]]](list)
+    for watch, reason in explained:
+        sentences = [reason.sentence]
+        if may_reach_client:
+            sentences = [without_error(reason.sentence)]
         if reason.is_limit and watch.payer == user_id:
             sentences.append(costliest_note)
         if reason.needs_fix:
             sentences.append(contact)
-        wording = " ".join(sentence for sentence in sentences if sentence)
-        groups[wording, watch.kind].append(watch)
-        if reason.interval_days:
-            intervals[wording, watch.kind].append(reason.interval_days)
-    titles = read_titles(
-        connection, [watch.domain for group in groups.values() for watch in group[:_MAX_NAMES]]
-    )
-    return [
-        Stoppage(
-            {watch.domain: titles[watch.domain] for watch in group[:_MAX_NAMES]},
-            len(group),
-            max(watch.since for watch in group),
-            wording,
-            kind,
-            describe_intervals(intervals[wording, kind]) if intervals[wording, kind] else "",
+        explanation = " ".join(sentence for sentence in sentences if sentence)
+        groups[explanation, watch.kind].append((watch, reason))
+
+    named_domains = []
+    for group in groups.values():
+        named_domains += [watch.domain for watch, _reason in group[:_MAX_NAMES]]
+    titles = read_titles(connection, named_domains)
+
+    stoppages = []
+    for (explanation, kind), group in groups.items():
+        watches = [watch for watch, _reason in group]
+        intervals = [reason.interval_days for _watch, reason in group if reason.interval_days]
+        stoppage = Stoppage(
+            titles={watch.domain: titles[watch.domain] for watch in watches[:_MAX_NAMES]},
+            count=len(watches),
+            since=max(watch.since for watch in watches),
+            reason=explanation,
+            kind=kind,
+            interval=describe_intervals(intervals) if intervals else "",
         )
-        for (wording, kind), group in groups.items()
-    ]
+        stoppages.append(stoppage)
+    return stoppages
 
 
 def record_late_reasons(connection: Connection) -> None:
@@ -153,20 +182,25 @@ def record_late_reasons(connection: Connection) -> None:
         WHERE kind = 'stopped' AND position IS NOT NULL AND reason IS NULL LIMIT 1000
     """
     rows = run_sql(connection, unexplained).all()
+    if not rows:
+        return
     late = [
         WatchNotice(DomainName(row.domain), WatchConcern.STOPPED, row.payer, row.since)
         for row in rows
     ]
-    if late:
-        parameters = [
-            {"user": row.user_id, "domain": row.domain, "reason": reason.sentence}
-            for row, reason in zip(rows, _read_reasons(connection, late), strict=True)
-        ]
-        store_reason = text("""
-            UPDATE watch_notices SET reason = :reason
-            WHERE user_id = :user AND domain = :domain AND kind = 'stopped'
-        """)
-        connection.execute(store_reason, parameters)
+    user_ids = [row.user_id for row in rows]
+    domains = [row.domain for row in rows]
+    sentences = [reason.sentence for reason in _read_reasons(connection, late)]
+    store_reasons = t"""
+        UPDATE watch_notices notice SET reason = given.reason
+        FROM unnest(
+            CAST({user_ids} AS bigint[]), CAST({domains} AS text[]), CAST({sentences} AS text[])
+        ) AS given (user_id, domain, reason)
+        WHERE notice.user_id = given.user_id
+            AND notice.domain = given.domain
+            AND notice.kind = 'stopped'
+    """
+    run_sql(connection, store_reasons)
 
 
 def _describe_costliest_domain(
@@ -211,50 +245,94 @@ def _read_reasons(connection: Connection, late: Sequence[WatchNotice]) -> list[_
     payer_reasons = {payer: _why_payer_waits(connection, site, payer) for payer in payers}
     checks = _read_latest_checks(connection, [watch.domain.name for watch in late])
 
-    def explain(watch: WatchNotice) -> _Reason:
+    reasons = []
+    for watch in late:
         check = checks[watch.domain.name]
-        if watch.kind is WatchConcern.RESUMED:
-            sentence = _("The reason then: {}").format(watch.reason) if watch.reason else ""
-            return _Reason(sentence, needs_fix=False)
-        if watch.payer in site.disabled:
-            return _Reason(_("The account that its list is checked for is disabled."))
-        stretch, share_reason = _stretch_and_reason(site, watch)
-        limit_reason = payer_reasons[watch.payer] or share_reason
-        # A slowed watch is blamed on the payer's limit, unless an outage explains it better.
-        past_outage = next((outage for outage in standstills if outage.explains(watch.since)), None)
-        limit_explains_better = stretch >= _LATE_AFTER_INTERVALS or not past_outage
-        if watch.kind is WatchConcern.SLOWED and limit_reason and limit_explains_better:
-            days = watch.chosen_interval / DAY * stretch if watch.chosen_interval else None
-            return limit_reason._replace(interval_days=days)
-        if ongoing := site_reason or _why_check_is_stuck(check):
-            return ongoing
-        if past_outage:
-            return _Reason(past_outage.reason, needs_fix=False)
-        return _fallback_reason(check, limit_reason or _backlog_reason(site, watch.payer))
-
-    return list(map(explain, late))
+        reason = _choose_reason(
+            watch,
+            check,
+            site,
+            site_reason=site_reason,
+            payer_reason=payer_reasons[watch.payer],
+            standstills=standstills,
+        )
+        reasons.append(reason)
+    return reasons
 
 
-def _read_site_status(connection: Connection, payers: list[int]) -> Row[Any]:
-    query = t"""
+def _choose_reason(
+    watch: WatchNotice,
+    check: Row[Any],
+    site: _SiteStatus,
+    *,
+    site_reason: _Reason | None,
+    payer_reason: _Reason | None,
+    standstills: Sequence[Standstill],
+) -> _Reason:
+    """Return the first of the possible reasons that applies. `check` is the domain's latest."""
+    if watch.kind is WatchConcern.RESUMED:
+        sentence = _("The reason then: {}").format(watch.reason) if watch.reason else ""
+        return _Reason(sentence, needs_fix=False)
+    if watch.payer in site.disabled_payers:
+        return _Reason(_("The account that its list is checked for is disabled."))
+
+    stored_factor = _stored_stretch_factor(site, watch)
+    stretch = stored_factor or 1
+    is_slowed = watch.kind is WatchConcern.SLOWED
+    limit_reason = payer_reason
+    if not limit_reason and (stored_factor or is_slowed):
+        limit_reason = _SMALL_PLAN if site.has_plan else _SMALL_SHARE
+
+    # 1. A slowed watch is blamed on the payer's limit, unless a past standstill of all checks
+    # explains it better.
+    past_standstills = [period for period in standstills if period.explains(watch.since)]
+    limit_explains_better = stretch >= _LATE_AFTER_INTERVALS or not past_standstills
+    if is_slowed and limit_reason and limit_explains_better:
+        days = None
+        if watch.chosen_interval:
+            days = watch.chosen_interval / DAY * stretch
+        return limit_reason._replace(interval_days=days)
+
+    # 2. Something blocks the site or this check now.
+    current_obstacle = site_reason or _why_check_is_stuck(check)
+    if current_obstacle:
+        return current_obstacle
+
+    # 3. Nothing does, so the checks are catching up or waiting for their turn.
+    if past_standstills:
+        return _Reason(past_standstills[0].reason, needs_fix=False)
+    return _fallback_reason(check, limit_reason or _backlog_reason(site, watch.payer))
+
+
+def _read_site_status(connection: Connection, payers: list[int]) -> _SiteStatus:
+    # `budget.share` stores the facts 'held back' and 'stretch'.
+    status = t"""
         SELECT
-            -- The users whose checks the scheduler has deferred (`people`), and the allowance
-            -- (`per_day`).
             (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'held back') AS deferred,
-            -- by user or watch
-            (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch,
+            (SELECT CAST(value AS jsonb) FROM facts WHERE name = 'stretch') AS stretch_factors,
             ARRAY(SELECT id FROM users WHERE disabled_at IS NOT NULL AND id = ANY({payers}))
-                AS disabled,
+                AS disabled_payers,
             EXISTS (SELECT FROM quota) AS has_plan,
             EXISTS (
                 SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > clock_timestamp()
             ) AS has_worker,
             EXISTS (SELECT FROM failed_chores WHERE chore = 'scheduled') OR EXISTS (
-                SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
+                SELECT FROM alarms
+                WHERE began_at IS NOT NULL AND ended_at IS NULL
                     AND name IN ('stuck_bulk', 'redis_away', 'disk_full')
             ) AS has_fault
     """
-    return run_sql(connection, query).one()
+    row = run_sql(connection, status).one()
+    deferred = row.deferred or {}
+    return _SiteStatus(
+        has_plan=row.has_plan,
+        has_worker=row.has_worker,
+        has_fault=row.has_fault,
+        daily_allowance=deferred.get("per_day"),
+        stretch_factors=row.stretch_factors or {},
+        deferred_users=deferred.get("people", ()),
+        disabled_payers=row.disabled_payers,
+    )
 
 
 def _read_latest_checks(connection: Connection, domains: list[str]) -> dict[str, Row[Any]]:
@@ -271,7 +349,7 @@ def _read_latest_checks(connection: Connection, domains: list[str]) -> dict[str,
     return {row.domain: row for row in run_sql(connection, query)}
 
 
-def _why_nothing_runs(connection: Connection, site: Row[Any]) -> _Reason | None:
+def _why_nothing_runs(connection: Connection, site: _SiteStatus) -> _Reason | None:
     pace = read_pace(connection, is_automatic=True)
     if read_any_pause(connection, Pool.BULK):
         return _Reason(_("Automatic checks are paused."))
@@ -280,11 +358,13 @@ def _why_nothing_runs(connection: Connection, site: Row[Any]) -> _Reason | None:
     if pace.continues_at:
         is_share = pace.hold is QuotaPause.SHARE_USED
         return _Reason(pace.sentence, needs_fix=not is_share, is_limit=is_share)
-    return _Reason(_("Checks are held up by a fault of this site.")) if site.has_fault else None
+    if site.has_fault:
+        return _Reason(_("Checks are held up by a fault of this site."))
+    return None
 
 
-def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> _Reason | None:
-    if checks_left(connection, payer, (site.deferred or {}).get("per_day")) == 0:
+def _why_payer_waits(connection: Connection, site: _SiteStatus, payer: int) -> _Reason | None:
+    if checks_left(connection, payer, site.daily_allowance) == 0:
         sentence = _("The watcher’s allowance for 24 hours is too small for all their watches.")
         remedy = _("Fewer watches would help, or a larger allowance from the operator.")
         return _Reason(f"{sentence} {remedy}", needs_fix=False, is_limit=True)
@@ -294,18 +374,14 @@ def _why_payer_waits(connection: Connection, site: Row[Any], payer: int) -> _Rea
     return None
 
 
-def _stretch_and_reason(site: Row[Any], watch: WatchNotice) -> tuple[float, _Reason | None]:
-    """Return a watch's stretch factor, and the reason to show if its share slows it."""
-    factors = site.stretch or {}
-    factor = factors.get(watch_key(watch.payer, watch.domain.name), factors.get(str(watch.payer)))
-    if not factor and watch.kind is not WatchConcern.SLOWED:
-        return 1, None
-    return factor or 1, _SMALL_PLAN if site.has_plan else _SMALL_SHARE
+def _stored_stretch_factor(site: _SiteStatus, watch: WatchNotice) -> float | None:
+    payer_factor = site.stretch_factors.get(str(watch.payer))
+    return site.stretch_factors.get(watch_key(watch.payer, watch.domain.name), payer_factor)
 
 
-def _backlog_reason(site: Row[Any], payer: int) -> _Reason | None:
+def _backlog_reason(site: _SiteStatus, payer: int) -> _Reason | None:
     """Blame a backlog if the payer's checks are deferred although the share is sufficient."""
-    if payer not in (site.deferred or {}).get("people", ()):
+    if payer not in site.deferred_users:
         return None
     sentence = _("Other checks came first, and ppcfetch is catching up.")
     return _Reason(sentence, needs_fix=False, is_limit=True)
@@ -323,7 +399,7 @@ def _why_check_is_stuck(check: Row[Any]) -> _Reason | None:
         limit = PAYER_LIMITS[WaitReason(check.wait_reason)]
         return _Reason(f"{_('Its check waits.')} {limit}", needs_fix=False, is_limit=True)
     if check.state not in {CheckState.DONE, CheckState.CANCELLED} and check.error:
-        error = sanitise_text(public_error(check.error), 200).rstrip(".")
+        error = sanitise_text(public_error(check.error), _MAX_ERROR_LENGTH).rstrip(".")
         sentence = _("The last attempt failed: {}.").format(error)
         # No operator can fix a listing that lacks ads.
         return _Reason(sentence, needs_fix=not check.has_listed_too_few)

@@ -8,10 +8,11 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.checks.lifecycle.postgres.auto_pause import read_any_pause
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.watches.lateness.stoppages import why_checks_stopped
 
@@ -24,31 +25,6 @@ _REASONS = {
     "no worker": _("No worker was running, and the checks are catching up."),
     "refused": _("The source allowed no automatic checks for a while. They are catching up."),
 }
-
-_SELECT_LAST_RECORD = text("""
-SELECT now() AS now, max(ended_at) AS recorded_at,
-    EXISTS (SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > now()) AS has_worker
-FROM standstills
-""")
-
-# Each cause has one row. Its period is extended if it reaches `:since`, and otherwise starts anew.
-_RECORD_STANDSTILL = text("""
-INSERT INTO standstills AS stored (cause, began_at, ended_at) VALUES (:cause, :since, now())
-ON CONFLICT (cause) DO UPDATE SET ended_at = now(),
-    began_at = CASE WHEN stored.ended_at >= :since THEN stored.began_at ELSE :since END
-""")
-
-# Finds an earlier, longer downtime that the current one must not overwrite. A downtime explains
-# late watches until three times its length has passed.
-_SELECT_LONGER_DOWNTIME = text("""
-SELECT true FROM standstills
-WHERE cause = 'off' AND ended_at < :since AND ended_at - began_at > now() - :since
-    AND now() - ended_at < 3 * (ended_at - began_at)
-""")
-
-_SELECT_STANDSTILLS = text(
-    "SELECT cause, began_at, ended_at, now() AS now FROM standstills WHERE cause <> 'none'"
-)
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +43,15 @@ class Standstill:
 
 def record_standstill(connection: Connection) -> None:
     """Store what has stopped automatic checks since the last record, or that nothing has."""
-    last = connection.execute(_SELECT_LAST_RECORD).one()
+    last_record = t"""
+        SELECT now() AS now,
+            max(ended_at) AS recorded_at,
+            EXISTS (
+                SELECT FROM workers WHERE consumer LIKE 'bulk.%' AND expires_at > now()
+            ) AS has_worker
+        FROM standstills
+    """
+    last = run_sql(connection, last_record).one()
     since = last.recorded_at or last.now
     if last.recorded_at and last.now - since < _RECORD_INTERVAL:
         return
@@ -77,15 +61,42 @@ def record_standstill(connection: Connection) -> None:
         cause = "off"
     elif not last.has_worker:
         cause = "no worker"
+    elif why_checks_stopped(connection):
+        cause = "refused"
     else:
-        cause = "refused" if why_checks_stopped(connection) else "none"
-    if cause == "off" and connection.scalar(_SELECT_LONGER_DOWNTIME, {"since": since}):
+        cause = "none"
+    if cause == "off" and _has_longer_downtime(connection, since):
         cause = "none"  # The checks are still catching up on the longer stop.
-    connection.execute(_RECORD_STANDSTILL, {"cause": cause, "since": since})
+
+    # Each cause has one row. Its period is extended if it reaches `since`, or else starts anew.
+    record = t"""
+        INSERT INTO standstills AS stored (cause, began_at, ended_at)
+        VALUES ({cause}, {since}, now())
+        ON CONFLICT (cause) DO UPDATE
+        SET ended_at = now(),
+            began_at = CASE WHEN stored.ended_at >= {since} THEN stored.began_at ELSE {since} END
+    """
+    run_sql(connection, record)
+
+
+def _has_longer_downtime(connection: Connection, since: datetime) -> bool:
+    """Return whether the downtime from `since` until now would overwrite an earlier, longer one."""
+    longer_downtime = t"""
+        SELECT true FROM standstills
+        WHERE cause = 'off'
+            AND ended_at < {since}
+            AND ended_at - began_at > now() - {since}
+            -- A downtime explains late watches until three times its length has passed.
+            AND now() - ended_at < 3 * (ended_at - began_at)
+    """
+    return bool(run_sql(connection, longer_downtime).scalar())
 
 
 def read_standstills(connection: Connection) -> Sequence[Standstill]:
     """Return the last standstill of each cause, the longest first."""
-    rows = list(connection.execute(_SELECT_STANDSTILLS))
+    standstills = t"""
+        SELECT cause, began_at, ended_at, now() AS now FROM standstills WHERE cause <> 'none'
+    """
+    rows = list(run_sql(connection, standstills))
     rows.sort(key=lambda row: row.ended_at - row.began_at, reverse=True)
     return [Standstill(_REASONS[row.cause], row.began_at, row.ended_at, row.now) for row in rows]

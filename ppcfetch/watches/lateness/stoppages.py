@@ -2,12 +2,12 @@
 
 from collections.abc import Sequence
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import read_pace
 from ppcfetch.archive.postgres.quota import QuotaPause
 from ppcfetch.formatting import _, format_moment
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import read_pause
 
@@ -16,23 +16,6 @@ _LASTING_HOLDS = frozenset({QuotaPause.KEY, QuotaPause.USED_UP, QuotaPause.SHARE
 _NEAR_RENEWAL_DAYS = 4
 """Using up the share this close to the renewal is expected. Late watches are still reported."""
 
-_SELECT_FAULTS = planned_once("""
-SELECT ARRAY(
-    SELECT name FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
-        AND name IN ('stuck_interactive', 'stuck_bulk', 'redis_away', 'provider_refuses')
-) AS alarms, (
-    SELECT min(mail_failing_since) FROM subscriptions WHERE user_id = :user AND next_at IS NOT NULL
-) AS mail_failing_since
-""")
-
-# Anybody may be able to register, so only the team is shown the operators' addresses.
-_SELECT_OPERATORS = text("""
-SELECT id, email FROM users
-WHERE operator AND disabled_at IS NULL
-    AND EXISTS (SELECT FROM users WHERE id = :user AND (operator OR colleague))
-ORDER BY id = :user DESC, id LIMIT 3
-""")
-
 
 def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> str:
     """Return a sentence about a refused key, a used-up plan or a block, or an empty string."""
@@ -40,7 +23,9 @@ def why_checks_stopped(connection: Connection, *, is_automatic: bool = True) -> 
     # `pace.block` is a refusal by the archive; `pace.hold` is why a paid plan allows no search.
     is_near_renewal = pace.quota is not None and pace.quota.days_left <= _NEAR_RENEWAL_DAYS
     is_planned = pace.hold is QuotaPause.SHARE_USED and is_near_renewal
-    return pace.sentence if pace.block or (pace.hold in _LASTING_HOLDS and not is_planned) else ""
+    if pace.block or (pace.hold in _LASTING_HOLDS and not is_planned):
+        return pace.sentence
+    return ""
 
 
 def read_stoppages(
@@ -51,7 +36,21 @@ def read_stoppages(
     `follows` is whether the user follows any domain. If not, only what stops look-ups is relevant.
     Without a user, the sentences suit an outsider: they mention nobody's mail or address.
     """
-    faults = connection.execute(_SELECT_FAULTS, {"user": user_id}).one()
+    current_faults = t"""
+        SELECT
+            ARRAY(
+                SELECT name FROM alarms
+                WHERE began_at IS NOT NULL AND ended_at IS NULL
+                    AND name IN (
+                        'stuck_interactive', 'stuck_bulk', 'redis_away', 'provider_refuses'
+                    )
+            ) AS alarms,
+            (
+                SELECT min(mail_failing_since) FROM subscriptions
+                WHERE user_id = {user_id} AND next_at IS NOT NULL
+            ) AS mail_failing_since
+    """
+    faults = run_sql(connection, current_faults, plan_once=True).one()
     reason = why_checks_stopped(connection, is_automatic=follows)
     sentences = []
     if reason:
@@ -63,7 +62,9 @@ def read_stoppages(
         sentences.append(template.format(format_moment(faults.mail_failing_since)))
     elif reason and read_pace(connection, is_automatic=follows).hold is QuotaPause.SHARE_USED:
         return [*sentences, _("Fewer watches or a larger plan would help.")]
-    return [*sentences, who_can_fix(connection, user_id)] if sentences else []
+    if sentences:
+        sentences.append(who_can_fix(connection, user_id))
+    return sentences
 
 
 def _describe_alarms(connection: Connection, alarms: Sequence[str]) -> str:
@@ -76,7 +77,15 @@ def _describe_alarms(connection: Connection, alarms: Sequence[str]) -> str:
 
 def who_can_fix(connection: Connection, user_id: int | None) -> str:
     """Return a sentence that points a user, or with None an outsider, to the operators."""
-    operators = connection.execute(_SELECT_OPERATORS, {"user": user_id}).all()
+    visible_operators = t"""
+        SELECT id, email FROM users
+        WHERE operator AND disabled_at IS NULL
+            -- Anybody may be able to register, so only the team is shown the operators' addresses.
+            AND EXISTS (SELECT FROM users WHERE id = {user_id} AND (operator OR colleague))
+        ORDER BY id = {user_id} DESC, id
+        LIMIT 3
+    """
+    operators = run_sql(connection, visible_operators).all()
     if not operators:
         return _("The operator of this site can fix that.")
     if operators[0].id == user_id:

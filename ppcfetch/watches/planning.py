@@ -1,0 +1,228 @@
+"""Choose which of the due domains are checked in one round of the scheduler.
+
+After an outage, thousands of domains may be due at once. Automatic checks are limited by the
+archive's rate limit or by a provider's plan of paid searches, and each user gets a *share* of those
+requests (see `watches.budget`). Users take turns, so that nobody can fill the schedule, and a
+domain that is not chosen stays due.
+"""
+
+import json
+from collections.abc import Sequence
+from dataclasses import dataclass, replace
+from datetime import timedelta
+from functools import partial
+from math import inf
+from string.templatelib import Template
+from typing import NamedTuple
+
+from sqlalchemy import Connection
+
+from ppcfetch.archive.pace import Pace, read_pace
+from ppcfetch.archive.postgres.quota import Quota
+from ppcfetch.checks.billing.domain_size import read_sizes
+from ppcfetch.checks.billing.user_limits import checks_left, pages_used_sql
+from ppcfetch.checks.lifecycle.check import CheckDepth
+from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.watches.budget.agreements import record_agreement_prompts
+from ppcfetch.watches.budget.attempts import record_attempts
+from ppcfetch.watches.budget.check_plan import CheckBudget, CheckPlan, DueDomain
+from ppcfetch.watches.budget.debts import Debts, update_stretches
+from ppcfetch.watches.budget.fitting import fit_check
+from ppcfetch.watches.budget.plan_share import update_plan_shares
+from ppcfetch.watches.budget.selection import CheckSelection
+from ppcfetch.watches.budget.share import record_deferred_users, total_daily_share
+from ppcfetch.watches.budget.watch_cost import record_watch_costs
+from ppcfetch.watches.due import due_times_sql
+from ppcfetch.watches.stopped import read_stopped_due
+
+
+class PlannedChecks(NamedTuple):
+    """The checks to request now, split by whether they count against their user's share."""
+
+    outside_share: Sequence[DueDomain] = ()
+    within_share: Sequence[DueDomain] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class RoundPlanner:
+    """Plans one round, and stores the users' shares in the transaction of `connection`."""
+
+    connection: Connection
+    every: timedelta | None
+    """The check interval of watches; None for never. Lists and alerts have their own."""
+    count: int
+    """The most domains that one query selects."""
+    daily_pages: int | None
+    """Each user's daily allowance of archive pages; None for unlimited."""
+    depth: CheckDepth
+
+    def plan(self, *, is_paced: bool) -> PlannedChecks:
+        """Return the checks to request now.
+
+        With a provider, every check is within the share. Otherwise the share limits only watches,
+        and only if `is_paced`. It does not limit an explicitly chosen interval, such as a list's.
+        """
+        connection = self.connection
+        pace = read_pace(connection, is_automatic=True)
+        if pace.quota:  # Only a paid provider has a quota.
+            return PlannedChecks(within_share=self._plan_billed(pace, pace.quota))
+
+        daily_share = total_daily_share(pace)
+        stopped = self._fit_stopped(daily_share)
+        watch_share = daily_share if is_paced else inf
+        update_stretches(connection, self.every, watch_share)
+        if watch_share == inf:  # Nothing limits the watches.
+            record_deferred_users(connection, (), self.daily_pages)
+            due = read_due(connection, self.every, self.count, self.daily_pages)
+            return PlannedChecks(outside_share=[*stopped, *due])
+
+        # Without a watch interval, only lists and alerts are due.
+        lists_and_alerts = read_due(connection, None, self.count, self.daily_pages)
+        if pace.continues_at:  # All requests are suspended until that time.
+            return PlannedChecks(outside_share=lists_and_alerts)
+        watches = self._select_watches(watch_share, stopped, lists_and_alerts)
+        return PlannedChecks(outside_share=lists_and_alerts, within_share=watches)
+
+    def _plan_billed(self, pace: Pace, quota: Quota) -> Sequence[DueDomain]:
+        """Select the checks that fit a provider's plan, and record shares and watchers' notices."""
+        connection = self.connection
+        shares = update_plan_shares(connection, self.every, pace)
+        selected: list[DueDomain] = []
+        if not pace.continues_at:
+            stopped = read_stopped_due(connection, self.every, shares.attempts)
+            selection = CheckSelection(connection, shares, quota.days_left, self.daily_pages)
+            due_reader = partial(read_due, connection, self.every, self.count, self.daily_pages)
+            selected = selection.choose(due_reader, stopped, self.depth)
+
+        # These writes come last, because they may block finishing checks until the commit.
+        record_attempts(connection, shares.attempts, selected)
+        record_watch_costs(connection)
+        record_agreement_prompts(connection, self.every)
+        return selected
+
+    def _fit_stopped(self, daily_share: float) -> list[DueDomain]:
+        """Continue or replace stopped checks without a provider. Each may use a day's share."""
+        stopped = read_stopped_due(self.connection, self.every)
+        if not stopped:
+            return []
+        sizes = read_sizes(self.connection, {check.domain.name for check in stopped})
+        selected: dict[DomainName, DueDomain] = {}
+        for check in stopped:
+            left_today = checks_left(self.connection, check.user_id, self.daily_pages)
+            budget = CheckBudget(max(daily_share, 1), left_today=left_today)
+            plan = fit_check(check, sizes[check.domain.name], self.depth, budget)
+            if plan and check.domain not in selected:
+                selected[check.domain] = replace(check, plan=plan)
+        return list(selected.values())
+
+    def _select_watches(
+        self, share: float, stopped: Sequence[DueDomain], already_chosen: Sequence[DueDomain]
+    ) -> list[DueDomain]:
+        """Return the watches' checks that may start now without exceeding the share."""
+        chosen_domains = {check.domain for check in already_chosen}
+
+        def read_candidates(skipped_users: Sequence[int] = ()) -> list[DueDomain]:
+            due = read_due(
+                self.connection,
+                self.every,
+                self.count,
+                self.daily_pages,
+                only_watches=True,
+                skipped_users=skipped_users,
+            )
+            return [check for check in [*stopped, *due] if check.domain not in chosen_domains]
+
+        candidates = read_candidates()
+        if not candidates:
+            record_deferred_users(self.connection, (), self.daily_pages)
+            return []
+
+        debts = Debts(self.connection, share)
+        record_deferred_users(self.connection, debts.debtors, self.daily_pages)
+        if debts.large_debtors:
+            # Leave out users far over their share, so that other watchers get their domains.
+            candidates = read_candidates(skipped_users=debts.large_debtors)
+        return debts.choose(candidates)
+
+
+def read_due(
+    connection: Connection,
+    every: timedelta | None,
+    count: int,
+    daily_pages: int | None,
+    *,
+    only_watches: bool = False,
+    skipped_users: Sequence[int] = (),
+    skipped_watches: Sequence[str] = (),
+) -> list[DueDomain]:
+    """Return up to `count` due domains, each with the user to charge and the expected requests.
+
+    `skipped_users` (IDs) and `skipped_watches` (see `watch_key`) have to wait.
+    """
+    # The keys of a JSON object are faster to search than an array.
+    skipped_json = json.dumps(dict.fromkeys(skipped_watches))
+    is_not_skipped = t"""
+        (user_id = ANY(CAST({list(skipped_users)} AS bigint[]))) IS NOT true
+        AND NOT (CAST({skipped_json} AS jsonb) ? (user_id || ' ' || domain))
+    """
+    # `turn` numbers each user's domains, the longest overdue first. A domain that is already queued
+    # for another user goes last, or it would crowd out the user's other domains.
+    due = t"""
+        SELECT *,
+            row_number() OVER (PARTITION BY user_id ORDER BY is_queued, due_at, domain) AS turn
+        FROM ({due_now_sql(every, only_watches=only_watches)}) due_now, LATERAL (
+            SELECT EXISTS (SELECT FROM fetches WHERE domain = due_now.domain AND state = 'active')
+        ) active (is_queued)
+        WHERE is_queued OR ({is_not_skipped})  -- A queued check is free, so it need not wait.
+    """
+    # How many checks each user may start. The cost of a check is known only at its end, so a user
+    # with an allowance has at most `count` active checks.
+    capacity = t"""
+        SELECT user_id,
+            CASE WHEN CAST({daily_pages} AS bigint) IS NULL THEN {count} ELSE (
+                SELECT least({daily_pages} - used.pages, {count} - used.active)
+                FROM ({pages_used_sql(t"due.user_id", daily_pages)}) used
+            ) END AS max_checks
+        FROM due
+        WHERE turn = 1
+    """
+    # A domain with several watchers is charged to the one with the earliest turn.
+    charged = t"""
+        SELECT DISTINCT ON (domain) *
+        FROM due
+        JOIN capacity USING (user_id)
+        WHERE turn <= max_checks
+        ORDER BY domain, turn, max_checks DESC, user_id
+    """
+    previous_requests = t"(SELECT previous_requests FROM check_sizes WHERE domain = charged.domain)"
+    checks_to_start = t"""
+        WITH due AS ({due}), capacity AS MATERIALIZED ({capacity}), charged AS ({charged})
+        SELECT domain, user_id,
+            CASE WHEN is_queued THEN 0 ELSE coalesce({previous_requests}, 1) END AS requests
+        FROM charged
+        ORDER BY turn, due_at, domain
+        LIMIT {count}
+    """
+    rows = run_sql(connection, checks_to_start)
+    return [DueDomain(DomainName(row.domain), row.user_id, CheckPlan(row.requests)) for row in rows]
+
+
+def due_now_sql(every: timedelta | None, *, only_watches: bool) -> Template:
+    """Return a query with one row per user and domain that is due now."""
+    return t"""
+        SELECT user_id, domain, min(due_at) AS due_at
+        FROM ({due_times_sql(every)}) times
+        WHERE due_at <= clock_timestamp()
+            AND (is_watch OR NOT {only_watches})
+            -- A domain whose check waits in another user's background queue and has not begun stays
+            -- due, so that it can move to a shorter queue.
+            AND NOT EXISTS (
+                SELECT FROM fetches
+                WHERE fetches.domain = times.domain AND fetches.state = 'active'
+                    AND (pages > 0 OR reason IN ('person', 'command') OR asked_by = times.user_id)
+            )
+            -- Stopped checks are left to `read_stopped_due`.
+            AND domain NOT IN (SELECT domain FROM stopped_checks)
+        GROUP BY user_id, domain
+    """
