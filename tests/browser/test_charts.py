@@ -14,7 +14,9 @@ from tests.browser.test_site_in_a_browser import OVERFLOW, sign_in
 from tests.contract.web.test_competitor_report import FORM
 from tests.contract.web.test_running_ads import LAUNCHER, store_rivals
 from web.http.assets import FOLDER
-from web.rendering.activity_chart import ActivityChart, ChartMark, TimeAxis
+from web.rendering.activity_chart import ActivityChart
+from web.rendering.chart_marks import ChartMark
+from web.rendering.time_axis import TimeAxis
 
 CLASHES = """() => [...document.querySelectorAll(".chart")].flatMap(chart => {
   const frame = chart.parentElement.getBoundingClientRect()

@@ -6,7 +6,7 @@ from bs4 import BeautifulSoup
 
 from tests.e2e.deployment import Deployment, assert_truth
 from tests.support.waiting import wait_until
-from web.domain_page.render import WITHDRAWN
+from web.domain_page.user_bar import WITHDRAWN
 
 HUGE = "ads-2000000.example"
 """Reading it takes so long that a test on a busy machine can stop it at any time."""

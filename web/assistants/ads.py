@@ -16,7 +16,8 @@ from web.api.questions import Day
 from web.assistants.answers import MAX_ITEMS, Answer, Start
 from web.assistants.domains import OneDomain
 from web.assistants.sentences import describe_checks, describe_wording, domain_url, never_checked
-from web.domain_page.facets import filter_caveats, gallery_heading
+from web.domain_page.facets import filter_caveats
+from web.domain_page.headings import gallery_heading
 from web.domain_page.outlines import load_ad_groups
 from web.domain_page.reading import read_domain
 from web.domain_page.selection import MAX_ID_LENGTH, PageSection, PageSelection

@@ -1,7 +1,9 @@
 """Build the status bar of a domain page during a check: why it waits, or how far it has come.
 
-`freshness` calls this module and adds the button. A "search" is one request that a provider such as
-SerpApi bills.
+For example: "Number 3 in the queue.", or "Checking again. 6 new ads so far." `page.waiting` has the
+facts. Its `pace` is the state of the rate limit towards the archive, and its `forecast` says when
+that limit lets this check send its next and its last request. A "search" is one request that a
+provider such as SerpApi bills. `freshness` calls this module and adds the button.
 """
 
 from datetime import timedelta
@@ -26,7 +28,13 @@ from ppcfetch.formatting import (
     sanitise_text,
 )
 from ppcfetch.queue.pause import Pause
-from web.domain_page.bar import BarState, FreshnessBar, describe_total, join_details
+from web.domain_page.bar import (
+    BarState,
+    FreshnessBar,
+    describe_reason,
+    describe_total,
+    join_details,
+)
 from web.domain_page.estimates import (
     PICKUP_TIME,
     describe_queue_wait,
@@ -56,7 +64,10 @@ def active_bar(
 def _waiting_bar(page: DomainPage, check: Check, user: User | None) -> FreshnessBar | None:
     """Return the bar of a paused, postponed or queued check; None to show its progress."""
     waiting = page.waiting
-    ads_so_far = _describe_ads_so_far(page, check) if check.found else ""
+    ads_so_far = ""
+    if check.found:
+        ads_so_far = _describe_ads_so_far(page, check)
+
     if waiting.pause is not None:
         is_operator = user is not None and user.operator
         detail = join_details(_describe_pause(waiting.pause, is_operator=is_operator), ads_so_far)
@@ -71,8 +82,9 @@ def _waiting_bar(page: DomainPage, check: Check, user: User | None) -> Freshness
     # If only the rate limit delays the check, its forecast is more useful than a queue position.
     awaits_rate_limit = waiting.forecast and waiting.workers and not waiting.is_blocked
     if waiting.ahead is not None and not awaits_rate_limit:
-        position = _("Number {} in the queue.").format(number(waiting.ahead + 1))
-        headline = position if waiting.ahead else _("Next in the queue.")
+        headline = _("Next in the queue.")
+        if waiting.ahead:
+            headline = _("Number {} in the queue.").format(number(waiting.ahead + 1))
         detail = join_details(describe_queue_wait(waiting, page.now), ads_so_far)
         return FreshnessBar(BarState.QUEUED, headline, detail)
     return None
@@ -89,37 +101,40 @@ def _waits_for_archive(waiting: WaitStatus) -> bool:
 def _postponed_bar(waiting: WaitStatus, delay: timedelta, ads_so_far: str) -> FreshnessBar:
     """Return the bar of a check that will be retried after `delay`."""
     retry = _("Trying again in {}.").format(duration(delay))
+    is_warning = True
     match waiting.reason:
         # Spending limits: a user's budget of searches for automatic checks, or their allowance.
         case WaitReason.SHARE:
             headline = _("Waiting for its share of the plan.")
             sentences = [PAYER_LIMITS[waiting.reason]]
         case WaitReason.DAILY_ALLOWANCE | WaitReason.MONTHLY_ALLOWANCE:
-            headline, sentences = _("Waiting for an allowance."), [PAYER_LIMITS[waiting.reason]]
+            headline = _("Waiting for an allowance.")
+            sentences = [PAYER_LIMITS[waiting.reason]]
         case WaitReason.DISK_FULL:
-            headline, sentences = _("Our disk is full."), [retry]
+            headline = _("Our disk is full.")
+            sentences = [retry]
         case WaitReason.RATE_LIMIT:
-            detail = join_details(retry, waiting.pace.sentence, ads_so_far)
-            return FreshnessBar(BarState.RESTING, _("Waiting for its turn at the archive."), detail)
+            headline = _("Waiting for its turn at the archive.")
+            sentences = [retry, waiting.pace.sentence]
+            is_warning = False
         case _:
-            error = sanitise_text(public_error(waiting.error)).rstrip(".")
             headline = _("Waiting for the archive.")
-            sentences = [retry, _("Reason: {}.").format(error) if error else ""]
+            sentences = [retry, describe_reason(public_error(waiting.error))]
     detail = join_details(*sentences, ads_so_far)
-    return FreshnessBar(BarState.RESTING, headline, detail, is_warning=True)
+    return FreshnessBar(BarState.RESTING, headline, detail, is_warning=is_warning)
 
 
 def _describe_pause(pause: Pause, *, is_operator: bool) -> str:
     """Explain why checks are paused. Only operators see who paused them."""
-    reason = sanitise_text(pause.reason).rstrip(".")
-    parts = [_("Reason: {}.").format(reason)] if reason else []
+    parts = [describe_reason(pause.reason)]
     if is_operator:
         parts.append(
             _("By {}, since {}.").format(sanitise_text(pause.by), format_moment(pause.since))
         )
     if pause.ends_at:
         parts.append(_("The pause ends on {}.").format(format_moment(pause.ends_at)))
-    return " ".join([*parts, _("This check continues afterwards.")])
+    parts.append(_("This check continues afterwards."))
+    return " ".join(filter(None, parts))
 
 
 def _running_bar(page: DomainPage, check: Check, cost: RemainingCost | None) -> FreshnessBar:
@@ -127,13 +142,15 @@ def _running_bar(page: DomainPage, check: Check, cost: RemainingCost | None) -> 
     if check.pages == 0:
         return _starting_bar(page)
     min_pages, max_pages = expected_page_range(check)
-    current_page, pace = check.pages + 1, page.waiting.pace
+    progress = None
+    if max_pages:  # The total includes at least the page that is being read.
+        progress = (check.pages, max(min_pages, check.pages + 1))
     outlook = _describe_outlook(page, check, cost)
     return FreshnessBar(
         state=BarState.RUNNING,
         headline=_running_headline(page, check),
-        detail=join_details(_describe_ads_so_far(page, check), outlook, pace.sentence),
-        progress=(check.pages, max(min_pages, current_page)) if max_pages else None,
+        detail=join_details(_describe_ads_so_far(page, check), outlook, page.waiting.pace.sentence),
+        progress=progress,
     )
 
 
@@ -146,6 +163,7 @@ def _describe_outlook(page: DomainPage, check: Check, cost: RemainingCost | None
         time_left = describe_time_left(check, page.now, pace)
     if not cost:
         return time_left
+    # A check that will be interrupted says so, instead of naming a time.
     outlook = _describe_interruption(page.waiting, cost) or time_left
     sentences = [describe_hourly_limit(forecast), _describe_hourly_wait(forecast), outlook]
     return " ".join(filter(None, sentences))
@@ -162,7 +180,9 @@ def _describe_interruption(waiting: WaitStatus, cost: RemainingCost) -> str:
     """Say that the provider's quota, or else the check's own cap, will stop it; "" if neither."""
     forecast = waiting.forecast
     allowed_searches = min(cost.price.estimate, cost.searches_left)
-    needed_searches = forecast.requests if forecast and forecast.knows_size else allowed_searches
+    needed_searches = allowed_searches
+    if forecast and forecast.knows_size:  # This includes other jobs' requests until the check ends.
+        needed_searches = forecast.requests
     shortfall = describe_shortfall(waiting.pace.quota, needed_searches)
     if shortfall:
         return shortfall

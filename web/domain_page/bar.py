@@ -10,7 +10,7 @@ from markupsafe import Markup, escape
 
 from ppcfetch.archive.ad import TotalRange
 from ppcfetch.checks.lifecycle.check import Check
-from ppcfetch.formatting import _, number
+from ppcfetch.formatting import _, number, sanitise_text
 
 EMPTY_HTML = Markup()
 
@@ -133,6 +133,14 @@ def describe_total(total: TotalRange | None, check: Check | None) -> str:
     if total.lower == total.upper:
         return number(total.upper)
     return f"{number(total.lower)}–{number(total.upper)}"
+
+
+def describe_reason(reason: str | None) -> str:
+    """Return the sentence "Reason: …" for an error or a pause; empty if no reason was given."""
+    text = sanitise_text(reason).rstrip(".")
+    if not text:
+        return ""
+    return _("Reason: {}.").format(text)
 
 
 def link_tag(url: str, text: str) -> Markup:

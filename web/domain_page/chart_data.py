@@ -14,8 +14,9 @@ from web.http.targets import parse_path_target
 from web.http.visitor import services
 from web.lists.download import csv_file
 from web.lists.periods import parse_list_period
-from web.rendering.activity_chart import ChartDay, TimeAxis
-from web.rendering.facts import plot_counts, year_axis
+from web.rendering.activity_chart import ChartDay
+from web.rendering.plotting import plot_counts, year_axis
+from web.rendering.time_axis import TimeAxis
 
 
 @blueprint.get("/domains/<domain>/running-ads.csv")

@@ -70,4 +70,6 @@ def _filename_suffix(extent: Extent) -> str:
     """Return the end of a file's name, which says whether the file has all ads."""
     if extent.reason is PartialReason.DELAYED:  # It is the newest ads that may be missing.
         return "some-ads"
-    return "newest-ads" if extent.is_partial else "ads"
+    if extent.is_partial:
+        return "newest-ads"
+    return "ads"

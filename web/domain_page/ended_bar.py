@@ -1,5 +1,6 @@
 """Build the status bar of a domain page between checks: how the last one ended, and when.
 
+For example: "Checked 2 hours ago: 6 new ads since 27 December.", or "The check failed."
 `page.latest` is the newest check, and `page.complete` the newest that read to the last page.
 `freshness` calls this module and adds the button.
 """
@@ -24,8 +25,15 @@ from ppcfetch.checks.billing.agreement import RemainingCost
 from ppcfetch.checks.billing.page_count import expected_page_range
 from ppcfetch.checks.billing.total_cost import describe_remaining_price
 from ppcfetch.checks.lifecycle.check import Check, CheckState
-from ppcfetch.formatting import _, ago, format_moment, number, sanitise_text
-from web.domain_page.bar import EMPTY_HTML, BarState, FreshnessBar, describe_total, join_details
+from ppcfetch.formatting import _, ago, format_moment, number
+from web.domain_page.bar import (
+    EMPTY_HTML,
+    BarState,
+    FreshnessBar,
+    describe_reason,
+    describe_total,
+    join_details,
+)
 from web.domain_page.estimates import format_rough_duration
 from web.rendering.costs import describe_allowance, describe_plan_balance
 from web.rendering.formatting import time_tag
@@ -35,15 +43,18 @@ JUST_NOW = timedelta(minutes=1)
 
 def agreement_bar(page: DomainPage, check: Check) -> FreshnessBar:
     """Return the bar of a check that stopped at its spending limit."""
-    # A short check of a partly downloaded domain adds to the ads already stored.
-    adds_to_stored_ads = check.is_short and not page.complete
-    ad_count = page.ads if adds_to_stored_ads else check.found
-    headline = _("The newest {} have been found.").format(count_ads(ad_count))
+    is_billed = bool(page.waiting.pace.quota)  # Only a provider that bills has a quota.
+    if is_billed and not check.found:
+        headline = _("The check has used its searches without a result.")
+    elif check.is_short and not page.complete:
+        # A short check of a partly downloaded domain adds to the ads already stored.
+        headline = _("The newest {} have been found.").format(count_ads(page.ads))
+    else:
+        headline = _("The newest {} have been found.").format(count_ads(check.found))
+
     stop_notice = _("The check has stopped.")
     if check.finished_at and page.now - check.finished_at >= JUST_NOW:
         stop_notice = _("The check stopped {}.").format(ago(check.finished_at, page.now))
-    if page.waiting.pace.quota and not check.found:
-        headline = _("The check has used its searches without a result.")
     return FreshnessBar(BarState.ASKING, headline, join_details(stop_notice))
 
 
@@ -109,15 +120,19 @@ def ended_bar(
 
 def _with_interruption(bar: FreshnessBar, latest: Check, outcome: Markup) -> FreshnessBar:
     """Add to the bar of an older, complete check that the `latest` check was stopped or failed."""
-    partial_result = escape(_("It had found {}.")).format(outcome) if outcome else EMPTY_HTML
+    partial_result = EMPTY_HTML
+    if outcome:
+        partial_result = escape(_("It had found {}.")).format(outcome)
     requested_at = time_tag(latest.asked_at, format_moment(latest.asked_at))
     if latest.state is CheckState.CANCELLED:
-        ending = Markup(_("The check of {} was stopped.")).format(requested_at)  # noqa: S704 - our catalogue
+        ending = escape(_("The check of {} was stopped.")).format(requested_at)
         detail = join_details(bar.detail, ending, partial_result)
         return replace(bar, state=BarState.STOPPED, detail=detail)
 
-    template = _("The check of {} ended early.") if latest.found else _("The check of {} failed.")
-    ending = Markup(template).format(requested_at)  # noqa: S704 - our catalogue
+    if latest.found:
+        ending = escape(_("The check of {} ended early.")).format(requested_at)
+    else:
+        ending = escape(_("The check of {} failed.")).format(requested_at)
     if latest.broke_off:
         caveat = _("Running ads are counted as of the last complete check.")
         detail = join_details(ending, partial_result, _describe_broken_listing(latest), caveat)
@@ -140,8 +155,7 @@ def _incomplete_bar(page: DomainPage, latest: Check) -> FreshnessBar:
     if latest.state is CheckState.CANCELLED:
         detail = _("The check was stopped before anything was found.")
         return FreshnessBar(BarState.STOPPED, _("Not checked yet."), join_details(detail))
-    error = sanitise_text(public_error(latest.error)).rstrip(".")
-    reason = _("Reason: {}.").format(error) if error else ""
+    reason = describe_reason(public_error(latest.error))
     details = join_details(reason, _("Reference {}.").format(latest.id))
     return FreshnessBar(BarState.FAILED, _("The check failed."), details, is_warning=True)
 
@@ -177,21 +191,23 @@ def _checked_bar(
     has_just_ended = page.now - checked_at < JUST_NOW
     age = _("just now") if has_just_ended else ago(checked_at, page.now)
     checked_time_tag = time_tag(checked_at, age)
-    headline = Markup(_("Checked {}.")).format(checked_time_tag)  # noqa: S704 - our catalogue
+    checked = escape(_("Checked {}.")).format(checked_time_tag)
+
     if page.ads == 0 and page.extent.is_lower_bound:
         empty_listing_notice = _("The archive reports ads, but has listed none of them.")
-        detail = join_details(_describe_broken_listing(complete), headline)
+        detail = join_details(_describe_broken_listing(complete), checked)
         return FreshnessBar(BarState.PARTIAL, empty_listing_notice, detail, is_warning=True)
     if page.ads == 0:
-        return _no_ads_bar(page, headline)
+        return _no_ads_bar(page, checked)
     # Almost all known ads were missing (`shrunk`), or their removal is confirmed (`lost`).
     if complete.shrunk or complete.lost:
         detail = join_details(_describe_missing_ads(complete))
-        return FreshnessBar(BarState.SHRUNK, headline, detail, is_warning=True)
+        return FreshnessBar(BarState.SHRUNK, checked, detail, is_warning=True)
+
     caveat = _describe_undercount(page, complete)
     if page.freshness.is_stale(page.now, max_age):
-        return FreshnessBar(BarState.STALE, headline, join_details(caveat), is_warning=True)
-    bar = FreshnessBar(BarState.FRESH, headline, join_details(caveat))
+        return FreshnessBar(BarState.STALE, checked, join_details(caveat), is_warning=True)
+    bar = FreshnessBar(BarState.FRESH, checked, join_details(caveat))
     if not outcome:
         return bar
     # "No new ads" is an answer for somebody who has waited for the check, and a detail afterwards.

@@ -5,8 +5,8 @@ uses page tokens, so it can reach them all. Besides the usual filters it accepts
 that started or ended on given days, such as those of one launch.
 """
 
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, replace
 
 from flask import g, render_template, request, url_for
 
@@ -24,10 +24,11 @@ from ppcfetch.days import archive_today
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.formatting import _, sanitise_text
-from web.domain_page.facets import SHOWN_LABELS, Option, describe_matches
+from web.domain_page.facets import SHOWN_LABELS, Option
+from web.domain_page.headings import describe_matches
 from web.domain_page.polling import page_poll_interval
 from web.domain_page.reading import read_domain
-from web.domain_page.selection import PageSelection, parse_enum, period_and_platform, selection_from
+from web.domain_page.selection import parse_enum, period_and_platform, selection_from
 from web.domain_page.unread import reading_form
 from web.http.visitor import services
 
@@ -37,91 +38,136 @@ SORTS = {AdSort.LAST_SHOWN: _("Last shown"), AdSort.FIRST_SHOWN: _("Newest")}
 type _UrlArguments = dict[str, str | None]
 
 
+@dataclass(frozen=True, slots=True)
+class AdListing:
+    """One page of the list, for the template."""
+
+    heading: str
+    total: str
+    """The number of matching ads on all pages, such as "at least 120 ads"."""
+    ads: Sequence[SameAds]
+    """Each ad as a group of one, which is what a card displays."""
+    active_filters: Sequence[Option]
+    caveats: Sequence[str]
+    """Sentences on why the list may lack ads."""
+    resumed: int
+    """How many ads have left a cohort of ended ads, because they were shown again."""
+    sort_links: Sequence[tuple[str, str, bool]]
+    """(label, URL, whether it is selected) for each sort order that is offered."""
+    url_args: _UrlArguments
+    """The filters as URL arguments, for the download links."""
+    newer_url: str | None
+    older_url: str | None
+
+
 def render(domain: DomainName) -> str:
     """Render one page of the list. Raises: InvalidFilter."""
-    selection = selection_from(domain, request.args, archive_today())
-    _require_supported_filters(selection)
-    shown = selection.query.shown if request.args.get("shown") else Shown.ALL
-    domain_query = replace(selection.query, shown=shown)
-    query = _query_for_requested_page(domain_query)
+    filters = _requested_filters(domain)
+    query = list_query(filters, parse_enum(AdSort, request.args.get("sort")))
+    if after := _page_token("after"):
+        query = replace(query, after=after)
+    else:
+        query = replace(query, before=_page_token("before"))
     cohort = Cohort.parse(request.args)
 
+    # The state decides whether the page polls for previews, so read it before the ads. Otherwise
+    # the last preview could arrive between the two reads, and the page would never show it.
     catalogue = services().catalogue
-    state = catalogue.state(domain)  # first, so that the last update is not missed
+    state = catalogue.state(domain)
     ad_list = catalogue.ads(cohort.narrow(query) if cohort else query, ADS_ON_PAGE)
-    coverage = catalogue.coverage(domain_query)
-    count = catalogue.read(count_cohort, cohort, query) if cohort else coverage.matching
     page = state
-    if shown is Shown.RUNNING or not state.complete:  # The state lacks the count of running ads.
+    if filters.shown is Shown.RUNNING or not state.complete:
+        # The state lacks the count of running ads.
         page = read_domain(DomainQuery(domain, Shown.RUNNING), state)
+    listing = _build_listing(page, filters, query, ad_list, cohort=cohort)
 
-    is_undercounted = coverage.is_cut and not query.platform
-    heading = describe_matches(page, shown, count, count_ads(count), is_cut=is_undercounted)
-    url_args = {
-        "domain": domain.name,
-        "shown": None if shown is Shown.ALL else shown,
-        "format": query.format,
-        "advertiser": query.advertiser_id,
-        **period_and_platform(domain_query),
-        **(cohort.arguments if cohort else {"sort": query.sort}),
-    }
+    preview_form = reading_form(state, ad_list.ads)
+    poll_url = None
+    if preview_form or state.backlog or state.previews.pool:
+        poll_url = _list_url(listing.url_args, after=query.after, before=query.before)
     advertiser_ids = {stored.ad.advertiser_id for stored in ad_list.ads}
     return render_template(
         "domain_page/every_ad.html",
-        **_polling_context(state, query, ad_list, url_args),
         domain=domain.name,
-        is_advertiser=bool(domain.advertiser_id),
-        # Unique names for advertisers that share theirs.
-        twins=catalogue.read(read_disambiguated_names, advertiser_ids),
-        title=state.title,
         searched=domain.unicode,
-        heading=heading[0].upper() + heading[1:],
-        count=_("at least {}").format(count_ads(count)) if is_undercounted else count_ads(count),
-        gaps=[note for note in (page.extent.note, *coverage.gaps) if note],
+        title=state.title,
+        is_advertiser=bool(domain.advertiser_id),
+        listing=listing,
+        # Requesting missing previews, and polling for them.
+        reading_form=preview_form,
+        backlog=describe_ad_backlog(state.backlog) if state.backlog else None,
+        poll_url=poll_url,
+        poll_interval=page_poll_interval(state, awaits_previews=preview_form is not None),
+        is_update="HX-Request" in request.headers,
+        # What the ad cards read. `twins` has unique names for advertisers that share theirs.
+        twins=catalogue.read(read_disambiguated_names, advertiser_ids),
         may_still_run=page.extent.may_lack_running_ads,
-        # Ads that have left a cohort of ended ads because they were shown again.
-        resumed=catalogue.read(count_resumed, cohort, query) if cohort else 0,
-        ads=[SameAds((stored,)) for stored in ad_list.ads],
-        filters=list(_active_filters(query, cohort or shown, ad_list, url_args)),
-        sorts=_sort_links(query.sort, url_args) if shown is Shown.ALL and not cohort else [],
-        download=url_args,
-        newer=ad_list.newer and _list_url(url_args, before=ad_list.newer),
-        older=ad_list.older and _list_url(url_args, after=ad_list.older),
     )
 
 
-def _query_for_requested_page(filters: DomainQuery) -> AdQuery:
-    query = list_query(filters, parse_enum(AdSort, request.args.get("sort")))
-    after = _page_token("after")
-    return replace(query, after=after, before=None if after else _page_token("before"))
-
-
-def _require_supported_filters(selection: PageSelection) -> None:
-    if selection.can_list:
-        return
-    g.back = selection.url("ads")
-    raise InvalidFilter(
-        _(
-            "The list of every ad cannot be filtered by country, by landing page or by a past"
-            " day. The main page can: press “Back to the page” to see it with your filters."
-        )
-    )
-
-
-def _polling_context(
-    state: DomainPage, query: AdQuery, ad_list: AdList, url_args: _UrlArguments
-) -> dict[str, object]:
-    """Return the template variables for requesting missing previews, and polling for them."""
-    preview_form = reading_form(state, ad_list.ads)
-    should_poll = preview_form or state.backlog or state.previews.pool
-    poll_url = _list_url(url_args, after=query.after, before=query.before) if should_poll else None
-    return {
-        "reading_form": preview_form,
-        "backlog": describe_ad_backlog(state.backlog) if state.backlog else None,
-        "poll_url": poll_url,
-        "poll_interval": page_poll_interval(state, awaits_previews=preview_form is not None),
-        "is_update": "HX-Request" in request.headers,
+def _build_listing(
+    page: DomainPage,
+    filters: DomainQuery,
+    query: AdQuery,
+    ad_list: AdList,
+    *,
+    cohort: Cohort | None,
+) -> AdListing:
+    """Count all matching ads, and build the links around the page of ads in `ad_list`."""
+    catalogue = services().catalogue
+    coverage = catalogue.coverage(filters)
+    url_args: _UrlArguments = {
+        "domain": filters.domain.name,
+        "shown": None if filters.shown is Shown.ALL else filters.shown,
+        "format": filters.format,
+        "advertiser": filters.advertiser_id,
+        **period_and_platform(filters),
     }
+    sort_links = []
+    if cohort:
+        count = catalogue.read(count_cohort, cohort, query)
+        resumed = catalogue.read(count_resumed, cohort, query)
+        url_args.update(cohort.arguments)
+    else:
+        count, resumed = coverage.matching, 0
+        url_args["sort"] = query.sort
+        if filters.shown is Shown.ALL:
+            sort_links = _sort_links(query.sort, url_args)
+
+    # `is_cut` is about the count before the platform filter. A platform's ads are counted apart.
+    is_undercounted = coverage.is_cut and not filters.platform
+    total = count_ads(count)
+    heading = describe_matches(page, filters.shown, count, total, is_cut=is_undercounted)
+    if is_undercounted:
+        total = _("at least {}").format(total)
+    return AdListing(
+        heading=heading[0].upper() + heading[1:],
+        total=total,
+        ads=[SameAds((stored,)) for stored in ad_list.ads],
+        active_filters=list(_active_filters(filters, cohort, ad_list, url_args)),
+        caveats=[note for note in (page.extent.note, *coverage.gaps) if note],
+        resumed=resumed,
+        sort_links=sort_links,
+        url_args=url_args,
+        newer_url=ad_list.newer and _list_url(url_args, before=ad_list.newer),
+        older_url=ad_list.older and _list_url(url_args, after=ad_list.older),
+    )
+
+
+def _requested_filters(domain: DomainName) -> DomainQuery:
+    """Parse the URL's filters. Unlike the domain page, this list shows all ads by default."""
+    selection = selection_from(domain, request.args, archive_today())
+    if not selection.can_list:
+        g.back = selection.url("ads")
+        raise InvalidFilter(
+            _(
+                "The list of every ad cannot be filtered by country, by landing page or by a past"
+                " day. The main page can: press “Back to the page” to see it with your filters."
+            )
+        )
+    if request.args.get("shown"):
+        return selection.query
+    return replace(selection.query, shown=Shown.ALL)
 
 
 def _sort_links(current: AdSort, url_args: _UrlArguments) -> list[tuple[str, str, bool]]:
@@ -160,26 +206,29 @@ def _page_token(name: str) -> str | None:
 
 
 def _active_filters(
-    query: AdQuery, shown: Shown | Cohort, ad_list: AdList, url_args: _UrlArguments
+    filters: DomainQuery, cohort: Cohort | None, ad_list: AdList, url_args: _UrlArguments
 ) -> Iterator[Option]:
     """Yield a link for each active filter, which leads to the list without that filter."""
 
-    def link(label: str, *removed_args: str) -> Option:
-        return Option(label, _list_url(url_args, **dict.fromkeys(removed_args)), count=None)
+    def link(label: str, *removed_names: str) -> Option:
+        kept_args = {name: value for name, value in url_args.items() if name not in removed_names}
+        return Option(label, _list_url(kept_args), count=None)
 
-    if isinstance(shown, Cohort):
-        yield link(str(shown), "started", "ended")
-    elif shown is not Shown.ALL:
-        yield link(SHOWN_LABELS[shown], "shown")
-    if query.period:
-        yield link(str(query.period), "from", "to")
-    if query.platform is not None:
-        yield link(PLATFORM_NAMES[query.platform], "platform")
-    if query.format is not None:
-        yield link(FORMAT_LABELS[query.format], "format")
-    if query.advertiser_id is not None:
-        name = sanitise_text(ad_list.ads[0].ad.advertiser_name) if ad_list.ads else None
-        yield link(name or query.advertiser_id, "advertiser")
+    if cohort:
+        yield link(str(cohort), "started", "ended")
+    elif filters.shown is not Shown.ALL:
+        yield link(SHOWN_LABELS[filters.shown], "shown")
+    if filters.period:
+        yield link(str(filters.period), "from", "to")
+    if filters.platform is not None:
+        yield link(PLATFORM_NAMES[filters.platform], "platform")
+    if filters.format is not None:
+        yield link(FORMAT_LABELS[filters.format], "format")
+    if filters.advertiser_id is not None:
+        name = None
+        if ad_list.ads:
+            name = sanitise_text(ad_list.ads[0].ad.advertiser_name)
+        yield link(name or filters.advertiser_id, "advertiser")
 
 
 def _list_url(url_args: _UrlArguments, **changes: str | None) -> str:

@@ -1,13 +1,12 @@
-"""Build the filters and the heading above the ads on a domain page, for `render`.
+"""Build the filters above the ads on a domain page, such as "Format: video (12), image (30)".
 
-A facet is one filter, such as format or country; each of its options shows how many ads it would
-match. `page.choice` holds the matching ads and these counts. An ad's placements (countries and
-platforms) are unknown until they are looked up in Google's ad archive, so some counts are partial.
+A facet is one filter, and each of its options shows how many ads it would match. `page.choice`
+holds the matching ads and these counts. An ad's placements (its countries and platforms) are
+unknown until somebody has them looked up in Google's ad archive, so some counts are partial.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from datetime import date
 from typing import Any
 
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES
@@ -18,10 +17,9 @@ from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.period import Period
 from ppcfetch.catalogue.titles import id_first
 from ppcfetch.catalogue.views import DomainPage, Facet
-from ppcfetch.catalogue.words import FORMAT_LABELS, count_active, count_ads, describe_gaps
-from ppcfetch.days import archive_day
-from ppcfetch.formatting import _, day, number, plural
-from web.domain_page.figures import day_if_past
+from ppcfetch.catalogue.words import FORMAT_LABELS, describe_gaps
+from ppcfetch.formatting import _, day, number
+from web.domain_page.headings import day_of_count, may_lack_ads, may_still_run
 from web.domain_page.selection import PageSelection
 
 MAX_OPTIONS = 10
@@ -79,7 +77,7 @@ def build_facets(
     """
     advertiser_names = {payer.advertiser_id: _advertiser_label(payer) for payer in page.payers}
     period_labels = dict(SHOWN_LABELS)
-    counted_on = _day_of_count(page)
+    counted_on = day_of_count(page)
     if counted_on:
         period_labels[Shown.RUNNING] = _("Running on {}").format(day(counted_on))
 
@@ -115,8 +113,12 @@ def _is_worth_showing(group: FacetGroup) -> bool:
 
 
 def selected_options(groups: Sequence[FacetGroup]) -> Sequence[Option]:
-    """Return the selected options as removal links, skipping the first facet ("Period")."""
-    return [option for group in groups[1:] for option in group.options if option.is_on]
+    """Return the selected options, whose links remove them. A period cannot be removed."""
+    selected: list[Option] = []
+    for group in groups:
+        if group.facet is not Facet.SHOWN:
+            selected += [option for option in group.options if option.is_on]
+    return selected
 
 
 def period_filter(selection: PageSelection) -> Sequence[Option]:
@@ -129,144 +131,23 @@ def period_filter(selection: PageSelection) -> Sequence[Option]:
 
 def filter_caveats(page: DomainPage, selection: PageSelection) -> Sequence[str]:
     """Return a caveat for each active filter whose value is not known for all ads."""
-    query, coverage = selection.query, page.choice.known
-    platform = coverage.get(Facet.PLATFORM) if query.platform else None
-    country = coverage.get(Facet.COUNTRY) if query.country else None
-    gaps = describe_gaps(page.choice.undated, platform=platform, country=country)
+    # Each coverage is (ads that were looked up, all ads).
+    platform_coverage = country_coverage = None
+    if selection.query.platform:
+        platform_coverage = page.choice.known.get(Facet.PLATFORM)
+    if selection.query.country:
+        country_coverage = page.choice.known.get(Facet.COUNTRY)
+    gaps = describe_gaps(page.choice.undated, platform=platform_coverage, country=country_coverage)
     return [*gaps, *map(describe_absence, page.choice.absences)]
 
 
-def has_unknown_placement(page: DomainPage, selection: PageSelection) -> bool:
-    """Return whether a look-up could find more ads for the selected platform or country."""
-    return any(needs_look_up(page, selection, facet) for facet in (Facet.PLATFORM, Facet.COUNTRY))
-
-
-def needs_look_up(page: DomainPage, selection: PageSelection, facet: str) -> bool:
-    """Return whether the data for the selected placement is incomplete or outdated.
-
-    `facet` is "platform" or "country".
-    """
-    placement = getattr(selection.query, facet)
+def needs_look_up(page: DomainPage, facet: Facet, placement: str | None) -> bool:
+    """Return whether the data on the selected country or platform is incomplete or outdated."""
     if not placement:
         return False
-    is_incomplete = bool(_coverage_note(page, Facet(facet)))
+    looked_up, total = page.choice.known.get(facet, (0, 0))
     outdated = [absence.placement for absence in page.choice.absences if absence.can_ask_again]
-    return is_incomplete or placement in outdated
-
-
-def gallery_heading(page: DomainPage, selection: PageSelection) -> str:
-    """Return the heading, such as "12 running ads" or "Germany, at some time: 5 of 12 ads"."""
-    heading = _format_count(page, selection, count_matching_ads(page, selection))
-    placements = _placement_names(selection)
-    if not placements:
-        return heading[0].upper() + heading[1:]
-    has_single_filter = len(placements) == 1 and not selection.query.place  # no landing page
-    for facet, placement_name in placements.items():
-        looked_up, total = page.choice.known.get(facet, (0, 0))
-        if total and not looked_up:
-            return _("{}: not looked up yet").format(placement_name)
-        if total and has_single_filter:
-            return _placement_heading(
-                page, selection, placement_name, looked_up=looked_up, total=total
-            )
-    return _("{}, at some time: {}").format(", ".join(placements.values()), heading)
-
-
-def _placement_heading(
-    page: DomainPage, selection: PageSelection, placement_name: str, *, looked_up: int, total: int
-) -> str:
-    """Return the heading for one placement, which is known for `looked_up` of `total` ads."""
-    count = count_matching_ads(page, selection)
-    total_text = _format_count(page, selection, total)
-    if count:
-        is_lower_bound = looked_up < total or page.extent.is_lower_bound
-        count_text = format_minimum(count, is_lower_bound=is_lower_bound)
-        return _("{}, at some time: {} of {}").format(placement_name, count_text, total_text)
-    if looked_up == total:
-        return _("{}, {}: none of {}").format(placement_name, _describe_as_of(page), total_text)
-    return _("{}: none found so far").format(placement_name)
-
-
-def _describe_as_of(page: DomainPage) -> str:
-    looked_up_at = next((absence.looked_up_at for absence in page.choice.absences), None)
-    if looked_up_at is None:
-        return _("when last looked up")
-    return _("as of {}").format(day(archive_day(looked_up_at)))
-
-
-def count_matching_ads(page: DomainPage, selection: PageSelection) -> int:
-    """Return how many stored ads match the filters."""
-    count = page.choice.counts.get(Facet.SHOWN, {}).get(selection.query.shown)
-    return sum(len(outline.ids) for outline in page.choice.outlines) if count is None else count
-
-
-def _placement_names(selection: PageSelection) -> Mapping[Facet, str]:
-    """Return the display names of the selected country and platform."""
-    query, names = selection.query, {**COUNTRY_NAMES, **PLATFORM_NAMES}
-    codes = {Facet.COUNTRY: query.country, Facet.PLATFORM: query.platform}
-    return {facet: names.get(code, code) for facet, code in codes.items() if code}
-
-
-def _format_count(page: DomainPage, selection: PageSelection, count: int) -> str:
-    query = selection.query
-    is_undercounted = page.choice.is_undercounted and not query.needs_content
-    phrase = _count_in_category(page, query.shown, count)
-    return describe_matches(page, query.shown, count, phrase, is_cut=is_undercounted)
-
-
-def describe_matches(
-    page: DomainPage, shown: Shown, count: int, phrase: str, *, is_cut: bool = False
-) -> str:
-    """Qualify a `phrase` for a `count` of ads, such as "12 new ads", if the count is not certain.
-
-    `is_cut` means that counting stopped early.
-    """
-    if count and _may_still_run(page, shown):
-        return _("{} not seen lately").format(count_ads(count))
-    if is_cut or _is_lower_bound(page, shown):
-        return _("at least {}").format(phrase) if count else _("no matching ads found so far")
-    return phrase
-
-
-def _count_in_category(page: DomainPage, shown: Shown, count: int) -> str:
-    match shown:
-        case Shown.RUNNING:
-            ads, counted_on = plural(count, "{} running ad", "{} running ads"), _day_of_count(page)
-            return _("{} on {}").format(ads, day(counted_on)) if counted_on else ads
-        case Shown.ACTIVE:
-            return count_active(count, day_if_past(page))
-        case Shown.NEW:
-            return plural(count, "{} new ad", "{} new ads")
-        case Shown.QUIET:
-            return plural(count, "{} ad gone quiet", "{} ads gone quiet")
-        case Shown.EARLIER:
-            return plural(count, "{} earlier ad", "{} earlier ads")
-        case Shown.ALL:
-            return plural(count, "{} ad", "{} ads")
-
-
-def _day_of_count(page: DomainPage) -> date | None:
-    """Return the day on which running ads were counted; None for today or yesterday."""
-    if page.activity is None:
-        return day_if_past(page)
-    counted_on = page.activity.checked_on
-    return counted_on if (archive_day(page.now) - counted_on).days > 1 else None
-
-
-def _is_lower_bound(page: DomainPage, shown: Shown) -> bool:
-    """Return whether more ads may belong to a category, such as "new", than are stored."""
-    count = page.running_count if shown is Shown.RUNNING else None
-    listed = page.as_of.running if page.as_of else None
-    # A count made before the first check was complete may be of an earlier day than the listed
-    # ads. It applies to them only if the totals agree.
-    if count and listed and listed.total == count.ads:
-        return count.is_lower_bound
-    return page.extent.is_lower_bound
-
-
-def _may_still_run(page: DomainPage, shown: Shown) -> bool:
-    """Return whether a category says that ads have stopped, although they may still be running."""
-    return shown in {Shown.QUIET, Shown.EARLIER} and page.extent.may_lack_running_ads
+    return looked_up != total or placement in outdated
 
 
 def _options(
@@ -279,21 +160,33 @@ def _options(
     if selected and selected not in values:
         values = [selected, *values]
     # For these facets, a value without a count is unknown rather than zero.
-    default_count = None if facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY} else 0
+    is_unknown_if_uncounted = facet in {Facet.SHOWN, Facet.PLATFORM, Facet.COUNTRY}
 
     options = []
     for value in values:
-        category = Shown(value) if facet is Facet.SHOWN else selection.query.shown
+        category = selection.query.shown
+        change_on_click: dict[str, Any] = {facet.value: value}
+        if facet is Facet.SHOWN:  # A period stays selected when it is clicked again.
+            category = Shown(value)
+        elif value == selected:
+            change_on_click[facet.value] = None
+
         count = None
-        if counts is not None and not _may_still_run(page, category):
-            count = counts.get(value, default_count)
+        if counts is not None and not may_still_run(page, category):
+            count = counts.get(value)
+            if count is None and not is_unknown_if_uncounted:
+                count = 0
+
+        label = labels.get(value)
+        if not label and value == "/":
+            label = _HOME_PAGE
         option = Option(
-            words=labels.get(value) or (_HOME_PAGE if value == "/" else value),
-            address=selection.link(**{facet.value: _toggle(facet, value, selected)}),
+            words=label or value,
+            address=selection.link(**change_on_click),
             count=count,
             is_on=value == selected,
             value=value,
-            is_lower_bound=_is_lower_bound(page, category),
+            is_lower_bound=may_lack_ads(page, category),
         )
         options.append(option)
     return options
@@ -313,20 +206,19 @@ def _offered_values(
         return list(Shown)
     if facet is Facet.PLATFORM:
         return list(PLATFORM_NAMES)
-    if counts is None:
-        return [] if facet is Facet.COUNTRY else list(labels)[:MAX_OPTIONS]
+    if counts is None:  # The ads were not counted by this facet.
+        if facet is Facet.COUNTRY:
+            return []
+        return list(labels)[:MAX_OPTIONS]
+
     selected = getattr(selection.query, facet.value)
     values = [value for value, count in counts.items() if count or value == selected]
     values.sort(key=lambda value: (-counts[value], value))
     if facet is Facet.COUNTRY:
         return values
-    limit = _MAX_ADVERTISERS if facet is Facet.ADVERTISER else MAX_OPTIONS
-    return values[:limit]
-
-
-def _toggle(facet: Facet, value: str, selected: str | None) -> str | None:
-    """Return the value after a click: None deselects, but a period always stays selected."""
-    return None if value == selected and facet is not Facet.SHOWN else value
+    if facet is Facet.ADVERTISER:
+        return values[:_MAX_ADVERTISERS]
+    return values[:MAX_OPTIONS]
 
 
 def _coverage_note(page: DomainPage, facet: Facet) -> str:

@@ -21,7 +21,9 @@ def describe_largest_advertiser(
 
     `is_partial` means that more ads may be running, so that another advertiser may be larger.
     """
-    ad_counts = page.as_of.running.by_advertiser if page.as_of and page.as_of.running else {}
+    if not (page.as_of and page.as_of.running):
+        return EMPTY_HTML
+    ad_counts = page.as_of.running.by_advertiser
     max_ad_count = max(ad_counts.values(), default=0)
     leader_count = sum(ads == max_ad_count for ads in ad_counts.values())
     leaders = [
@@ -42,19 +44,23 @@ def describe_largest_advertiser(
         past, present = _("The largest{scope} was {names}"), _("The largest{scope} is {names}")
     else:
         past, present = _("It was {names}"), _("It is {names}")
-    sentence = escape(past if use_past_tense else present).format(
+    template = past if use_past_tense else present
+    sentence = escape(template).format(
         names=escape(_(" and ")).join(map(_linked_name, leaders)),
         count=number(leader_count),
         ads=count_ads(max_ad_count),
         scope=_(" found so far") if is_partial else "",
     )
-    # A name such as "Oak Inc." brings its own full stop.
-    return sentence if sentence.striptags().endswith(".") else sentence + "."
+    if sentence.striptags().endswith("."):  # A name such as "Oak Inc." brings its own full stop.
+        return sentence
+    return sentence + "."
 
 
 def _linked_name(advertiser: PayingAdvertiser) -> Markup:
     """Return the linked name, with its warning if the advertiser is marked as somebody else."""
-    label = advertiser.label if sanitise_text(advertiser.name) else _("an unnamed advertiser")
+    label = advertiser.label
+    if not sanitise_text(advertiser.name):
+        label = _("an unnamed advertiser")
     name = link_to_advertiser(advertiser.advertiser_id, label)
     if advertiser.verdict is not WARNING_VERDICT:
         return name

@@ -1,6 +1,7 @@
-"""Build the "latest news" cards of a domain page, for `render`.
+"""Build the cards under "Latest" on a domain page.
 
-Each card describes one event, such as a launch of many ads or a price cut, with an example ad.
+Each card describes one event, such as "Oak launched 25 ads" or a price cut, with an example ad. An
+event may stand for a series of similar ones, of which `event.latest` is the last.
 """
 
 from collections.abc import Sequence
@@ -27,9 +28,13 @@ _MAX_CARDS = 3
 
 
 @dataclass(frozen=True, slots=True)
-class _NewsCard:
+class NewsCard:
+    """One card, for the template."""
+
     line: EventText
+    """The sentence about the event, in parts."""
     label: str
+    """The kind of event, such as "Removal"."""
     first_day: date
     last_day: date
     address: str
@@ -50,7 +55,7 @@ def is_rival_of(viewer: int | None, domain: DomainName) -> bool:
 
 def latest_news_cards(
     page: DomainPage, past_day: date | None, viewer: int | None, chart_events: Sequence[DetailedRow]
-) -> tuple[Sequence[_NewsCard], int]:
+) -> tuple[Sequence[NewsCard], int]:
     """Return the cards, and the number of events left out.
 
     `past_day` is the past day being viewed, if any. `chart_events` are marked on its chart.
@@ -62,6 +67,8 @@ def latest_news_cards(
         read_latest, page, past_day, viewer, marks=chart_events, is_rival=is_rival
     )
     cards = [_event_card(page, event) for event in events]
+
+    # If there is room, add a removal of ads, unless a takedown's card already reports one.
     has_takedown = any(event.kind is Kind.TAKEN_DOWN for event in events)
     if len(cards) >= _MAX_CARDS or has_takedown:
         return cards, omitted
@@ -76,7 +83,7 @@ def latest_news_cards(
 
 def _removal_card(
     page: DomainPage, past_day: date | None, chart_events: Sequence[Event]
-) -> _NewsCard | None:
+) -> NewsCard | None:
     """Return a card if the chart's last marker is a removal of many ads from the archive.
 
     Removals are not stored as events, so `read_latest` does not return them.
@@ -93,31 +100,51 @@ def _removal_card(
     ads = plural(removals[day], "{} running ad", "{} running ads")
     text = EventText("", ads, _(" left Google’s archive, which gives no reason"))
     is_recent = day >= start_of_30_days(as_of_page(page, past_day).day)
-    return _NewsCard(text, _("Removal"), day, day, address="", ad=None, is_major=is_recent)
+    return NewsCard(
+        line=text,
+        label=_("Removal"),
+        first_day=day,
+        last_day=day,
+        address="",
+        ad=None,
+        is_major=is_recent,
+    )
 
 
-def _event_card(page: DomainPage, event: DetailedRow) -> _NewsCard:
+def _event_card(page: DomainPage, event: DetailedRow) -> NewsCard:
     text = describe(event)
     # An event's text has three parts: `event` ("Oak launched"), `subject` ("25 ads") and `rest`
     # (" on 15 May"). If they form no sentence, the first part serves as the card's label.
     label = text.label
     if not text.is_sentence:
         label = text.event.removesuffix(":") or label
+
+    first_day, last_day = first_day_of(event), event.latest.day
+    if event.copy_change:
+        # Its text already says how long the change lasted. The last event of the series may have
+        # been noticed later than that, so its day would not match.
+        last_day = event.day
+
+    # The card stands beside the count of running ads, so any other number says what it counts.
     url = site().prefix + text.path
-    # The text of a copy change says how long it lasted. Its last event may have been
-    # noticed later, so that event's day is not used.
-    first_day = first_day_of(event)
-    last_day = event.day if event.copy_change else event.latest.day
     if event.kind is Kind.TAKEN_DOWN:
         url += f"?shown={Shown.EARLIER}#ads"
-    # Beside the count of running ads, any other number of ads has to say what it counts.
-    if event.kind is Kind.TAKEN_DOWN and event.ads > 1:
-        text = replace(text, rest=text.rest + _(", counting past ads as well as running ones"))
-    if event.kind is Kind.NEW_ADS and not text.is_warning:
+        if event.ads > 1:
+            text = replace(text, rest=text.rest + _(", counting past ads as well as running ones"))
+    elif event.kind is Kind.NEW_ADS and not text.is_warning:
         text = _reword_new_ads(page, text, event.ads, day_count=(last_day - first_day).days + 1)
-    # Minor changes, routine new ads and events that may not be a top story get a minor card.
-    is_major = is_update(event) and not event.is_only_listed
-    return _NewsCard(text, label, first_day, last_day, url, _example_ad(page, event), is_major)
+
+    is_significant = is_update(event)  # Neither a minor change nor routine new ads.
+    may_lead = not event.is_only_listed  # A stop that was confirmed in June must not lead in May.
+    return NewsCard(
+        line=text,
+        label=label,
+        first_day=first_day,
+        last_day=last_day,
+        address=url,
+        ad=_example_ad(page, event),
+        is_major=is_significant and may_lead,
+    )
 
 
 def _reword_new_ads(page: DomainPage, text: EventText, ad_count: int, day_count: int) -> EventText:
@@ -136,8 +163,10 @@ def _reword_new_ads(page: DomainPage, text: EventText, ad_count: int, day_count:
 def _example_ad(page: DomainPage, event: DetailedRow) -> StoredAd | None:
     """Pick an ad of the event, or of its newly active advertiser, preferring pictures."""
     latest = event.latest
-    # `shown` has the event's example ads. Skip those that no longer show what the event reports.
-    ads = [ad for ad in latest.shown if event.has_current_ad and still_shows(latest, ad)]
+    ads = []
+    if event.has_current_ad:
+        # `shown` has the event's example ads. Skip those that no longer show what it reports.
+        ads = [ad for ad in latest.shown if still_shows(latest, ad)]
     if event.kind is Kind.ADVERTISER_ACTIVE:
         ads += [stored for stored in page.newest if stored.ad.advertiser_id == event.advertiser_id]
     visible = [ad for ad in ads if ad.content.picture or ad.content.wording]

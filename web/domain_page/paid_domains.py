@@ -1,8 +1,9 @@
-"""Build the section of an advertiser's page that lists the domains it advertises, for `render`.
+"""Build the section of an advertiser's page that lists the domains it advertises.
 
-A domain is listed if a check of it found the advertiser (`PaidDomain`), or if the advertiser's ads
-name the domain (`NamedDomain`). A verdict says whether the advertiser is the domain's own account,
-a partner or somebody else.
+The archive does not say where an advertiser's ads lead, so there are two sources. A check of
+shop.example may have found this advertiser (`PaidDomain`), or "shop.example" may appear in its ads
+(`NamedDomain`). A verdict says whether the advertiser is a domain's own account, a partner or
+somebody else.
 """
 
 import re
@@ -40,6 +41,7 @@ class PaidDomainRow:
     verdict: Verdict | None
     ads: int
     active: int
+    """How many of the `ads` were shown in the last 30 days."""
     last_shown: datetime | None
     usual: str | None
     """The most frequent ad text for the domain."""
@@ -58,7 +60,9 @@ class PaidDomainRow:
     @property
     def running(self) -> int | None:
         """The advertiser's running ads as counted on the domain's page; None if unknown."""
-        return self.paid.running if self.paid and self.is_confirmed else None
+        if self.paid and self.is_confirmed:
+            return self.paid.running
+        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,15 +91,27 @@ class PaidDomains:
         return list(dict.fromkeys([*flagged, *advertised, *with_alert]))
 
 
-def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidDomains:
+def build_paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidDomains:
     """Build the section from checked domains and those `named` in ads. Raises: NotFound."""
     page = services().catalogue.advertiser(advertiser_id)
-    dated = [paid for paid in page.domains if paid.first_shown]
     user, read = current_user(), services().catalogue.read
     from_checks = {paid.domain: paid for paid in page.domains}
     from_ads = {entry.domain: entry for entry in named}
-    keys = {domain: (domain.name, advertiser_id) for domain in (*from_checks, *from_ads)}
-    accounts = read(read_accounts, list(keys.values()), user.id if user else None)
+    domains = list(from_checks | from_ads)
+    keys = [(domain.name, advertiser_id) for domain in domains]
+    accounts = read(read_accounts, keys, user.id if user else None)
+
+    rows = []
+    for domain in domains:
+        verdict = accounts[domain.name, advertiser_id].verdict
+        checked, mentioned = from_checks.get(domain), from_ads.get(domain)
+        # If both sources know the domain, use the one that knows more ads. The check wins a tie.
+        if mentioned and (checked is None or mentioned.ads > checked.ads):
+            rows.append(_row_from_ads(mentioned, checked, verdict))
+        else:
+            rows.append(_row_from_check(from_checks[domain], verdict))
+
+    dated = [paid for paid in page.domains if paid.first_shown]
     return PaidDomains(
         page=page,
         sentence=describe_paid_domains(page),
@@ -103,42 +119,43 @@ def paid_domains(advertiser_id: str, named: Sequence[NamedDomain] = ()) -> PaidD
         looked_up=services().catalogue.counts().domains,
         cards=group_into_cards(page.newest)[:MAX_CARDS],
         accounts=accounts,
-        rows=[
-            _build_row(from_checks.get(domain), from_ads.get(domain), accounts[key].verdict)
-            for domain, key in keys.items()
-        ],
+        rows=rows,
         brands=read(read_advertiser_statuses, user.id, advertiser_id) if user else (),
     )
 
 
-def _build_row(
-    paid: PaidDomain | None, named: NamedDomain | None, verdict: Verdict | None
+def _row_from_ads(
+    named: NamedDomain, paid: PaidDomain | None, verdict: Verdict | None
 ) -> PaidDomainRow:
-    """Build a row from the domain's check, or from the ads that name it if those are more."""
-    if named and (paid is None or named.ads > paid.ads):
-        return PaidDomainRow(
-            domain=named.domain,
-            verdict=verdict,
-            ads=named.ads,
-            active=named.active,
-            last_shown=named.last_shown,
-            usual=named.usual,
-            is_confirmed=False,
-            is_exact=named.is_exact or paid is not None,
-            paid=paid,
-        )
-    assert paid is not None  # noqa: S101 -- a row comes from one of the two
-    words = paid.usual.content.words if paid.usual else None
+    return PaidDomainRow(
+        domain=named.domain,
+        verdict=verdict,
+        ads=named.ads,
+        active=named.active,
+        last_shown=named.last_shown,
+        usual=named.usual,
+        is_confirmed=False,
+        is_exact=named.is_exact or paid is not None,  # A check confirms a name that OCR has read.
+        paid=paid,
+    )
+
+
+def _row_from_check(paid: PaidDomain, verdict: Verdict | None) -> PaidDomainRow:
+    usual_text = language = None
+    if paid.usual:
+        words = paid.usual.content.words
+        usual_text = words.headline or words.description
+        language = words.language
     return PaidDomainRow(
         domain=paid.domain,
         verdict=verdict,
         ads=paid.ads,
         active=paid.figures.active,
         last_shown=paid.last_shown,
-        usual=(words.headline or words.description) if words else None,
+        usual=usual_text,
         is_confirmed=True,
         paid=paid,
-        language=words.language if words else None,
+        language=language,
     )
 
 
@@ -153,9 +170,10 @@ def describe_paid_domains(page: AdvertiserPage) -> str:
         return _("Its ads to domains known here have all gone quiet.")
     if page.active_domains == 1 and active:
         [paid] = active
-        same_name = _("Pays for ads to one domain known here: {}, which has the same name.")
-        other_name = _("Pays for ads to one domain known here: {}.")
-        return (same_name if paid.has_its_name else other_name).format(paid.domain.unicode)
+        template = _("Pays for ads to one domain known here: {}.")
+        if paid.has_its_name:
+            template = _("Pays for ads to one domain known here: {}, which has the same name.")
+        return template.format(paid.domain.unicode)
     count = number(page.active_domains)
     phrase, sharing_domains = find_shared_phrase(active)
     if not phrase:
@@ -177,7 +195,10 @@ def find_shared_phrase(domains: Sequence[PaidDomain]) -> tuple[str, int]:
     """
     occurrences: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for paid in domains:
-        headline = ad_text(paid.usual.content.words.headline) if paid.usual else ""
+        if not paid.usual:
+            continue
+        headline = ad_text(paid.usual.content.words.headline)
+        # The dict counts a phrase only once, even if the headline repeats it.
         for key, phrase in dict(_ngrams(headline)).items():
             occurrences[key].append(phrase)
     shared = {

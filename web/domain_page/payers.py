@@ -1,10 +1,12 @@
-"""Build the table of advertisers ("payers") on a domain page, for `render`.
+"""Build the table "All advertisers" of a domain page. A payer is an advertiser of this domain.
 
-Each row explains the advertiser's verdict: whether it is the domain's own account, a partner such
-as an agency, or a third party ("somebody else", `WARNING_VERDICT`). Third parties with active ads
-come first, as warnings. Users can override verdicts, so the table depends on who views it.
+The ads to shop.example may be paid for by the shop, by its agency and by a stranger. Each row gives
+a verdict (own account, partner or "somebody else") and its reason, such as "Set by you on 3 May".
+A stranger with ads in the last 30 days is a warning, and comes first. Users can override verdicts,
+so the table depends on `user_id`, which is None for an anonymous visitor.
 """
 
+from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from math import ceil
@@ -17,10 +19,8 @@ from ppcfetch.news.grouping.ranking import WARNING_VERDICT
 from ppcfetch.verdicts.rule import VerdictBasis
 from ppcfetch.verdicts.words import VERDICT_LABELS, verdict_reasons
 from web.domain_page.reading import as_visible
-from web.domain_page.selection import PageSection, PageSelection
 from web.http.visitor import may_browse, services
 
-COLLAPSED_ROWS = 8
 _PAGE_SIZE = 50
 
 
@@ -32,6 +32,7 @@ class PayerRow:
     name: str
     verdict: str
     evidence: str
+    """The reason for the verdict."""
     is_warning: bool
     """Whether the advertiser is "somebody else" and has active ads."""
     countries: tuple[str, ...]
@@ -44,19 +45,20 @@ class PayerPage:
     payers: Sequence[PayingAdvertiser] = ()
     number: int = 1
     last: int = 1
+    """The number of the last page."""
     listed: int = 0
     """The number of advertisers on all pages."""
 
 
-def with_every_warning(page: DomainPage, viewer: int | None) -> DomainPage:
+def with_every_warning(page: DomainPage, user_id: int | None) -> DomainPage:
     """Add the "somebody else" advertisers that `page.payers` omits for having too few ads."""
     if page.advertiser_count <= len(page.payers):
         return page
-    others = services().catalogue.read(read_extra_third_parties, page, viewer)
+    others = services().catalogue.read(read_extra_third_parties, page, user_id)
     return replace(page, payers=(*page.payers, *as_visible(others)))
 
 
-def page_of_payers(page: DomainPage, page_number: int, viewer: int | None) -> PayerPage:
+def page_of_payers(page: DomainPage, page_number: int, user_id: int | None) -> PayerPage:
     """Return the table's page with this number, or the nearest page that exists.
 
     Every advertiser of the last 30 days is on some page, so that the table adds up to the count.
@@ -66,11 +68,13 @@ def page_of_payers(page: DomainPage, page_number: int, viewer: int | None) -> Pa
     last_page = max(ceil(len(all_ids) / _PAGE_SIZE), 1)
     current = min(max(page_number, 1), last_page)
     page_ids = all_ids[(current - 1) * _PAGE_SIZE : current * _PAGE_SIZE]
-    # `page.payers` is limited in size, so load the other advertisers of this table page.
+
+    # `page.payers` is limited in size, so load the other advertisers of this table page by ID.
     missing = [advertiser_id for advertiser_id in page_ids if advertiser_id not in by_id]
     if page.as_of and missing:
+        # With `count=0`, none of the domain's largest advertisers are loaded beside them.
         loaded = services().catalogue.read(
-            read_domain_advertisers, page.domain, page.as_of, count=0, also=missing, viewer=viewer
+            read_domain_advertisers, page.domain, page.as_of, count=0, also=missing, viewer=user_id
         )
         by_id |= {advertiser.advertiser_id: advertiser for advertiser in as_visible(loaded)}
     advertisers = [by_id[advertiser_id] for advertiser_id in page_ids if advertiser_id in by_id]
@@ -80,28 +84,19 @@ def page_of_payers(page: DomainPage, page_number: int, viewer: int | None) -> Pa
 def _ordered_advertiser_ids(page: DomainPage, loaded: Mapping[str, PayingAdvertiser]) -> list[str]:
     """Return each ID once: warnings, then advertisers with running ads, then all others."""
     ids = [advertiser.advertiser_id for advertiser in loaded.values() if _is_warning(advertiser)]
-    if not (page.as_of and page.as_of.running):
-        return list(dict.fromkeys([*ids, *loaded]))
-    ids += [*page.as_of.running.by_advertiser, *loaded]
-    if page.advertiser_count > len(loaded):
-        ids += services().catalogue.read(read_recent_payer_ids, page.domain, page.as_of)
+    if page.as_of and page.as_of.running:  # A past day has no list of running ads.
+        ids.extend(page.as_of.running.by_advertiser)
+        ids.extend(loaded)
+        if page.advertiser_count > len(loaded):
+            ids += services().catalogue.read(read_recent_payer_ids, page.domain, page.as_of)
+    else:
+        ids.extend(loaded)
     return list(dict.fromkeys(ids))
 
 
-def payer_rows(
-    page: DomainPage, selection: PageSelection, user_id: int | None
-) -> Sequence[PayerRow]:
-    """Return the first few rows, or all of them if the table is expanded."""
-    # Collect each advertiser's countries from the loaded ads, in and outside the selected period.
-    countries: dict[str, set[str]] = {advertiser.advertiser_id: set() for advertiser in page.payers}
-    for stored in page.choice.at_other_times:
-        countries.setdefault(stored.ad.advertiser_id, set()).update(stored.content.countries or ())
-    for outline in page.choice.outlines:
-        if outline.countries and outline.advertiser_id in countries:
-            countries[outline.advertiser_id].update(outline.countries)
-    # Warnings come first, even before an owner with more ads.
-    ranked = sorted(page.payers, key=_is_warning, reverse=True)
-    visible = ranked if selection.whole is PageSection.PAYERS else ranked[:COLLAPSED_ROWS]
+def payer_rows(page: DomainPage, user_id: int | None) -> Sequence[PayerRow]:
+    """Return a row for each of `page.payers`. Warnings come even before an owner with more ads."""
+    countries = _countries_by_advertiser(page)
     return [
         PayerRow(
             payer=advertiser,
@@ -109,10 +104,21 @@ def payer_rows(
             verdict=VERDICT_LABELS[advertiser.verdict],
             evidence=explain_verdict(advertiser, user_id),
             is_warning=_is_warning(advertiser),
-            countries=tuple(sorted(countries.get(advertiser.advertiser_id, ()))),
+            countries=tuple(sorted(countries[advertiser.advertiser_id])),
         )
-        for advertiser in visible
+        for advertiser in sorted(page.payers, key=_is_warning, reverse=True)
     ]
+
+
+def _countries_by_advertiser(page: DomainPage) -> defaultdict[str, set[str]]:
+    """Collect the countries of the ads that the page has loaded."""
+    countries: defaultdict[str, set[str]] = defaultdict(set)
+    for outline in page.choice.outlines:  # The ads that match the filters.
+        if outline.countries:
+            countries[outline.advertiser_id].update(outline.countries)
+    for stored in page.choice.at_other_times:  # The ads that would match in another period.
+        countries[stored.ad.advertiser_id].update(stored.content.countries or ())
+    return countries
 
 
 def _is_warning(advertiser: PayingAdvertiser) -> bool:

@@ -1,7 +1,8 @@
 """The form on a domain page that looks up in which countries and on which platforms ads ran.
 
-Each placement (a country or platform, such as `DE` or `youtube`) needs its own requests
-("searches") to Google's ad archive, so the form shows the cost first.
+A user who filters by Germany is offered "Look up Germany", because the archive does not list an
+ad's countries. Each placement (a country or platform, such as `DE` or `youtube`) needs its own
+requests ("searches") to the archive, so the form shows the cost first.
 """
 
 from dataclasses import dataclass
@@ -13,7 +14,7 @@ from ppcfetch.ad_content.placements import MAX_PLACEMENT_ADS, max_search_pages
 from ppcfetch.archive.only_country import placement_restriction
 from ppcfetch.archive.placements import COUNTRY_NAMES, PLATFORM_NAMES, parse_countries
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.catalogue.figures import Figures, Shown
+from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.views import DomainPage
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter, NotAllowedNow, NotFound
@@ -30,7 +31,9 @@ COUNTRY_OPTIONS = options_of(COUNTRY_NAMES)
 
 def country_options() -> str:
     """Return the HTML options for the countries that the site's archive source can search."""
-    return _options_for(site().source) if site().source.is_billed else COUNTRY_OPTIONS
+    if site().source.is_billed:  # A provider may not support every country.
+        return _options_for(site().source)
+    return COUNTRY_OPTIONS
 
 
 @cache
@@ -63,13 +66,21 @@ class PlacementEstimate:
 
 
 def estimate_look_up(page: DomainPage, selection: PageSelection) -> PlacementEstimate:
-    """Estimate a look-up for the selected ads. Active ads are listed first, so they cost least."""
-    query = selection.query
-    only_active = query.shown in {Shown.RUNNING, Shown.ACTIVE, Shown.NEW} and query.on is None
-    active = sum(page.figures.values(), Figures()).active
-    ads = min(active if only_active and active else page.ads, MAX_PLACEMENT_ADS)
+    """Estimate a look-up for the selected ads.
+
+    The archive lists the most recently shown ads first. So if the user has selected only ads of the
+    last 30 days ("active" ads), the look-up can stop after those, and costs less.
+    """
+    is_present = selection.query.on is None  # The user is not looking back at a past day.
+    selects_active_ads = selection.query.shown in {Shown.RUNNING, Shown.ACTIVE, Shown.NEW}
+    active_count = sum(figures.active for figures in page.figures.values())
+
+    ad_count = page.ads
+    if is_present and selects_active_ads and active_count:
+        ad_count = active_count
+    ad_count = min(ad_count, MAX_PLACEMENT_ADS)
     return PlacementEstimate(
-        ads, is_all=ads == page.ads, is_recent=ads == active and query.on is None
+        ad_count, is_all=ad_count == page.ads, is_recent=is_present and ad_count == active_count
     )
 
 
@@ -84,17 +95,22 @@ def request_placements(domain: DomainName) -> str:
     stored_count = services().catalogue.state(domain).ads
     if not stored_count:
         raise NotFound(f"there are no ads of {domain} here")
-    if "countries" in form:
+
+    asks_for_countries = "countries" in form
+    if asks_for_countries:
         placements = _parse_searchable_countries(form["countries"])
     else:
         placements = list(PLATFORM_NAMES)
     # `count` is the number of ads for which the user was shown the cost.
-    ad_count = min(max(form.get("count", 1, type=int), 1), stored_count, MAX_PLACEMENT_ADS)
+    priced_count = max(form.get("count", 1, type=int), 1)
+    ad_count = min(priced_count, stored_count, MAX_PLACEMENT_ADS)
     content, budget = services().content, site().pages_per_day
     if not content.request_placements(domain, placements, ad_count, user.id, pages_per_day=budget):
         raise NotAllowedNow(_("That was looked up already. Nothing was requested."))
-    if "countries" not in form:
+
+    if not asks_for_countries:
         return selection.url("ads")
+    # Filter by the first country, and leave the expanded section and the table's page as they were.
     return selection.link(
         country=placements[0], whole=selection.whole, payer_page=selection.payer_page
     )

@@ -66,7 +66,12 @@ def page_content_hash(page: DomainPage) -> str:
 
 def page_poll_interval(page: DomainPage, *, awaits_previews: bool = False) -> float:
     """Return the seconds until the next poll, which comes sooner while a user awaits previews."""
-    started_at = page.promoted_at or (page.latest.asked_at if page.latest else page.now)
+    if page.promoted_at:
+        started_at = page.promoted_at
+    elif page.latest:
+        started_at = page.latest.asked_at
+    else:
+        started_at = page.now
     interval = update_interval(page.now - started_at, has_ads=page.ads > 0)
     if awaits_previews or page.previews.pool is Pool.INTERACTIVE:
         return min(interval, PREVIEW_POLL_SECONDS)

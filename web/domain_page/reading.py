@@ -21,15 +21,20 @@ def read_domain(query: DomainQuery, state: DomainPage | None = None) -> DomainPa
     if user and page.payers:
         payers = services().catalogue.read(with_own_verdicts, page.domain, page.payers, user.id)
         page = replace(page, payers=tuple(payers))
-    return page if may_browse() else replace(page, payers=as_visible(page.payers))
+    if may_browse():
+        return page
+    return replace(page, payers=as_visible(page.payers))
 
 
 def as_visible(payers: Iterable[PayingAdvertiser]) -> tuple[PayingAdvertiser, ...]:
     """Return the advertisers, hiding their other domains unless the visitor may browse."""
-    return tuple(payers if may_browse() else map(_hide_other_domains, payers))
+    if may_browse():
+        return tuple(payers)
+    return tuple(_hide_other_domains(payer) for payer in payers)
 
 
 def _hide_other_domains(advertiser: PayingAdvertiser) -> PayingAdvertiser:
-    names_other_domain = advertiser.evidence is VerdictBasis.OTHER_NAME
-    evidence = None if names_other_domain else advertiser.evidence
+    evidence = advertiser.evidence
+    if evidence is VerdictBasis.OTHER_NAME:  # This reason would name another domain.
+        evidence = None
     return replace(advertiser, elsewhere=(), named=None, evidence=evidence)

@@ -2,17 +2,20 @@
 
 For example, `?shown=new&format=video&sort=newest` selects the new video ads, newest first. `shown`
 is a category such as running or new, `place` a landing page, `on` a past day to look back at, and
-`all` the section to expand.
+`all` the section to expand. A "bare" URL has none of these arguments, and shows the running ads.
+
+The three parsers build on each other: `selection_from` reads the arguments, `selection_of_page`
+adds the default for a bare URL, and `selection_or_problem` also survives invalid filters.
 """
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass, fields, replace
+from dataclasses import dataclass, replace
 from datetime import date
 from enum import StrEnum
 from functools import lru_cache
 from typing import Any
-from urllib.parse import parse_qsl, urlencode, urlsplit, urlunsplit
+from urllib.parse import parse_qsl, urlencode
 
 from flask import request, url_for
 
@@ -73,7 +76,7 @@ class PageSelection:
     """The page number in the table of advertisers."""
 
     @property
-    def is_plain(self) -> bool:
+    def is_canonical(self) -> bool:
         """Whether this is the canonical, unfiltered page that search engines should index."""
         return self.is_bare or self == PageSelection(DomainQuery(self.query.domain))
 
@@ -88,7 +91,7 @@ class PageSelection:
         return query.country is None and query.place is None and query.on is None
 
     @property
-    def chosen(self) -> Mapping[str, str | None]:
+    def list_arguments(self) -> Mapping[str, str | None]:
         """The filters as URL arguments for the list of all ads and for downloads."""
         query = self.query
         return {
@@ -104,62 +107,85 @@ class PageSelection:
     @property
     def query_string(self) -> str:
         """The query string from which `selection_of_page` rebuilds this selection."""
-        link = self.link(None, whole=self.whole, payer_page=self.payer_page)
-        return "" if self.is_bare else urlsplit(link).query
+        if self.is_bare:
+            return ""
+        return _encode(**self._arguments())
 
-    def url(self, anchor: str | None = None, **arguments: object) -> str:
-        """Return the URL of exactly this selection, plus any `arguments` that are not None."""
-        path = url_for("domains.show", domain=self.query.domain.name)
-        return path + _url_suffix(anchor, **(dict(parse_qsl(self.query_string)) | arguments))
+    def url(self, anchor: str | None = None, **extra_arguments: object) -> str:
+        """Return the URL of exactly this selection, plus any extra arguments that are not None."""
+        if self.is_bare:
+            return self._url(extra_arguments, anchor)
+        return self._url(self._arguments() | extra_arguments, anchor)
 
     @property
-    def beside_period(self) -> Sequence[tuple[str, str]]:
+    def period_form_fields(self) -> Sequence[tuple[str, str]]:
         """The URL arguments that the date range form keeps: all but the time filters."""
         # The default order depends on the time filters, so the order is always named.
         return [*self.without("from", "to", "shown", "on", "sort"), ("sort", self.order)]
 
     def without(self, *names: str) -> Sequence[tuple[str, str]]:
         """Return the URL arguments except `names`, for a form that sets those itself."""
-        link = self.link(None, whole=self.whole, payer_page=self.payer_page)
-        arguments = parse_qsl(urlsplit(link).query)
-        return [(name, value) for name, value in arguments if name not in names]
+        arguments = self._arguments().items()
+        return [(name, str(value)) for name, value in arguments if name not in names]
 
-    def link(self, anchor: str | None = "ads", **changes: object) -> str:
-        """Return the page's URL with some fields of the selection or its query changed.
+    def link(self, anchor: str | None = "ads", *, payer_page: int = 1, **changes: Any) -> str:
+        """Return the page's URL with some changes, such as `link(format="video")`.
 
-        An expanded section collapses again, except for the tab of ad texts (`WORDINGS`).
+        A change names `order`, `whole` or a field of `DomainQuery`. Unless `whole` is given, an
+        expanded section collapses again, but the tab of ad texts stays open.
         """
-        query_changes = {name: value for name, value in changes.items() if name in _QUERY_FIELDS}
-        query = replace(self.query, **query_changes)  # type: ignore[arg-type]  # names of fields
-        open_tab = self.whole if self.whole is PageSection.WORDINGS else None
-        order = changes.get("order", self.order)
-        page = changes.get("payer_page", 1)
-        arguments = {
-            "format": query.format,
-            "advertiser": query.advertiser_id,
-            "country": query.country,
-            "place": query.place,
-            "on": query.on and query.on.isoformat(),
-            **period_and_platform(query),
-            "sort": None if order is _default_order(query.shown) else order,
-            "all": changes.get("whole", open_tab),
-            "page": None if page == 1 else page,
-        }
-        # Omit a default `shown`, unless that leaves no arguments: a bare URL means running ads.
-        is_implied = query.shown is _default_shown(query.period) and any(arguments.values())
-        shown = None if is_implied else query.shown
-        path = url_for("domains.show", domain=query.domain.name)
-        return path + _url_suffix(anchor, shown=shown, **arguments)
+        open_tab = None
+        if self.whole is PageSection.WORDINGS:
+            open_tab = self.whole
+        whole = changes.pop("whole", open_tab)
+        order = changes.pop("order", self.order)
+        query = replace(self.query, **changes)
+        return self._url(_url_arguments(query, order, whole, payer_page), anchor)
+
+    def _arguments(self) -> dict[str, object]:
+        return _url_arguments(self.query, self.order, self.whole, self.payer_page)
+
+    def _url(self, arguments: Mapping[str, object], anchor: str | None) -> str:
+        url = url_for("domains.show", domain=self.query.domain.name)
+        if query_string := _encode(**arguments):
+            url += f"?{query_string}"
+        if anchor:
+            url += f"#{anchor}"
+        return url
+
+
+def _url_arguments(
+    query: DomainQuery, order: Order, whole: PageSection | None, payer_page: int
+) -> dict[str, object]:
+    """Return the URL arguments of a selection, without those that have their default value."""
+    arguments: dict[str, object] = {
+        "format": query.format,
+        "advertiser": query.advertiser_id,
+        "country": query.country,
+        "place": query.place,
+        "on": query.on,
+        **period_and_platform(query),
+    }
+    if order is not _default_order(query.shown):
+        arguments["sort"] = order
+    arguments["all"] = whole
+    if payer_page != 1:
+        arguments["page"] = payer_page
+
+    # A URL without arguments means running ads, so there even the default category is named.
+    would_be_bare = not any(arguments.values())
+    if would_be_bare or query.shown is not _default_shown(query.period):
+        arguments = {"shown": query.shown} | arguments
+    return {name: value for name, value in arguments.items() if value is not None}
 
 
 @lru_cache(maxsize=10_000)
-def _url_suffix(anchor: str | None, **arguments: object) -> str:
-    """Encode query and anchor as `url_for` would. Cached, as most pages need the same few dozen."""
+def _encode(**arguments: object) -> str:
+    """Encode a query string as `url_for` would. Cached, as most pages need the same few dozen."""
     present = {name: value for name, value in arguments.items() if value is not None}
-    return urlunsplit(("", "", "", urlencode(present, safe="!$'()*,/:;?@"), anchor or ""))
+    return urlencode(present, safe="!$'()*,/:;?@")
 
 
-_QUERY_FIELDS = frozenset(field.name for field in fields(DomainQuery))
 _STRICT_FILTERS = (("from", "to"), ("platform",), ("country",), ("format",), ("shown",), ("on",))
 """The filters, as groups of argument names, for which an invalid value is an error."""
 _ARGUMENTS = {"advertiser", "place", "sort", "all"}.union(*_STRICT_FILTERS)
@@ -187,9 +213,10 @@ def selection_from(domain: DomainName, arguments: Mapping[str, str], today: date
     if query.on and query.shown is Shown.RUNNING:  # Only the latest running ads can be listed.
         query = replace(query, shown=Shown.ACTIVE)
     order = parse_enum(Order, arguments.get("sort")) or _default_order(query.shown)
-    page = arguments.get("page", "")[:_MAX_PAGE_DIGITS]
+    page_text = arguments.get("page", "")[:_MAX_PAGE_DIGITS]
+    payer_page = int(page_text) if page_text.isdecimal() else 1
     expanded = parse_enum(PageSection, arguments.get("all"))
-    return PageSelection(query, order, expanded, payer_page=int(page) if page.isdecimal() else 1)
+    return PageSelection(query, order, expanded, payer_page=payer_page)
 
 
 def selection_of_page(
@@ -208,12 +235,14 @@ def selection_or_problem(
     domain: DomainName, arguments: Mapping[str, str], today: date
 ) -> PageSelection:
     """Parse URL arguments, dropping invalid filters and reporting them in `problem`."""
-    accepted, problems = dict(arguments.items()), []
+    problems = []
     if "started" in arguments or "ended" in arguments:
         problems.append(_("The filters “started” and “ended” work only in the list of every ad."))
     with suppress(InvalidFilter):
         return replace(selection_of_page(domain, arguments, today), problem=" ".join(problems))
+
     # Try each filter on its own, to keep the valid ones and report every invalid one.
+    accepted = dict(arguments.items())
     for names in _STRICT_FILTERS:
         filter_args = {name: accepted.pop(name) for name in names if name in accepted}
         try:
@@ -242,16 +271,23 @@ def period_and_platform(query: DomainQuery) -> dict[str, Any]:
 
 def _default_shown(period: Period) -> Shown:
     """Return the default category: all ads within a date range, and otherwise active ads."""
-    return Shown.ALL if period else Shown.ACTIVE
+    if period:
+        return Shown.ALL
+    return Shown.ACTIVE
 
 
 def _default_order(shown: Shown) -> Order:
-    return Order.NEWEST if shown is Shown.RUNNING else Order.LONGEST
+    if shown is Shown.RUNNING:
+        return Order.NEWEST
+    return Order.LONGEST
 
 
 def parse_enum[Enum: StrEnum](enum_type: type[Enum], text: str | None) -> Enum | None:
     """Return the enum member whose value is `text`, or None."""
-    return next((member for member in enum_type if member == text), None)
+    for member in enum_type:
+        if member == text:
+            return member
+    return None
 
 
 def _parse_choice[Enum: StrEnum](
@@ -272,4 +308,6 @@ def _parse_past_day(text: str, today: date) -> date | None:
     day = parse_day(text)
     if day and day < EARLIEST_DAY:
         raise InvalidFilter(_("The archive has no ads from before {}.").format(EARLIEST_DAY.year))
-    return day if day and day < today else None
+    if day and day < today:
+        return day
+    return None

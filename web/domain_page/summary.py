@@ -35,35 +35,36 @@ def summarize(
 
 def summary_html(
     page: DomainPage,
-    domain: str,
+    name: str,
     *,
     past_day: date | None,
     stale_window: timedelta,
     only_country: str | None,
 ) -> Markup:
-    """Return the text of `summarize` with links. `domain` is what to call the page's domain."""
+    """Return the text of `summarize` with links. `name` is what to call the domain."""
     if not page.ads and (page.extent.is_lower_bound or not page.complete):
-        return join_details(_("It is not known yet who runs Google ads to {}.").format(domain))
+        return join_details(_("It is not known yet who runs Google ads to {}.").format(name))
     is_stale = page.freshness.is_stale(page.now, stale_window)
     if page.ads:
-        sentence, largest = _describe_running(page, domain, past_day, is_stale=is_stale)
+        sentence, largest = _describe_running(page, name, past_day, is_stale=is_stale)
     else:
-        sentence, largest = _describe_empty_archive(page, domain, is_stale=is_stale), EMPTY_HTML
+        sentence = _describe_empty_archive(page, name, is_stale=is_stale)
+        largest = EMPTY_HTML
     if only_country:
         scope = _(" (counting only ads that were shown in {} at some time)")
         sentence += scope.format(country_phrase(only_country))
     return join_details(f"{sentence[0].upper()}{sentence[1:]}.", largest)
 
 
-def _describe_empty_archive(page: DomainPage, domain: str, *, is_stale: bool) -> str:
+def _describe_empty_archive(page: DomainPage, name: str, *, is_stale: bool) -> str:
     checked_on = archive_day(page.freshness.checked_at or page.now)
     if is_stale or _is_before_yesterday(checked_on, page):
-        return _("on {}, the archive listed no Google ads to {}").format(day(checked_on), domain)
-    return _("the archive lists no Google ads to {}").format(domain)
+        return _("on {}, the archive listed no Google ads to {}").format(day(checked_on), name)
+    return _("the archive lists no Google ads to {}").format(name)
 
 
 def _describe_running(
-    page: DomainPage, domain: str, past_day: date | None, *, is_stale: bool
+    page: DomainPage, name: str, past_day: date | None, *, is_stale: bool
 ) -> tuple[str, Markup]:
     """Return the clause about running ads, and the sentence on their largest advertiser, if known.
 
@@ -71,13 +72,14 @@ def _describe_running(
     """
     count = _latest_count(page)
     if past_day and (count is None or past_day < count.day):
-        return _describe_past_day(page, domain, past_day), EMPTY_HTML
+        return _describe_past_day(page, name, past_day), EMPTY_HTML
     if count is None or (count.is_lower_bound and not count.ads):
-        return _("it is not known how many Google ads run to {}").format(domain), EMPTY_HTML
-    advertiser_count = _count_advertisers(page, count)
+        return _("it is not known how many Google ads run to {}").format(name), EMPTY_HTML
+
+    advertiser_count = _count_advertisers(page, count)  # None if unknown, and 0 if no ad runs.
     is_current = not (past_day or is_stale or _is_before_yesterday(count.day, page))
     use_past_tense = not is_current or advertiser_count is None
-    clause = _describe_count(count, advertiser_count, domain, use_past_tense=use_past_tense)
+    clause = _describe_count(count, advertiser_count, name, use_past_tense=use_past_tense)
     if page.activity and page.activity.checked_on == count.day:
         clause += _explain_count(page, page.activity, count.day)
     if use_past_tense:
@@ -102,22 +104,22 @@ def _latest_count(page: DomainPage) -> RunningCount | None:
 
 
 def _describe_count(
-    count: RunningCount, advertiser_count: int | None, domain: str, *, use_past_tense: bool
+    count: RunningCount, advertiser_count: int | None, name: str, *, use_past_tense: bool
 ) -> str:
     if not count.ads:
         # The archive hides some ads, so the sentence must not say that nobody advertises.
         if use_past_tense:
-            return _("the archive showed no running Google ads to {}").format(domain)
-        return _("the archive shows no running Google ads to {}").format(domain)
+            return _("the archive showed no running Google ads to {}").format(name)
+        return _("the archive shows no running Google ads to {}").format(name)
     qualifier = _("at least ") if count.is_lower_bound else ""
     ads = qualifier + _count_google_ads(count.ads)
     if advertiser_count is None:
-        return _("{} ran to {}").format(ads, domain)
+        return _("{} ran to {}").format(ads, name)
     if use_past_tense:
         subject = plural(advertiser_count, "{} advertiser ran", "{} advertisers ran")
     else:
         subject = plural(advertiser_count, "{} advertiser runs", "{} advertisers run")
-    return _("{} {} to {}").format(qualifier + subject, ads, domain)
+    return _("{} {} to {}").format(qualifier + subject, ads, name)
 
 
 def _count_advertisers(page: DomainPage, count: RunningCount) -> int | None:
@@ -126,24 +128,27 @@ def _count_advertisers(page: DomainPage, count: RunningCount) -> int | None:
     An early count (made before all ads were first downloaded) is stored without its advertisers,
     and the page of a past day does not load them.
     """
-    running = page.as_of.running if page.as_of else None
-    return len(running.by_advertiser) if running and running.total == count.ads else None
+    if not (page.as_of and page.as_of.running):
+        return None
+    listed = page.as_of.running
+    if listed.total != count.ads:  # The listed ads are not the ones that were counted.
+        return None
+    return len(listed.by_advertiser)
 
 
-def _describe_past_day(page: DomainPage, domain: str, past_day: date) -> str:
+def _describe_past_day(page: DomainPage, name: str, past_day: date) -> str:
     """Describe a day before the last check, whose count is inferred from the ads' dates."""
-    ads = page.activity.running_on(past_day) if page.activity else None
-    if ads is None:
-        return _("it is not known how many Google ads ran to {} on {}").format(
-            domain, day(past_day)
-        )
+    activity = page.activity
+    ads = activity.running_on(past_day) if activity else None
+    if activity is None or ads is None:
+        return _("it is not known how many Google ads ran to {} on {}").format(name, day(past_day))
     if not ads:
-        return _("no Google ads are known to have run to {} on {}").format(domain, day(past_day))
+        return _("no Google ads are known to have run to {} on {}").format(name, day(past_day))
     template = _("on {}, about {} ran to {}")
-    if page.activity and is_count_minimum(page.activity, past_day):
+    if is_count_minimum(activity, past_day):
         template = _("on {}, at least {} ran to {}")
-    remark = _explain_count(page, page.activity, past_day) if page.activity else ""
-    return template.format(day(past_day), _count_google_ads(ads), domain) + remark
+    remark = _explain_count(page, activity, past_day)
+    return template.format(day(past_day), _count_google_ads(ads), name) + remark
 
 
 def _explain_count(page: DomainPage, activity: Activity, counted_on: date) -> str:

@@ -42,8 +42,9 @@ def render_history(domain: DomainName) -> Response:
         days = {"from": first, "to": last}
         return url_for("domains.show_history", domain=domain.name, page=page, **days)  # type: ignore[arg-type]
 
-    earlier_url = history_url(None, timeline.earlier) if timeline.earlier else None
-    later_url = None
+    earlier_url = later_url = None
+    if timeline.earlier:
+        earlier_url = history_url(None, timeline.earlier)
     if timeline.later:
         later_url = history_url(timeline.later, timeline.later + ACTIVE_PERIOD - timedelta(days=1))
     html = render_template(
@@ -63,4 +64,6 @@ def render_history(domain: DomainName) -> Response:
             state, viewer, read(read_check_events, state), read(read_first_complete_id, domain)
         ),
     )
-    return make_response(html, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK)
+    if problem:
+        return make_response(html, HTTPStatus.BAD_REQUEST)
+    return make_response(html)

@@ -1,7 +1,9 @@
 """Show the cost of large first checks in a form, and record the user's agreement to it.
 
-`ppcfetch.watches.budget.agreements` says when an agreement is needed. The form sends the displayed
-cost back, so that the user agrees only to what they saw.
+A user is about to watch a shop with 10,000 ads. Reading them all for the first time takes about 100
+billed requests ("searches"), so the form names that price. It also sends the price back, so that
+the user agrees only to what they saw. `ppcfetch.watches.budget.agreements` says when an agreement
+is needed, and its `FirstCheck` is one domain with its price.
 """
 
 import re
@@ -32,7 +34,7 @@ _ENTRY_PATTERN = re.compile(r"(?P<name>[^:]*):(?P<searches>\d{1,9})(/(?P<maximum
 
 
 @dataclass(frozen=True, slots=True)
-class FirstChecks:
+class AgreementForm:
     """The first checks that a user agrees to by pressing one button."""
 
     checks: Sequence[FirstCheck]
@@ -41,10 +43,13 @@ class FirstChecks:
     more: int = 0
     """The number of checks that do not fit into the form, and are offered afterwards."""
     outlook: Outlook | None = None
+    """The forecast of the user's automatic checks, from which `effect` is worked out."""
 
     def effect(self, *, is_brief: bool = False) -> str:
         """Say when the checks would start, and how often watched domains would then be checked."""
-        return self.outlook.describe(self.checks, is_brief=is_brief) if self.outlook else ""
+        if not self.outlook:
+            return ""
+        return self.outlook.describe(self.checks, is_brief=is_brief)
 
     @property
     def price(self) -> str:
@@ -59,25 +64,28 @@ class FirstChecks:
         )
 
     @property
-    def each(self) -> Sequence[FirstChecks]:
+    def each(self) -> Sequence[AgreementForm]:
         """One instance per check, for forms with a button for each domain."""
-        return [FirstChecks([check], outlook=self.outlook) for check in self.checks]
+        return [AgreementForm([check], outlook=self.outlook) for check in self.checks]
 
 
 def first_checks_of(
     domains: Collection[DomainName | str] = (), list_id: int | None = None
-) -> FirstChecks | None:
+) -> AgreementForm | None:
     """Return the first checks that need agreement to watch `domains` or a domain list, if any."""
-    if not (site().source.is_billed and current_user() and site().schedule_every):
+    if not site().source.is_billed or not current_user():
+        return None
+    if not site().schedule_every:  # Watched domains are not checked automatically.
         return None
     read = services().catalogue.read
-    # A list's domains are the user's clients or their rivals. Single domains count as rivals.
-    roles = read(read_roles, list_id) if list_id else None
-    rivals, clients = (roles.rivals, roles.clients) if roles else (domains, ())
-    return _build_form(read(read_first_checks, [*rivals, *clients]), rivals, clients)
+    if not list_id:  # Single domains count as rivals.
+        return _build_form(read(read_first_checks, list(domains)), rivals=domains)
+    roles = read(read_roles, list_id)  # A list's domains are the user's clients or their rivals.
+    checks = read(read_first_checks, [*roles.rivals, *roles.clients])
+    return _build_form(checks, roles.rivals, roles.clients)
 
 
-def checks_awaiting_agreement() -> FirstChecks | None:
+def checks_awaiting_agreement() -> AgreementForm | None:
     """Return the first checks that are waiting for the signed-in user's agreement, if any."""
     if not site().source.is_billed:
         return None
@@ -120,7 +128,7 @@ def _build_form(
     checks: Sequence[FirstCheck],
     rivals: Collection[DomainName | str] = (),
     clients: Collection[DomainName] = (),
-) -> FirstChecks | None:
+) -> AgreementForm | None:
     """Build the form's data. `rivals` and `clients` are the domains that it starts to watch."""
     if not checks:
         return None
@@ -128,4 +136,4 @@ def _build_form(
     outlook = read(read_outlook, user_id, interval, rivals, clients=clients)
     limit = read(describe_share, user_id, interval)
     shown, remaining = checks[:MAX_AGREEMENT_DOMAINS], checks[MAX_AGREEMENT_DOMAINS:]
-    return FirstChecks(shown, limit, len(remaining), outlook)
+    return AgreementForm(shown, limit=limit, more=len(remaining), outlook=outlook)

@@ -65,7 +65,8 @@ def staircase(steps: OfferSteps, period: ReportPeriod) -> Mapping[str, str]:
         start, end = _x(step.first_day, period), _x(step.last_day + DAY, period)
         y = round(_HEIGHT * (1 - float(step.amount.value) / peak), 1)
         paths["area"] += f"M{start},{_HEIGHT}V{y}H{end}V{_HEIGHT}Z"
-        rise = f"M{start},{y if previous_y is None else previous_y}V{y}"
+        rise_from = y if previous_y is None else previous_y
+        rise = f"M{start},{rise_from}V{y}"
         if step.first_day < steps.tracked_since:
             paths["inferred"] += f"{rise}H{min(end, tracked_x)}"
             rise = f"M{tracked_x},{y}"

@@ -1,8 +1,12 @@
 """Sentences that tell a user what an action will cost, for templates and the domain page.
 
-A provider such as SerpApi bills each request of a check as a "search": 250 ads take three. Searches
-are limited by the plan (`Quota`) that the site has bought, and by each user's allowance. A check
-also stops at a threshold (the "default ceiling"), unless the user has agreed to a higher cost.
+A provider such as SerpApi bills each request of a check as a "search": 250 ads take three. Four
+limits can stop a check or make it wait:
+
+- The plan (`Quota`) is the searches that the site has bought.
+- The provider's hourly limit caps how fast they can be used.
+- An allowance is what one user may spend.
+- The "default ceiling" is where a check stops, unless the user has agreed to a higher cost.
 
 `read(f, x)` runs the database query `f(connection, x)`. An empty result means nothing to say.
 """
@@ -68,7 +72,9 @@ def describe_hourly_limit(forecast: Forecast | None) -> str:
 def describe_coming_wait(searches: int, urgency: Urgency) -> str:
     """Warn, beside the button that starts them, that checks of so many searches have to wait."""
     read = services().catalogue.read
-    quota = read(read_quota) if site().source.is_billed else None
+    if not site().source.is_billed:
+        return ""
+    quota = read(read_quota)
     if quota is None or quota.ends_at is None:
         return ""
     room = read(read_room, quota)
@@ -94,8 +100,10 @@ def allowance_left(ordinary: int) -> int | None:
     `ordinary` is the number of searches that stay within the default ceiling.
     """
     read, user = services().catalogue.read, current_user()
-    quota = read(read_quota) if user else None
-    if user is None or quota is None:
+    if user is None:
+        return None
+    quota = read(read_quota)
+    if quota is None:
         return None
     return read(read_allowance, quota, user.id, site().pages_per_day).left(ordinary)
 
@@ -192,9 +200,11 @@ def estimate_list_cost(list_id: int, *, failed: bool = False) -> CostEstimate | 
     if not site().source.is_billed:
         return None
     rows = services().catalogue.read(read_list_rows, list_id).rows
-    # Take either only the failed domains or only the others. A retry ignores how fresh they are.
-    domains = [row.domain for row in rows if (row.standing is Standing.FAILED) is failed]
-    return estimate_check_cost(domains, timedelta(0) if failed else None)
+    if failed:
+        failed_domains = [row.domain for row in rows if row.standing is Standing.FAILED]
+        return estimate_check_cost(failed_domains, timedelta(0))  # A retry ignores freshness.
+    other_domains = [row.domain for row in rows if row.standing is not Standing.FAILED]
+    return estimate_check_cost(other_domains)
 
 
 def cost_of_watch(domains: Collection[DomainName]) -> str:

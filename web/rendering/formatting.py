@@ -51,9 +51,13 @@ def name_or(text: str | None, otherwise: str) -> Markup:
 
 def highlight_matches(parts: Iterable[tuple[str, bool]]) -> Markup:
     """Join (text, is_match) pairs into HTML, highlighting the search matches."""
-    return Markup().join(
-        Markup("<mark>{}</mark>").format(part) if is_match else part for part, is_match in parts
-    )
+    pieces: list[str] = []
+    for part, is_match in parts:
+        if is_match:
+            pieces.append(Markup("<mark>{}</mark>").format(part))
+        else:
+            pieces.append(part)
+    return Markup().join(pieces)
 
 
 def options_of(names: Mapping[str, str]) -> Markup:
@@ -76,7 +80,9 @@ def with_code(text: str) -> Markup:
 
 def day_near(when: date, known: date) -> str:
     """Format a day as "3 May" if it is in the year of `known`, and otherwise as "3 May 2025"."""
-    return str(format_date(when, "d MMM" if when.year == known.year else "d MMM y", locale=LOCALE))
+    if when.year == known.year:
+        return str(format_date(when, "d MMM", locale=LOCALE))
+    return str(format_date(when, "d MMM y", locale=LOCALE))
 
 
 def time_tag(when: datetime | None, words: str | None = None) -> Markup:
@@ -145,7 +151,9 @@ def archive_advertiser(advertiser_id: str) -> str | None:
 
 def language_tag(language: str | None) -> str | None:
     """Return `language` if it is valid in a ``lang`` attribute, like "pt-BR"; otherwise None."""
-    return language if language and _LANGUAGE_PATTERN.fullmatch(language) else None
+    if language and _LANGUAGE_PATTERN.fullmatch(language):
+        return language
+    return None
 
 
 def video_address(video_id: str | None) -> str | None:
@@ -166,4 +174,6 @@ def link_to_advertiser(advertiser_id: str, name: str) -> Markup:
 
 def _advertiser_url(advertiser_id: str) -> str | None:
     base = site().archive_site
-    return f"{base}/advertiser/{quote(advertiser_id, safe='')}" if base else None
+    if not base:
+        return None
+    return f"{base}/advertiser/{quote(advertiser_id, safe='')}"

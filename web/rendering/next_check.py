@@ -23,9 +23,13 @@ def next_check(domains: Collection[DomainName | str] | None = None) -> str:
     user = current_user()
     if user is None:
         return ""
-    names = None if domains is None else [DomainName(str(domain)) for domain in domains]
+    names = None
+    if domains is not None:
+        names = [DomainName(str(domain)) for domain in domains]
     upcoming = services().catalogue.read(read_next_check, user.id, site().schedule_every, names)
-    return _within_allowance(upcoming, user.id).sentence if upcoming else ""
+    if upcoming is None:
+        return ""
+    return _within_allowance(upcoming, user.id).sentence
 
 
 def next_check_of_page(page: DomainPage) -> str:
@@ -52,15 +56,19 @@ def next_check_of_list(domain_list: UserDomainList) -> str:
     """Describe a list's next check, by the faster of the user's and the owner's schedule."""
     user, read = current_user(), services().catalogue.read
     # Each schedule is (user ID, interval of watches). None leaves only the lists' own intervals.
-    schedules = [(user.id, site().schedule_every)] if user and domain_list.watched else []
+    schedules = []
+    if user and domain_list.watched:
+        schedules.append((user.id, site().schedule_every))
     is_owner = user is not None and user.id == domain_list.user_id
     if not is_owner and services().lists.get(domain_list.id, domain_list.user_id).watched:
         schedules.append((domain_list.user_id, site().schedule_every))
     elif domain_list.refresh_every:
         schedules.append((domain_list.user_id, None))
-    if schedules and read(read_any_pause, Pool.BULK) is not None:
+    if not schedules:
+        return NEVER
+    if read(read_any_pause, Pool.BULK) is not None:
         return _("Automatic checks are paused.")
-    domains = read(domains_of_list, domain_list.id) if schedules else ()
+    domains = read(domains_of_list, domain_list.id)
     upcoming = []
     for user_id, interval in schedules:
         if check := read(read_next_check, user_id, interval, domains):
@@ -72,5 +80,9 @@ def next_check_of_list(domain_list: UserDomainList) -> str:
 def _within_allowance(upcoming: NextCheck, user_id: int) -> NextCheck:
     """Delay the next check until the user's daily allowance has pages again."""
     per_day = site().pages_per_day
-    until = services().catalogue.read(read_used_up_until, user_id, per_day) if per_day else None
-    return replace(upcoming, at=max(upcoming.at, until)) if until else upcoming
+    if not per_day:
+        return upcoming
+    used_up_until = services().catalogue.read(read_used_up_until, user_id, per_day)
+    if not used_up_until:
+        return upcoming
+    return replace(upcoming, at=max(upcoming.at, used_up_until))

@@ -8,7 +8,7 @@ import redis
 from ppcfetch.accounts.users import User
 from ppcfetch.checks.lifecycle.check import CheckReason, CheckState
 from tests.support.site import ADA, ADDRESS, BOB, OPERATOR, Site, a_fetch, an_ad, send
-from web.domain_page.render import WITHDRAWN
+from web.domain_page.user_bar import WITHDRAWN
 
 pytestmark = pytest.mark.proof
 
