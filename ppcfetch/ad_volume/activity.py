@@ -1,9 +1,15 @@
-"""`Activity`: a year of a domain's daily ad figures, as used by charts, reports and the API.
+"""A year of a domain's daily ad figures, from which charts, reports and the API are built.
 
-Users see the *count* of running ads: an ad counts from its first showing until three days after its
-last. A *rare* ad (shown on under a third of its days) counts only if it still runs. Replacing all
-ads doubles the count for three days, so rules also compare *levels*, which omit those days. No page
-shows a level.
+Ada opens the page of oak.example and sees how many ads it ran on each day. That is the day's
+*count*. Google's archive lags, so an ad counts until three days after its last showing: an ad that
+was last shown on 10 May counts until 13 May.
+
+If Oak replaces all its 20 ads, the count is therefore 40 for three days. To avoid calling that
+growth, comparisons also look at the day's *level*, which omits the three extra days and stays near
+20. No page shows a level.
+
+A *rare* ad was shown on under a third of the days of its lifetime, and the archive does not say on
+which. It counts only if it still runs. A *removed* ad has disappeared from the archive.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -11,6 +17,7 @@ from dataclasses import dataclass, field
 from datetime import date, timedelta
 from functools import cached_property
 from itertools import zip_longest
+from operator import itemgetter
 from statistics import fmean
 from typing import NamedTuple
 
@@ -42,13 +49,18 @@ def rounded(ads: float) -> int:
 
 
 class Completeness(NamedTuple):
-    """Which of a domain's daily counts include all ads; see `ppcfetch.checks.lifecycle.gaps`."""
+    """Which of a domain's daily counts include all ads.
+
+    A check that could not read all ads leaves a *gap*; see `ppcfetch.checks.lifecycle.gaps`.
+    """
 
     is_lower_bound: bool = False
     """Whether the checks may have missed ads, so that every count is shown as a minimum."""
     first_day: date = date.min
+    """The first day that no gap affects. `date.min` means that no old ads are missing."""
     last_day: date = date.max
-    """No gap in the checks affects the counts from `first_day` to `last_day`."""
+    """The last day that no gap affects. `date.max` means that no running ads are missing, and
+    `date.min` that no check has ever read all running ads."""
 
     def covers(self, first: date, last: date) -> bool:
         """Return whether the counts of a period are free of gaps, so that they can be compared."""
@@ -56,14 +68,17 @@ class Completeness(NamedTuple):
 
     @property
     def last_charted_day(self) -> date:
-        """The last day before the counts fall merely because a check has missed running ads.
-
-        If no check has read all running ads, there is no such day: all days are minimums.
-        """
-        return self.last_day if self.last_day > date.min else date.max
+        """The last day before the counts fall merely because a check has missed running ads."""
+        if self.last_day == date.min:
+            # No day is better known than another, so all are charted, as minimums.
+            return date.max
+        return self.last_day
 
     def knows(self, first: date, last: date) -> bool:
-        """Return whether every day of a period has a count that may be shown, if as a minimum."""
+        """Return whether the counts of a period may be shown, perhaps only as minimums.
+
+        This differs from `covers` only if no check has ever read all running ads.
+        """
         return self.first_day <= first and last <= self.last_charted_day
 
 
@@ -80,8 +95,9 @@ class Activity:
     last_shown_on: date | None
     """The last day on which an ad still in the archive was shown; None if not within a year."""
     running_by_format: Mapping[AdFormat, int]
-    levels: Mapping[AdFormat, Sequence[int]]
-    """The counts (not levels, despite the name) up to the day before the check."""
+    """The counts on the day of the check."""
+    past_counts: Mapping[AdFormat, Sequence[int]]
+    """The counts up to the day before the check."""
     starts: Mapping[AdFormat, Sequence[int]]
     """The ads first shown on each day, up to `checked_on`."""
     regular: Sequence[int]
@@ -107,7 +123,7 @@ class Activity:
 
     @property
     def known_until(self) -> date | None:
-        """The last day on which a trusted check read all running ads; see `known_until`."""
+        """The last day on which a trusted check read all running ads, if there is one."""
         if self.completeness.last_day == date.min:
             return None
         return min(self.checked_on, self.completeness.last_day)
@@ -125,32 +141,33 @@ class Activity:
     @cached_property
     def totals(self) -> Sequence[int]:
         """The counts of all formats together."""
-        return list(map(sum, zip(*self.levels.values(), strict=True))) or [0] * len(self.regular)
+        if not self.past_counts:
+            return [0] * len(self.regular)
+        return [sum(by_format) for by_format in zip(*self.past_counts.values(), strict=True)]
 
     @property
     def counts(self) -> Mapping[AdFormat, Sequence[int]]:
         """The counts of each format, including the day of the check."""
         zeros = [0] * len(self.regular)
-        return {
-            ad_format: [
-                *self.levels.get(ad_format, zeros),
-                self.running_by_format.get(ad_format, 0),
-            ]
-            for ad_format in (*self.levels, *self.running_by_format)
-        }
+        counts = {}
+        for ad_format in [*self.past_counts, *self.running_by_format]:
+            past = self.past_counts.get(ad_format, zeros)
+            counts[ad_format] = [*past, self.running_by_format.get(ad_format, 0)]
+        return counts
 
     def running_on(self, day: date) -> int | None:
-        """Return a day's count. Days after the last check get the count of that check.
-
-        Return None before `first_day`, and if a gap or `unseen` ads make the count too uncertain.
-        """
+        """Return a day's count, or None if it is unknown. Later days get the last check's count."""
         if day >= self.checked_on:
             return self.running_ads
         if day < self.first_day or not self.completeness.knows(day, day):
             return None
-        ads, unseen = self.totals[self._index(day)], self.unseen.get(self._index(day), 0)
-        is_uncertain = unseen and (not ads or is_big_difference(ads + unseen, ads))
-        return None if is_uncertain else ads
+
+        index = self._index(day)
+        ads = self.totals[index]
+        unseen = self.unseen.get(index, 0)
+        if unseen and (not ads or is_big_difference(ads + unseen, ads)):
+            return None  # Too much depends on whether removed ads were still running.
+        return ads
 
     def is_undercounted(self, first: date, last: date) -> bool:
         """Return whether the `uncounted` ads could make a big difference to a period's counts."""
@@ -170,21 +187,22 @@ class Activity:
         return self._levels_with_rare[self._slice(first, last)]
 
     def average(self, first: date, last: date) -> float | None:
-        """Return the average count of a period, or None if too few of its days have a count.
-
-        A period without any showing has 0, although earlier ads count on its first three days.
-        """
+        """Return the average count of a period, or None if too few of its days have a count."""
         if not self.completeness.knows(first, min(last, self.checked_on)):
             return None
         counts = self.counts_between(first, last)
-        if len(counts) < min(MIN_KNOWN_DAYS, ((last - first).days + 1) / 2):
+        period_days = (last - first).days + 1
+        if len(counts) < min(MIN_KNOWN_DAYS, period_days / 2):
             return None
-        was_shown = (
-            any(self._daily_counts[self._slice(first + timedelta(days=LAG_DAYS), last)])
-            or any(self.levels_between(first, last))
-            or first <= (self.last_shown_on or date.min) <= last
-        )
-        return sum(counts) / len(counts) if was_shown else 0
+        if not self._was_any_ad_shown(first, last):
+            return 0  # Ads that ended before the period may still count on its first three days.
+        return sum(counts) / len(counts)
+
+    def _was_any_ad_shown(self, first: date, last: date) -> bool:
+        after_lag = self._slice(first + timedelta(days=LAG_DAYS), last)
+        if any(self._daily_counts[after_lag]) or any(self.levels_between(first, last)):
+            return True
+        return self.last_shown_on is not None and first <= self.last_shown_on <= last
 
     def began_between(self, first: date, last: date) -> Mapping[date, int]:
         """Return how many ads were first shown on each day of a period, omitting zeros."""
@@ -200,18 +218,22 @@ class Activity:
     def just_ended(self, day: date) -> Mapping[date, int]:
         """Return the ads that count on a day and are known to have ended, by their last day."""
         # An ad is known to have ended once others were shown well after it, or the lag is over.
-        ended_by = max(
-            (self.last_shown_on or self.first_day) - timedelta(days=_MIN_DAYS_BEHIND),
-            self.checked_on - timedelta(days=LAG_DAYS + 1),
-        )
-        return self.ended_between(day - timedelta(days=LAG_DAYS), min(day, ended_by))
+        latest_showing = self.last_shown_on or self.first_day
+        well_before_others = latest_showing - timedelta(days=_MIN_DAYS_BEHIND)
+        before_lag = self.checked_on - timedelta(days=LAG_DAYS + 1)
+        surely_ended_by = max(well_before_others, before_lag)
+
+        still_counted_from = day - timedelta(days=LAG_DAYS)
+        return self.ended_between(still_counted_from, min(day, surely_ended_by))
 
     def removals(self, first: date, last: date) -> Mapping[date, int]:
         """Return how many running ads were found to be removed in a period, by day."""
-        days = (
-            (self.first_day + timedelta(days=index), ads) for index, ads in self.removed.items()
-        )
-        return {day: ads for day, ads in days if first <= day <= last}
+        removals = {}
+        for index, ads in self.removed.items():
+            day = self.first_day + timedelta(days=index)
+            if first <= day <= last:
+                removals[day] = ads
+        return removals
 
     def big_removals(self, first: date, last: date) -> Mapping[date, int]:
         """Return those `removals` that made a big difference to the count."""
@@ -227,21 +249,30 @@ class Activity:
 
         Ads must have started unusually fast since `day`, and the level must have jumped.
         """
-        if not 0 <= (self.checked_on - day).days < WEEK:
+        days_ago = (self.checked_on - day).days
+        if not 0 <= days_ago < WEEK:
             return False
-        earlier_starts = self.started(day - timedelta(days=PACE_DAYS), day - timedelta(days=1))
-        weekly_average = WEEK * sum(earlier_starts.values()) / PACE_DAYS
-        is_fast = sum(self.started(day, self.checked_on).values()) >= LAUNCH_PACE * weekly_average
-        previous_peak = max(self._levels_with_rare[: self._index(day)][-MONTH:])
+
+        earlier_ads = self._count_started(day - timedelta(days=PACE_DAYS), day - timedelta(days=1))
+        weekly_average = WEEK * earlier_ads / PACE_DAYS
+        is_fast = self._count_started(day, self.checked_on) >= LAUNCH_PACE * weekly_average
+
+        earlier_levels = self._levels_with_rare[: self._index(day)]
+        previous_peak = max(earlier_levels[-MONTH:])
         # The day of the check has no level yet, so add the ads that began on it.
-        began_today = sum(self.started(self.checked_on, self.checked_on).values())
-        return is_fast and self._levels_with_rare[-1] + began_today >= LAUNCH_GROWTH * previous_peak
+        began_today = self._count_started(self.checked_on, self.checked_on)
+        level_today = self._levels_with_rare[-1] + began_today
+        return is_fast and level_today >= LAUNCH_GROWTH * previous_peak
 
     def started(self, first: date, last: date) -> Mapping[AdFormat, int]:
         """Return how many ads of each format were first shown in a period, the most first."""
         days = self._slice(first, last)
         counts = [(ad_format, sum(starts[days])) for ad_format, starts in self.starts.items()]
-        return {name: ads for name, ads in sorted(counts, key=lambda item: -item[1]) if ads}
+        counts.sort(key=itemgetter(1), reverse=True)
+        return {ad_format: ads for ad_format, ads in counts if ads}
+
+    def _count_started(self, first: date, last: date) -> int:
+        return sum(self.started(first, last).values())
 
     @cached_property
     def _daily_counts(self) -> Sequence[int | None]:
@@ -253,12 +284,15 @@ class Activity:
 
     @cached_property
     def _levels_with_rare(self) -> Sequence[int]:
-        return list(map(sum, zip_longest(self.regular, self.rare, fillvalue=0)))
+        return [
+            regular + rare for regular, rare in zip_longest(self.regular, self.rare, fillvalue=0)
+        ]
 
     def _index(self, day: date) -> int:
         return (day - self.first_day).days
 
     def _slice(self, first: date, last: date) -> slice:
+        """Return the indexes of a period, without its days before `first_day`."""
         return slice(max(self._index(first), 0), max(self._index(last) + 1, 0))
 
     def _nonzero_by_day(self, series: Iterable[int], start: int) -> Mapping[date, int]:

@@ -7,12 +7,7 @@ from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
-
-_SELECT_BUSIEST = planned_once("""
-SELECT domain FROM domain_activity WHERE domain = ANY(string_to_array(:domains, ' '))
-ORDER BY checked_on < :recent, running_ads DESC, domain LIMIT :most
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def first_recent_day(today: date) -> date:
@@ -26,5 +21,13 @@ def read_busiest(
     """Return up to `limit` counted domains, by descending running ads, outdated counts last."""
     if not domains:
         return []
-    parameters = {"domains": " ".join(domains), "recent": first_recent_day(today), "most": limit}
-    return list(map(DomainName, connection.scalars(_SELECT_BUSIEST, parameters)))
+    names = " ".join(domains)
+    select_busiest = t"""
+        SELECT domain
+        FROM domain_activity
+        WHERE domain = ANY(string_to_array({names}, ' '))
+        ORDER BY checked_on < {first_recent_day(today)}, running_ads DESC, domain
+        LIMIT {limit}
+    """
+    busiest = run_sql(connection, select_busiest, plan_once=True).scalars()
+    return [DomainName(name) for name in busiest]

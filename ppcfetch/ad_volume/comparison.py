@@ -1,17 +1,19 @@
 """Compare a domain's running ads in a period with the previous period, for pages and reports.
 
-The *current* number is the average daily count if the period is over, and otherwise the latest
-count. The *baseline* is the previous period's average. Both can be read from the chart.
+Oak's page says "22 running ads, up from about 12", with an arrow. The 22 is the *current* number:
+the latest daily count, or the average count if the period is over. The 12 is the *baseline*: the
+average of the previous period. Both can be read from the chart.
 
-A trend arrow needs a big difference between the two numbers as printed. But an ad counts until
-three days after its last showing, so replacing all ads briefly doubles the count; and a count can
-be low because Google's archive lists ads late. An arrow for a single day's count therefore also
-needs the *levels* (counts without those three days) to agree, and a fall to have lasted two weeks.
-Ads that were removed from the archive never cause a down arrow, and periods whose counts have a gap
-are not compared at all.
+A big difference between the two is not always a trend. There is no arrow in these cases:
 
-Past counts lack the rarely shown ads that have stopped since. If those are many, a number is only a
-minimum, and a rise from it is not reported: a steady shop would seem to grow.
+- Oak has just replaced its ads. An ad counts until three days after its last showing, so the count
+  briefly doubles. A single day's count must therefore agree with the *levels*, which are the
+  counts without those three days.
+- The latest count fell less than two weeks ago, and Google's archive may still list new ads late.
+- The fall is due to ads that Google has removed from its archive.
+- The rise may be due to rarely shown ads. Past counts lack those that have stopped since, so a
+  steady shop would seem to grow.
+- Checks have missed ads in one of the periods.
 """
 
 from collections.abc import Mapping, Sequence
@@ -26,8 +28,10 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.days import ACTIVE_PERIOD
 
 _DAY = timedelta(days=1)
-_CONFIRMED_WEEK_AGE = (CONFIRM_DAYS - WEEK // 2) * _DAY
-"""The median of a week that ended this long before a check reflects only confirmed falls."""
+_HALF_WEEK = timedelta(days=WEEK // 2)
+"""From the middle day of a week to its first or last day."""
+_CONFIRMATION_TIME = timedelta(days=CONFIRM_DAYS)
+"""A fall is confirmed when it has lasted this long."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +52,7 @@ class Comparison:
     before: float | None = None
     """The baseline. None if `baseline_for` has none, or `ads` is unknown or outdated."""
     direction: int = 0
-    """The arrow: 1 for up, -1 for down, and 0 for none."""
+    """The arrow: 1 for up, -1 for down, and 0 for none. See also `difference`."""
     is_provisional: bool = False
     """Whether the numbers show a fall so recent that late-listed ads may undo it."""
     is_fall_by_removal: bool = False
@@ -86,12 +90,16 @@ def baseline_period(first: date, last: date, *, is_over: bool) -> tuple[date, da
     A calendar month is compared with the previous month, any other period with as many days, but at
     least 30. The month to date counts as a month, except when it is also the last 30 days.
     """
-    length, end = last - first + _DAY, first - _DAY
-    is_this_month = first == last.replace(day=1) and length != ACTIVE_PERIOD
-    counts_as_month = is_whole_month(first, last) if is_over else is_this_month
+    length = last - first + _DAY
+    if is_over:
+        counts_as_month = is_whole_month(first, last)
+    else:
+        counts_as_month = first == last.replace(day=1) and length != ACTIVE_PERIOD
+
+    day_before = first - _DAY
     if counts_as_month:
-        return end.replace(day=1), end
-    return first - max(length, ACTIVE_PERIOD), end
+        return day_before.replace(day=1), day_before
+    return first - max(length, ACTIVE_PERIOD), day_before
 
 
 def baseline_for(activity: Activity, earlier: tuple[date, date], ads: float) -> float | None:
@@ -100,8 +108,11 @@ def baseline_for(activity: Activity, earlier: tuple[date, date], ads: float) -> 
     Return None if too few of its days are known, or if uncounted rare ads may have faked a rise.
     """
     before = activity.average(*earlier)
-    is_rise = before is not None and _big_change_sign(before, ads) > 0
-    return None if is_rise and activity.is_undercounted(*earlier) else before
+    if before is None:
+        return None
+    if _big_change_sign(before, ads) > 0 and activity.is_undercounted(*earlier):
+        return None
+    return before
 
 
 def compare(activity: Activity, first: date, last: date, *, is_over: bool = False) -> Comparison:
@@ -120,51 +131,78 @@ def is_short_period(first: date, last: date) -> bool:
 def compare_with_start(activity: Activity, first: date, last: date) -> Comparison:
     """Compare the last count of a period with the count on the day before it."""
     start = first - _DAY
-    result = _measure(activity, first, last, is_over=False)
-    is_comparable = not result.is_outdated and activity.completeness.covers(start, result.day)
-    result = replace(
-        result,
+    comparison = _measure(activity, first, last, is_over=False)
+    before = None
+    if not comparison.is_outdated and activity.completeness.covers(start, comparison.day):
+        before = activity.running_on(start)
+
+    comparison = replace(
+        comparison,
         earlier=(start, start),
-        before=activity.running_on(start) if is_comparable else None,
+        before=before,
         is_before_lower_bound=is_count_minimum(activity, start),
         is_with_start=True,
     )
-    if result.is_before_lower_bound and result.difference > 0:
-        return result  # The ads that the first count lacks may have faked the rise.
-    return _with_arrow(activity, result)
-
-
-def _with_arrow(activity: Activity, result: Comparison) -> Comparison:
-    """Decide whether a big difference between the two numbers is shown as a rise or a fall."""
-    ads, before, day, direction = result.ads, result.before, result.day, result.difference
-    if ads is None or before is None or not direction:
-        return result
-    removed = _lost_by_removal(activity, result) if direction < 0 else 0
-    # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
-    if _big_change_sign(max(before - removed, 0), ads) != direction:
-        return replace(result, is_fall_by_removal=True)
-    has_arrow = result.is_average or _do_levels_agree(activity, result)
-    is_provisional = direction < 0 and _is_unconfirmed_fall(activity, before, day)
-    return replace(result, direction=direction if has_arrow else 0, is_provisional=is_provisional)
+    if comparison.is_before_lower_bound and comparison.difference > 0:
+        return comparison  # The ads that the first count lacks may have faked the rise.
+    return _with_arrow(activity, comparison)
 
 
 def _measure(activity: Activity, first: date, last: date, *, is_over: bool) -> Comparison:
     """Return the two numbers of a comparison, without deciding on an arrow."""
     day = min(last, activity.checked_on)
-    earlier = baseline_period(first, last, is_over=is_over)
-    average = activity.average(first, last) if is_over else None
-    is_average = average is not None
-    ads = average if is_average else activity.running_on(day)
-    is_outdated = not is_average and (day < first or (last - day).days > CONFIRM_DAYS)
-    is_comparable = not is_outdated and activity.completeness.covers(earlier[0], day)
-    before = baseline_for(activity, earlier, ads) if ads is not None and is_comparable else None
-    is_low = not is_average and awaits_late_ads(activity, day)
-    return replace(
-        Comparison(first, last, day, earlier, ads, is_average, is_outdated, before),
-        is_lower_bound=is_low or is_average_minimum(activity, first if is_average else day, day),
-        awaits_late_ads=is_low,
-        is_before_lower_bound=activity.is_undercounted(*earlier),
+    earlier_first, earlier_last = earlier = baseline_period(first, last, is_over=is_over)
+
+    ads = None
+    if is_over:
+        ads = activity.average(first, last)
+    is_average = ads is not None
+    if is_average:
+        is_outdated = False
+        may_rise = False
+        is_lower_bound = is_average_minimum(activity, first, day)
+    else:
+        ads = activity.running_on(day)
+        is_outdated = day < first or (last - day).days > CONFIRM_DAYS
+        may_rise = awaits_late_ads(activity, day)
+        is_lower_bound = may_rise or is_average_minimum(activity, day, day)
+
+    before = None
+    if ads is not None and not is_outdated and activity.completeness.covers(earlier_first, day):
+        before = baseline_for(activity, earlier, ads)
+
+    return Comparison(
+        first=first,
+        last=last,
+        day=day,
+        earlier=earlier,
+        ads=ads,
+        is_average=is_average,
+        is_outdated=is_outdated,
+        before=before,
+        is_lower_bound=is_lower_bound,
+        awaits_late_ads=may_rise,
+        is_before_lower_bound=activity.is_undercounted(earlier_first, earlier_last),
     )
+
+
+def _with_arrow(activity: Activity, comparison: Comparison) -> Comparison:
+    """Decide whether a big difference between the two numbers is shown as a rise or a fall."""
+    ads, before = comparison.ads, comparison.before
+    if ads is None or before is None or not comparison.difference:
+        return comparison
+
+    if comparison.difference < 0:
+        # Show no arrow if the fall disappears once removed ads are taken out of the baseline.
+        removed = _lost_by_removal(activity, comparison)
+        if _big_change_sign(max(before - removed, 0), ads) >= 0:
+            return replace(comparison, is_fall_by_removal=True)
+        is_provisional = _is_unconfirmed_fall(activity, before, comparison.day)
+        comparison = replace(comparison, is_provisional=is_provisional)
+
+    if comparison.is_average or _do_levels_agree(activity, comparison):
+        return replace(comparison, direction=comparison.difference)
+    return comparison
 
 
 def compare_last_30_days(activity: Activity, today: date) -> Comparison:
@@ -175,27 +213,37 @@ def compare_last_30_days(activity: Activity, today: date) -> Comparison:
 def shifted_formats(
     activity: Activity, comparison: Comparison
 ) -> Mapping[AdFormat, tuple[int, int]]:
-    """Return (before, after) for each format that changed greatly while the total did not.
-
-    A shift late in a period hardly affects its averages, so the last day is tried first.
-    """
-
-    def format_averages(first: date, last: date) -> Mapping[AdFormat, int]:
-        start, end = (max((day - activity.first_day).days, 0) for day in (first, last + _DAY))
-        return {name: rounded(fmean(ads[start:end])) for name, ads in activity.counts.items()}
-
+    """Return (before, after) for each format that changed greatly while the total did not."""
     if not comparison.is_level:
         return {}
-    before = format_averages(*comparison.earlier)
-    first_days = [comparison.day, comparison.first] if comparison.is_average else [comparison.day]
+    before = _average_by_format(activity, *comparison.earlier)
+    total_before = sum(before.values())
+
+    # A shift late in a period hardly affects its averages, so the last day alone is tried first.
+    first_days = [comparison.day]
+    if comparison.is_average:
+        first_days.append(comparison.first)
+
     for first in first_days:
-        after = format_averages(first, comparison.day)
-        totals = sum(before.values()), sum(after.values())
-        min_change = max(MIN_CHANGE_ADS, BIG_SHARE * max(totals))
-        shifted = [name for name in before if abs(after[name] - before[name]) >= min_change]
-        if shifted and not is_big_difference(*totals):
-            return {name: (before[name], after[name]) for name in shifted}
+        after = _average_by_format(activity, first, comparison.day)
+        total_after = sum(after.values())
+        min_change = max(MIN_CHANGE_ADS, BIG_SHARE * max(total_before, total_after))
+        shifts = {}
+        for ad_format, ads_before in before.items():
+            if abs(after[ad_format] - ads_before) >= min_change:
+                shifts[ad_format] = (ads_before, after[ad_format])
+        if shifts and not is_big_difference(total_before, total_after):
+            return shifts
     return {}
+
+
+def _average_by_format(activity: Activity, first: date, last: date) -> Mapping[AdFormat, int]:
+    start = max((first - activity.first_day).days, 0)
+    end = max((last - activity.first_day).days + 1, 0)
+    return {
+        ad_format: rounded(fmean(counts[start:end]))
+        for ad_format, counts in activity.counts.items()
+    }
 
 
 def measure_difference(activity: Activity, comparison: Comparison) -> float:
@@ -218,44 +266,64 @@ def _lost_by_removal(activity: Activity, comparison: Comparison) -> float:
 
     If 10 long-running ads were removed halfway through an averaged period, the result is 5.
     """
-    counted_from = comparison.first if comparison.is_average else comparison.day
-    removals = activity.removals(comparison.earlier[0], comparison.day)
-
-    def average_removed(first: date, last: date) -> float:
-        days = (first + offset * _DAY for offset in range((last - first).days + 1))
-        daily_removed = [
-            min(count, sum(ads for removed_on, ads in removals.items() if day < removed_on))
-            for day in days
-            if (count := activity.running_on(day)) is not None
-        ]
-        return fmean(daily_removed) if daily_removed else 0
-
+    earlier_first, earlier_last = comparison.earlier
+    removals = activity.removals(earlier_first, comparison.day)
     if not removals:
         return 0
-    removed_in_current = min(average_removed(counted_from, comparison.day), comparison.ads or 0)
-    return average_removed(*comparison.earlier) - removed_in_current
+
+    current_first = comparison.day
+    if comparison.is_average:
+        current_first = comparison.first
+    in_current = _average_later_removed(activity, removals, current_first, comparison.day)
+    in_baseline = _average_later_removed(activity, removals, earlier_first, earlier_last)
+    return in_baseline - min(in_current, comparison.ads or 0)
+
+
+def _average_later_removed(
+    activity: Activity, removals: Mapping[date, int], first: date, last: date
+) -> float:
+    """Return how much of a period's average count may consist of ads that were removed later."""
+    daily_ads = []
+    for offset in range((last - first).days + 1):
+        day = first + offset * _DAY
+        count = activity.running_on(day)
+        if count is not None:
+            removed_later = sum(ads for removed_on, ads in removals.items() if removed_on > day)
+            daily_ads.append(min(count, removed_later))
+    if not daily_ads:
+        return 0
+    return fmean(daily_ads)
 
 
 def _do_levels_agree(activity: Activity, comparison: Comparison) -> bool:
-    """Return whether the last week's median level confirms the direction of the count.
-
-    A fall must also show in a week that is too old for late-listed ads to change it.
-    """
-    week_ends = [comparison.day - _DAY]
+    """Return whether the last week's median level confirms the direction of the count."""
+    last_day_with_level = comparison.day - _DAY
+    week_ends = [last_day_with_level]
     if comparison.difference < 0:
-        week_ends.append(min(comparison.day - _DAY, activity.checked_on - _CONFIRMED_WEEK_AGE))
+        # A fall must also show in a week whose middle is too old for late-listed ads to change it.
+        confirmed_week_end = activity.checked_on - _CONFIRMATION_TIME + _HALF_WEEK
+        week_ends.append(min(last_day_with_level, confirmed_week_end))
+
     baseline = fmean(activity.levels_between(*comparison.earlier))
-    weeks = (activity.levels_between(end - (WEEK - 1) * _DAY, end) for end in week_ends)
-    return all(_big_change_sign(baseline, _median(week)) == comparison.difference for week in weeks)
+    for week_end in week_ends:
+        levels = activity.levels_between(week_end - (WEEK - 1) * _DAY, week_end)
+        if _big_change_sign(baseline, _median(levels)) != comparison.difference:
+            return False
+    return True
 
 
 def _is_unconfirmed_fall(activity: Activity, baseline: float, day: date) -> bool:
     """Return whether the count of a day is low because of ads that ended in the last two weeks."""
-    # A fall that is two weeks old would already show in the counts around this day.
-    cutoff = activity.checked_on - (CONFIRM_DAYS - LAG_DAYS - 1) * _DAY
-    cutoff_week = activity.counts_between(cutoff - WEEK // 2 * _DAY, cutoff + WEEK // 2 * _DAY)
-    is_low = day > cutoff and _big_change_sign(baseline, activity.running_on(day) or 0) < 0
-    return is_low and _big_change_sign(baseline, _median(cutoff_week)) >= 0
+    # Ads that ended two weeks before the check left the count on the fourth day after that.
+    ended_on = activity.checked_on - _CONFIRMATION_TIME
+    cutoff = ended_on + (LAG_DAYS + 1) * _DAY
+    if day <= cutoff:
+        return False
+
+    cutoff_week = activity.counts_between(cutoff - _HALF_WEEK, cutoff + _HALF_WEEK)
+    was_low_at_cutoff = _big_change_sign(baseline, _median(cutoff_week)) < 0
+    is_low = _big_change_sign(baseline, activity.running_on(day) or 0) < 0
+    return is_low and not was_low_at_cutoff
 
 
 def _median(ads: Sequence[int]) -> int:

@@ -47,95 +47,131 @@ class _Remark(NamedTuple):
     def __str__(self) -> str:
         if not self.is_provisional:
             return self.words
-        return _("{} (provisional)").format(self.words) if self.words else _("provisional")
+        if not self.words:
+            return _("provisional")
+        return _("{} (provisional)").format(self.words)
 
 
 def count_date_suffix(comparison: Comparison, today: date) -> str:
-    """Return the suffix " on <date>" for a period's final count.
+    """Return a suffix such as " on 3 May" for a period's final count, unless that is current."""
+    # Yesterday's count passes as current. But "no running ads" needs its date even then, because
+    # ads may have started today.
+    current_from = today
+    if comparison.ads:
+        current_from = today - _DAY
 
-    The date is omitted for today, and for yesterday unless it limits the claim that no ad ran. An
-    outdated count adds ", when we last looked".
-    """
-    undated_from = today - _DAY if comparison.ads else today
-    suffix = (
-        "" if comparison.day >= undated_from else _(" on {}").format(format_day(comparison.day))
-    )
-    return suffix + (_(", when we last looked") if comparison.is_outdated else "")
+    suffix = ""
+    if comparison.day < current_from:
+        suffix += _(" on {}").format(format_day(comparison.day))
+    if comparison.is_outdated:
+        suffix += _(", when we last looked")
+    return suffix
 
 
 def format_ad_count(ads: float | None) -> str:
     """Format a count or an average of ads as an integer, or as "under 1"."""
     if ads is None:
         return number(None)
-    return _("under 1") if ads and not rounded(ads) else number(rounded(ads))
+    if ads and not rounded(ads):
+        return _("under 1")
+    return number(rounded(ads))
 
 
 def describe_before(comparison: Comparison) -> str:
     """Describe the previous period: "June: 20", "up from about 23" or "about 23 before"."""
-    before, (start, end) = comparison.before, comparison.earlier
+    before = comparison.before
     if before is None:
         return ""
+    if comparison.is_before_lower_bound and not rounded(before):
+        return ""  # "At least 0" says nothing.
+
     figure = format_ad_count(before)
     if comparison.is_before_lower_bound:
-        if not rounded(before):
-            return ""
         figure = _("at least {}").format(figure)
-    elif rounded(before) and not (comparison.is_average or comparison.is_with_start):
-        figure = _("about {}").format(figure)
     if comparison.is_average:
-        days_label = _("previous {} days").format((end - start).days + 1)
-        is_month = is_whole_month(comparison.first, comparison.last)
-        label = format_date(start, "MMMM", LOCALE) if is_month else days_label
-        return f"{label}: {figure}"
-    if not (before or comparison.ads):
-        return ""
-    templates = {0: _("{} before"), 1: _("up from {}"), -1: _("down from {}")}
+        return f"{_name_previous_period(comparison)}: {figure}"
+
     if not before:
+        if not comparison.ads:
+            return ""
         figure = _("none")
     if comparison.is_with_start:
-        templates[0] = "{}"
-        figure = _("{} on {}").format(figure, format_day(start))
-    return templates[comparison.direction].format(figure)
+        # The baseline is the count of a single day.
+        figure = _("{} on {}").format(figure, format_day(comparison.earlier[0]))
+    elif rounded(before) and not comparison.is_before_lower_bound:
+        # The baseline is an average.
+        figure = _("about {}").format(figure)
+
+    if comparison.direction > 0:
+        return _("up from {}").format(figure)
+    if comparison.direction < 0:
+        return _("down from {}").format(figure)
+    if comparison.is_with_start:
+        return figure
+    return _("{} before").format(figure)
+
+
+def _name_previous_period(comparison: Comparison) -> str:
+    """Return a month's name, such as "June", or else "previous 30 days"."""
+    first, last = comparison.earlier
+    if is_whole_month(comparison.first, comparison.last):
+        return format_date(first, "MMMM", LOCALE)
+    return _("previous {} days").format((last - first).days + 1)
 
 
 def describe_count(comparison: Comparison) -> str:
     """Describe the period itself: "22 running ads" or "At least 13 running ads"."""
     if not comparison.ads:
-        return _("No known running ads") if comparison.is_lower_bound else _("No running ads")
+        if comparison.is_lower_bound:
+            return _("No known running ads")
+        return _("No running ads")
+
     template = _("{} running ad") if rounded(comparison.ads) <= 1 else _("{} running ads")
     count = template.format(format_ad_count(comparison.ads))
-    return _("At least {}").format(count) if comparison.is_lower_bound else count
+    if comparison.is_lower_bound:
+        return _("At least {}").format(count)
+    return count
 
 
 def describe_formats(activity: Activity, comparison: Comparison) -> str:
     """Describe big shifts that similar totals hide, such as "video ads went from 2 to 12"."""
-    shifts = [
-        _FORMAT_CHANGE_TEMPLATES[ad_format].format(*map(number, counts))
-        for ad_format, counts in shifted_formats(activity, comparison).items()
-    ]
+    shifts = []
+    for ad_format, (before, after) in shifted_formats(activity, comparison).items():
+        shifts.append(_FORMAT_CHANGE_TEMPLATES[ad_format].format(number(before), number(after)))
     return str(format_list(shifts, locale=LOCALE))
 
 
 def remark_on(activity: Activity, comparison: Comparison, today: date) -> _Remark:
     """Return the remark for a comparison: why no ads run, else a big removal, else a peak."""
-    day, running = comparison.day, activity.running_on(comparison.day)
+    day = comparison.day
+    running = activity.running_on(day)
     if running is None or comparison.is_outdated or not activity.completeness.covers(day, day):
         return _Remark()
-    # Ads that ended just before a period's last day still count on that day.
-    lag_end = min(day + LAG_DAYS * _DAY, activity.checked_on)
-    if not running or (activity.running_on(lag_end) == 0 and not activity.removals(day, lag_end)):
-        may_have_run = activity.is_undercounted(day, day)
-        return _Remark() if may_have_run else _explain_no_ads(activity, comparison, today)
-    since = comparison.earlier[0] if comparison.is_fall_by_removal else comparison.first
-    removals = activity.removals(since, day)
-    is_big_removal = is_big_difference(running + sum(removals.values()), running)
-    if comparison.is_fall_by_removal or is_big_removal:
-        return _remark_with_total(_("{} left the archive {}"), removals, today)
-    is_provisional = comparison.is_provisional and not comparison.is_lower_bound
+
+    if not running or _have_all_just_ended(activity, day):
+        if activity.is_undercounted(day, day):
+            return _Remark()  # Rarely shown ads, which the count lacks, may have run.
+        return _explain_no_ads(activity, comparison, today)
+
+    earlier_first = comparison.earlier[0]
+    if comparison.is_fall_by_removal:
+        return _describe_removals(activity.removals(earlier_first, day), today)
+    removals = activity.removals(comparison.first, day)
+    if is_big_difference(running + sum(removals.values()), running):
+        return _describe_removals(removals, today)
+
     remark = _explain_peak(activity, comparison, today)
     if not remark.words and comparison.is_with_start and comparison.before:
-        remark = _Remark(explain_high_count(activity, comparison.earlier[0], today))
+        # The baseline is the count of a single day, which may have been a peak too.
+        remark = _Remark(explain_high_count(activity, earlier_first, today))
+    is_provisional = comparison.is_provisional and not comparison.is_lower_bound
     return remark._replace(is_provisional=is_provisional)
+
+
+def _have_all_just_ended(activity: Activity, day: date) -> bool:
+    """Return whether a day's count has only ads that have ended, but count for three more days."""
+    lag_end = min(day + LAG_DAYS * _DAY, activity.checked_on)
+    return activity.running_on(lag_end) == 0 and not activity.removals(day, lag_end)
 
 
 def explain_high_count(activity: Activity, day: date, today: date) -> str:
@@ -150,19 +186,20 @@ def explain_high_count(activity: Activity, day: date, today: date) -> str:
 def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> _Remark:
     """Return a remark on when the last ads ended or were removed, up to the period's end."""
     day = comparison.day
-    endings = activity.ended_between(activity.first_day, day)
-    last_showings = [
-        ended for ended in (*endings, activity.last_shown_on) if ended and ended <= day
-    ]
+    last_showings = list(activity.ended_between(activity.first_day, day))
+    if activity.last_shown_on and activity.last_shown_on <= day:
+        last_showings.append(activity.last_shown_on)
     last_shown = max(last_showings, default=date.min)
+
     removals = activity.removals(last_shown, day)
-    if removals and (
-        not last_showings or _is_emptied_by_removal(activity, last_shown, sum(removals.values()))
-    ):
-        latest = max(removals)
-        return _remark_with_total(_("{} left the archive {}"), {latest: removals[latest]}, today)
+    if removals:
+        removed = sum(removals.values())
+        if not last_showings or _is_emptied_by_removal(activity, last_shown, removed):
+            latest_day = max(removals)
+            return _describe_removals({latest_day: removals[latest_day]}, today)
     if not last_showings:
         return _Remark()
+
     words = _("none since {}").format(day_in_words(last_shown, today))
     is_provisional = (activity.checked_on - last_shown).days < CONFIRM_DAYS
     return _Remark(words, is_provisional, none_since=last_shown)
@@ -171,26 +208,37 @@ def _explain_no_ads(activity: Activity, comparison: Comparison, today: date) -> 
 def _is_emptied_by_removal(activity: Activity, last_shown: date, removed: int) -> bool:
     """Return whether removed ads were many, or were shown after all the others had ended."""
     running = activity.running_on(last_shown) or 0
-    counts_after_lag = activity.totals[(last_shown - activity.first_day).days + LAG_DAYS + 1 :]
-    return is_big_difference(running, running - removed) or any(counts_after_lag[:1])
+    if is_big_difference(running, running - removed):
+        return True
+    # The other ads leave the count on the fourth day. What still counts then was removed later.
+    fourth_day = (last_shown - activity.first_day).days + LAG_DAYS + 1
+    return fourth_day < len(activity.totals) and activity.totals[fourth_day] != 0
 
 
 def _explain_peak(activity: Activity, comparison: Comparison, today: date) -> _Remark:
     """Attribute a final count far above the recent average to replaced or newly started ads."""
-    day, running = comparison.day, activity.running_on(comparison.day) or 0
-    average = comparison.ads if comparison.is_average else activity.average(day - MONTH * _DAY, day)
+    day = comparison.day
+    average = comparison.ads
+    if not comparison.is_average:
+        average = activity.average(day - MONTH * _DAY, day)
     if not _is_peak(activity, day, average):
         return _Remark()
     if replaced := _describe_replaced(activity, day, today):
         return _Remark(replaced)
+
+    # New ads need a remark only if the reader cannot see the rise: either the number is an average,
+    # or it is far above the baseline but has no arrow.
+    is_rise_without_arrow = comparison.difference > 0 and comparison.direction == 0
+    if not comparison.is_average and not is_rise_without_arrow:
+        return _Remark()
+
+    running = activity.running_on(day) or 0
     began = _began_in_week_until(activity, day)
     new_count = sum(began.values())
-    # The rise is hidden by an average, or if a count far above the baseline lacks its "up from".
-    is_unlabelled_rise = comparison.difference > 0 and comparison.direction == 0
-    is_rise_hidden = comparison.is_average or is_unlabelled_rise
-    if is_rise_hidden and is_big_difference(running, max(running - new_count, 0)):
-        return _remark_with_total(_("{} began {}"), began, today)._replace(began=new_count)
-    return _Remark()
+    if not is_big_difference(running, max(running - new_count, 0)):
+        return _Remark()
+    words = _("{} began {}").format(number(new_count), _format_date_range(began, today))
+    return _Remark(words, began=new_count)
 
 
 def _is_peak(activity: Activity, day: date, average: float | None) -> bool:
@@ -206,7 +254,8 @@ def _describe_replaced(activity: Activity, day: date, today: date) -> str:
     ended = _trim_outlying_days(activity.just_ended(day))
     new_count = sum(_began_in_week_until(activity, day).values())
     replaced = min(new_count, sum(ended.values()))
-    if 2 * replaced > new_count and is_big_difference(running, running - replaced):
+    are_mostly_replacements = replaced > new_count / 2
+    if are_mostly_replacements and is_big_difference(running, running - replaced):
         return _("{} replaced {}").format(number(replaced), _format_date_range(ended, today))
     return ""
 
@@ -217,14 +266,17 @@ def _began_in_week_until(activity: Activity, day: date) -> Mapping[date, int]:
 
 def _trim_outlying_days(ads_by_day: Mapping[date, int]) -> Mapping[date, int]:
     """Return a batch of ads without the few that came days before or after the others."""
-    min_ads = STRAY_SHARE * max(ads_by_day.values(), default=0)
+    if not ads_by_day:
+        return {}
+    min_ads = STRAY_SHARE * max(ads_by_day.values())
     busy_days = [day for day, ads in ads_by_day.items() if ads >= min_ads]
-    return {day: ads for day, ads in ads_by_day.items() if min(busy_days) <= day <= max(busy_days)}
+    first, last = min(busy_days), max(busy_days)
+    return {day: ads for day, ads in ads_by_day.items() if first <= day <= last}
 
 
-def _remark_with_total(template: str, ads_by_day: Mapping[date, int], today: date) -> _Remark:
-    total = number(sum(ads_by_day.values()))
-    return _Remark(template.format(total, _format_date_range(ads_by_day, today)))
+def _describe_removals(removals: Mapping[date, int], today: date) -> _Remark:
+    total = number(sum(removals.values()))
+    return _Remark(_("{} left the archive {}").format(total, _format_date_range(removals, today)))
 
 
 def _format_date_range(ads_by_day: Mapping[date, int], today: date) -> str:

@@ -17,12 +17,12 @@ def is_owners_account(
     main: AccountRecord,
     *,
     has_main_name: bool,
-    other_share: float,
+    usual_share: float,
     is_recent: bool,
 ) -> bool:
     """Return whether an account other than the `main` one seems to advertise for the owner.
 
-    `other_share` is its fraction of the domain's ads outside the volume change. Anybody can choose
+    `usual_share` is its fraction of the domain's ads outside the volume change. Anybody can choose
     a name, so the name is ignored if the account is a newcomer and the volume change `is_recent`.
     """
     if is_recent and record.follows_established and not record.is_established:
@@ -31,7 +31,7 @@ def is_owners_account(
         return True
     # If the main account is named like the domain, a different name suggests a third party.
     return main.likeness < Likeness.BEGINS and (
-        other_share >= LARGE_FRACTION or bool(record.likeness)
+        usual_share >= LARGE_FRACTION or bool(record.likeness)
     )
 
 

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series
-from ppcfetch.ad_volume.rules import usual_level
+from ppcfetch.ad_volume.levels import usual_level
 from ppcfetch.ad_volume.thresholds import CUTBACK_SHARE, LAG_DAYS, MONTH, STRAY_SHARE, WEEK
 from ppcfetch.ad_volume.volume_changes import DatedVolumeChange
 from ppcfetch.archive.ad import AdFormat

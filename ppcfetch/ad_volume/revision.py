@@ -1,14 +1,16 @@
-"""Revise a domain's stored volume changes after a new count, for `events.volume_changes`.
+"""Correct a domain's stored volume changes, such as stops, when a check finds ads that came late.
 
-Google's archive lists some ads late, so ads can turn up in the days after a stored *fall* (a
-cutback or stop). Then either:
+Suppose that we have told Ada that Oak stopped advertising on 1 May. Google's archive lists some ads
+late, and now it has an ad of Oak that ran on 5 May. There are three possibilities:
 
-- The ads ended within a week of the day that confirmed the fall. The fall moves to their end.
-- It is too early to decide. The revision waits for a later check, ten days at most.
-- The ads kept running. The fall is withdrawn, a withdrawn stop is corrected by a return, and the
-  rules may detect what happened instead, such as a cutback.
+- The late ads have ended, at most a week after the day that confirmed the stop. The stop moves to
+  their last day.
+- The late ads kept running. The stop is withdrawn, and a *return* tells Ada that Oak is advertising
+  again. The rules may also detect what happened instead, such as a cutback.
+- It is too early to say. The revision waits for a later check, ten days at most.
 
-Days are indexes into `counts.Series`, in which `TODAY_INDEX` is the day of the check.
+A cutback is revised in the same way, but gets no return. A *fall* is a stop or a cutback. Days are
+indexes into the daily `Series`, in which `TODAY_INDEX` is the day of the check.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -16,68 +18,79 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ppcfetch.ad_volume.counts import TODAY_INDEX, Series, sum_series
+from ppcfetch.ad_volume.disproof import is_false_rise, is_undone
+from ppcfetch.ad_volume.levels import stays_low, usual_level
 from ppcfetch.ad_volume.recount import recount
-from ppcfetch.ad_volume.rules import (
-    find_return,
-    find_volume_changes,
-    is_false_rise,
-    is_undone,
-    stays_low,
-    usual_level,
-    with_late_ads,
-)
+from ppcfetch.ad_volume.rules import find_return, find_volume_changes, with_late_ads
 from ppcfetch.ad_volume.thresholds import CONFIRM_DAYS, CUTBACK_SHARE, LAG_DAYS, SHORTEST_STOP, WEEK
 from ppcfetch.ad_volume.volume_changes import DatedVolumeChange
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.news_kinds import Kind
 
+type _ChangesById = Mapping[int, DatedVolumeChange]
+"""Stored volume changes, by the ID of their event."""
+
 
 class _Revision(NamedTuple):
-    valid: Mapping[int, DatedVolumeChange]
-    """The stored volume changes that remain valid, with updated days and figures, by event ID."""
+    valid: _ChangesById
+    """The stored volume changes that remain valid, with updated days and figures."""
     withdrawn: Collection[int]
     new: Sequence[DatedVolumeChange]
 
 
 def revise_volume_changes(
-    by_format: Mapping[AdFormat, Series], known: Mapping[int, DatedVolumeChange], since: int
+    by_format: Mapping[AdFormat, Series], known: _ChangesById, since: int
 ) -> _Revision:
-    """Revise the `known` volume changes, given by event ID, and detect new ones from `since` on."""
+    """Revise the `known` volume changes, and detect new ones from day `since` on."""
     total = sum_series(by_format.values())
-    recent = {
-        key: stored for key, stored in known.items() if stored.day + stored.change.days > since
-    }
-    revised = {**known, **{key: with_late_ads(by_format, stored) for key, stored in recent.items()}}
-    disproved = {key: fall for key, fall in recent.items() if is_undone(total, fall)}
-    if any(_is_undecided(total, fall) for fall in disproved.values()):
-        return _Revision(known, (), ())
+
+    # Add late ads to recent launches, and find the recent falls that late ads disprove.
+    revised = dict(known)
+    disproved_falls = {}
+    for event_id, stored in known.items():
+        if _last_day(stored) < since:
+            continue
+        revised[event_id] = with_late_ads(by_format, stored)
+        if is_undone(total, stored):
+            disproved_falls[event_id] = stored
+
+    if any(_is_undecided(total, fall) for fall in disproved_falls.values()):
+        return _Revision(valid=known, withdrawn=(), new=())
+
     # Move or withdraw each disproved fall, together with the return that had ended it.
-    withdrawn, corrections = set[int](), list[DatedVolumeChange]()
-    for event_id, fall in disproved.items():
-        returns = _return_after(fall, known)
-        if moved := _redate_fall(total, fall):
-            revised[event_id] = moved
-            for return_id, comeback in returns.items():
-                revised[return_id] = _with_absence_since(moved, comeback)
-                if comeback.day <= moved.day:
-                    withdrawn.add(return_id)
+    withdrawn_ids = set[int]()
+    new_returns = []
+    for event_id, fall in disproved_falls.items():
+        return_ids = _ids_of_returns(fall, known)
+        moved_fall = _redate_fall(total, fall)
+        if moved_fall:
+            revised[event_id] = moved_fall
+            for return_id in return_ids:
+                revised[return_id] = _with_absence_since(moved_fall, known[return_id])
+                if known[return_id].day <= moved_fall.day:
+                    withdrawn_ids.add(return_id)
         else:
-            withdrawn |= {event_id, *returns}
-            if correction := find_return(by_format, fall):
-                corrections.append(correction)
-    valid = {
-        event_id: recount(by_format, total, change)
-        for event_id, change in revised.items()
-        if event_id not in withdrawn
-    }
-    added = [*corrections, *find_volume_changes(by_format, [*valid.values(), *corrections], since)]
-    new = (recount(by_format, total, change) for change in added)
-    return _Revision(valid, withdrawn, [change for change in new if not is_undone(total, change)])
+            withdrawn_ids |= {event_id, *return_ids}
+            if new_return := find_return(by_format, fall):
+                new_returns.append(new_return)
+
+    valid = {}
+    for event_id, change in revised.items():
+        if event_id not in withdrawn_ids:
+            valid[event_id] = recount(by_format, total, change)
+
+    detected = find_volume_changes(by_format, [*valid.values(), *new_returns], since)
+    new_changes = []
+    for change in new_returns + detected:
+        recounted = recount(by_format, total, change)
+        if not is_undone(total, recounted):
+            new_changes.append(recounted)
+    return _Revision(valid, withdrawn_ids, new_changes)
 
 
 def find_contradicted(
     by_format: Mapping[AdFormat, Series],
-    known: Mapping[int, DatedVolumeChange],
+    known: _ChangesById,
     reviewed: Collection[int],
     since: int,
 ) -> Collection[int]:
@@ -87,69 +100,89 @@ def find_contradicted(
     left to `revise_volume_changes`, together with their returns, because it may redate or correct
     them instead.
     """
-    total, contradicted = sum_series(by_format.values()), set[int]()
-    ending_a_stop = {key for stop in known.values() for key in _return_after(stop, known)}
-    for key in reviewed:
-        stored = known[key]
-        if stored.day + stored.change.days <= since and is_undone(total, stored):
-            contradicted |= {key, *_return_after(stored, known)}
-        elif key not in ending_a_stop and is_false_rise(by_format, total, stored):
-            contradicted.add(key)
+    total = sum_series(by_format.values())
+    returns_after_stops = set[int]()
+    for stored in known.values():
+        returns_after_stops.update(_ids_of_returns(stored, known))
+
+    contradicted = set[int]()
+    for event_id in reviewed:
+        stored = known[event_id]
+        if _last_day(stored) < since and is_undone(total, stored):
+            contradicted |= {event_id, *_ids_of_returns(stored, known)}
+        elif event_id not in returns_after_stops and is_false_rise(by_format, total, stored):
+            contradicted.add(event_id)
     return contradicted
 
 
-def _contradicting_days(total: Series, fall: DatedVolumeChange) -> list[int]:
-    """Return the days after a fall with more ads than the fall allows, up to a lasting gap."""
-    is_stop, last = fall.kind is Kind.ADS_STOPPED, fall.day + fall.change.days - 1
-    # A stop allows no listed ad. A cutback allows half the usual ads, counting removed ones too.
-    levels = total.listed if is_stop else total.whole
-    max_level = 0 if is_stop else CUTBACK_SHARE * usual_level(levels, fall.day)
-    days = list[int]()
-    for day in range(last + 1, TODAY_INDEX + 1):
-        if levels[day] > max_level and (not days or day - days[-1] <= SHORTEST_STOP):
+def _last_day(dated: DatedVolumeChange) -> int:
+    """Return the last of the days on which the ads of a volume change began or ended."""
+    return dated.day + dated.change.days - 1
+
+
+def _days_with_late_ads(total: Series, fall: DatedVolumeChange) -> list[int]:
+    """Return the days after a fall with more ads than the fall allows, up to a lasting pause."""
+    if fall.kind is Kind.ADS_STOPPED:
+        # A stop allows no ad that is still in the archive.
+        levels = total.listed
+        max_level = 0.0
+    else:
+        # A cutback allows half the usual ads, counting those that have left the archive too.
+        levels = total.whole
+        max_level = CUTBACK_SHARE * usual_level(levels, fall.day)
+
+    days: list[int] = []
+    for day in range(_last_day(fall) + 1, TODAY_INDEX + 1):
+        if days and day - days[-1] > SHORTEST_STOP:
+            break
+        if levels[day] > max_level:
             days.append(day)
     return days
 
 
 def _confirmed_on(fall: DatedVolumeChange) -> int:
     """Return the day on which a fall had lasted two weeks, or was first confirmed if earlier."""
-    return fall.day + min(fall.change.established_after, fall.change.days - 1 + CONFIRM_DAYS)
+    first_confirmed_on = fall.day + fall.change.established_after
+    return min(first_confirmed_on, _last_day(fall) + CONFIRM_DAYS)
 
 
 def _is_undecided(total: Series, fall: DatedVolumeChange) -> bool:
-    """Return whether it is too early to revise a fall whose late-listed ads still seem to run.
+    """Return whether it is too early to revise a fall, because its late ads still seem to run."""
+    late_days = _days_with_late_ads(total, fall)
+    still_seem_to_run = late_days[-1] >= TODAY_INDEX - LAG_DAYS
+    may_have_just_ended = late_days[-1] <= _confirmed_on(fall)
 
-    Those ads may have just ended, or may be too recent to show that the fall was a cutback.
-    """
-    days = _contradicting_days(total, fall)
-    may_be_cutback = TODAY_INDEX - days[0] < WEEK + LAG_DAYS and stays_low(total.regular, fall.day)
-    still_run = days[-1] >= TODAY_INDEX - LAG_DAYS
-    return still_run and (days[-1] <= _confirmed_on(fall) or may_be_cutback)
+    # A few late ads may turn the fall into a cutback, but it takes some days to see that.
+    are_recent = TODAY_INDEX - late_days[0] < WEEK + LAG_DAYS
+    may_be_cutback = are_recent and stays_low(total.regular, fall.day)
+    return still_seem_to_run and (may_have_just_ended or may_be_cutback)
 
 
 def _redate_fall(total: Series, fall: DatedVolumeChange) -> DatedVolumeChange | None:
-    """Move a fall to the last day of its late-listed ads; None if those ads kept running."""
-    day = _contradicting_days(total, fall)[-1]
-    if day >= TODAY_INDEX - LAG_DAYS or day > _confirmed_on(fall) + WEEK:
+    """Move a fall to the last day of its late ads. Return None if those ads kept running."""
+    new_day = _days_with_late_ads(total, fall)[-1]
+    still_seem_to_run = new_day >= TODAY_INDEX - LAG_DAYS
+    if still_seem_to_run or new_day > _confirmed_on(fall) + WEEK:
         return None
+
     # Keep the day of confirmation, so that the fall does not open a second report.
-    wait = fall.change.established_after + fall.day - day
-    return fall._replace(day=day, change=replace(fall.change, days=1, established_after=wait))
+    first_confirmed_on = fall.day + fall.change.established_after
+    change = replace(fall.change, days=1, established_after=first_confirmed_on - new_day)
+    return fall._replace(day=new_day, change=change)
 
 
-def _return_after(
-    fall: DatedVolumeChange, stored_changes: Mapping[int, DatedVolumeChange]
-) -> Mapping[int, DatedVolumeChange]:
-    """Return the stored return that ended a stop, by event ID. A cutback has none."""
-    return {
-        event_id: comeback
-        for event_id, comeback in stored_changes.items()
-        if (fall.kind, comeback.kind) == (Kind.ADS_STOPPED, Kind.ADS_RESUMED)
-        and comeback.day - comeback.change.absent_days - 1 == fall.day
-    }
+def _ids_of_returns(stop: DatedVolumeChange, known: _ChangesById) -> list[int]:
+    """Return the event IDs of the stored returns that ended a stop. Other kinds have none."""
+    if stop.kind is not Kind.ADS_STOPPED:
+        return []
+    return_ids = []
+    for event_id, stored in known.items():
+        last_day_with_ads = stored.day - stored.change.absent_days - 1
+        if stored.kind is Kind.ADS_RESUMED and last_day_with_ads == stop.day:
+            return_ids.append(event_id)
+    return return_ids
 
 
 def _with_absence_since(stop: DatedVolumeChange, comeback: DatedVolumeChange) -> DatedVolumeChange:
-    return comeback._replace(
-        change=replace(comeback.change, absent_days=comeback.day - stop.day - 1)
-    )
+    days_between = comeback.day - stop.day - 1
+    return comeback._replace(change=replace(comeback.change, absent_days=days_between))

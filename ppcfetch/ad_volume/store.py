@@ -7,54 +7,23 @@ notifications read the row instead of counting ads.
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from datetime import date, timedelta
-from operator import sub
 
 import msgspec
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.ad_volume.activity import Activity, Completeness
-from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts, sum_series
+from ppcfetch.ad_volume.counts import TODAY_INDEX, ActivityCounts, Series, sum_series
 from ppcfetch.ad_volume.minimums import is_count_minimum
 from ppcfetch.ad_volume.running import RunningAds
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _BATCH_SIZE = 500
 
-_SELECT_ACTIVITY = planned_once("""
-SELECT domain, checked_on, tracked_from, last_shown_on, CAST(series AS text) FROM domain_activity
-WHERE domain = ANY(CAST(:domains AS text[]))
-""")
-
-_SELECT_RUNNING_ADS = planned_once("""
-SELECT fetch_id, CAST(running AS text) FROM domain_activity
-WHERE domain = :domain AND running IS NOT NULL
-""")
-
-_UPSERT_ACTIVITY = text("""
-INSERT INTO domain_activity (
-    domain, fetch_id, running_ads, is_minimum, checked_on, tracked_from, last_shown_on, series,
-    running
-)
-VALUES (
-    :domain, :fetch, :running, :is_minimum, :checked_on, :tracked_from, :last_shown_on,
-    CAST(:series AS json), CAST(:running_ads AS json)
-)
-ON CONFLICT (domain) DO UPDATE SET
-    fetch_id = excluded.fetch_id,
-    running_ads = excluded.running_ads,
-    is_minimum = excluded.is_minimum,
-    checked_on = excluded.checked_on,
-    tracked_from = excluded.tracked_from,
-    last_shown_on = excluded.last_shown_on,
-    series = excluded.series,
-    running = excluded.running
-""")
-
 
 class _StoredSeries(msgspec.Struct):
-    """The JSON column `series`. Its fields match the last fields of `Activity`, in order."""
+    """The JSON column `series`. `Activity` explains the fields. Their names are stored keys."""
 
     running: Mapping[AdFormat, int]
     levels: Mapping[AdFormat, Sequence[int]]
@@ -68,6 +37,26 @@ class _StoredSeries(msgspec.Struct):
     completeness: Completeness = Completeness()
     uncounted: Sequence[int] = ()
 
+    def to_activity(
+        self, checked_on: date, tracked_from: date, last_shown_on: date | None
+    ) -> Activity:
+        return Activity(
+            checked_on=checked_on,
+            tracked_from=tracked_from,
+            last_shown_on=last_shown_on,
+            running_by_format=self.running,
+            past_counts=self.levels,
+            starts=self.starts,
+            regular=self.regular,
+            rare=self.rare,
+            ended=self.ended,
+            resumed=self.resumed,
+            removed=self.removed,
+            unseen=self.unseen,
+            completeness=self.completeness,
+            uncounted=self.uncounted,
+        )
+
 
 _SERIES_DECODER = msgspec.json.Decoder(_StoredSeries)
 _RUNNING_ADS_DECODER = msgspec.json.Decoder(RunningAds)
@@ -77,11 +66,18 @@ def read_activity(
     connection: Connection, domains: Iterable[DomainName | str]
 ) -> Mapping[str, Activity]:
     """Return each domain's activity by name, omitting domains that have not been counted yet."""
-    rows = connection.execute(_SELECT_ACTIVITY, {"domains": list(map(str, domains))})
-    return {
-        domain: Activity(*days, *msgspec.structs.astuple(_SERIES_DECODER.decode(series)))
-        for domain, *days, series in rows
-    }
+    names = [str(domain) for domain in domains]
+    select_activity = t"""
+        SELECT domain, checked_on, tracked_from, last_shown_on, CAST(series AS text)
+        FROM domain_activity
+        WHERE domain = ANY(CAST({names} AS text[]))
+    """
+    rows = run_sql(connection, select_activity, plan_once=True)
+    activities = {}
+    for domain, checked_on, tracked_from, last_shown_on, series_json in rows:
+        series = _SERIES_DECODER.decode(series_json)
+        activities[domain] = series.to_activity(checked_on, tracked_from, last_shown_on)
+    return activities
 
 
 def read_each_activity(
@@ -94,12 +90,18 @@ def read_each_activity(
 
 def read_running(connection: Connection, domain: str) -> RunningAds | None:
     """Return a domain's running ads by advertiser; None if its last count did not store them."""
-    row = connection.execute(_SELECT_RUNNING_ADS, {"domain": domain}).one_or_none()
+    select_running = t"""
+        SELECT fetch_id, CAST(running AS text)
+        FROM domain_activity
+        WHERE domain = {domain} AND running IS NOT NULL
+    """
+    row = run_sql(connection, select_running, plan_once=True).one_or_none()
     if row is None:
         return None
     running = _RUNNING_ADS_DECODER.decode(row.running)
-    # Some stored rows have a `running` that is left over from an earlier count.
-    return running if running.fetch_id == row.fetch_id else None
+    if running.fetch_id != row.fetch_id:
+        return None  # The column is left over from an earlier count.
+    return running
 
 
 def store_activity(
@@ -113,41 +115,86 @@ def store_activity(
     completeness: Completeness,
 ) -> None:
     """Replace a domain's activity by what was counted after a check."""
-    formats, total = counts.by_format.items(), sum_series(counts.by_format.values())
-    # `[:TODAY_INDEX]` drops the day of the check, which is unfinished.
-    # Some stored names differ: `levels` has the running ads that charts show, and `starts` and
-    # `regular` include ads that have since left the archive.
-    series = _StoredSeries(
+    total = sum_series(counts.by_format.values())
+    series = _series_to_store(counts, total, completeness)
+    series_json = msgspec.json.encode(series).decode()
+    last_shown_on = _last_day_with_ads(total, checked_on)
+    activity = series.to_activity(checked_on, tracked_from, last_shown_on)
+    is_minimum = is_count_minimum(activity, checked_on)
+
+    running_json = None
+    if counts.running_ads:
+        running = replace(counts.running_ads, fetch_id=check_id)
+        running_json = msgspec.json.encode(running).decode()
+
+    upsert = t"""
+        INSERT INTO domain_activity (
+            domain, fetch_id, running_ads, is_minimum,
+            checked_on, tracked_from, last_shown_on,
+            series, running
+        )
+        VALUES (
+            {domain}, {check_id}, {activity.running_ads}, {is_minimum},
+            {checked_on}, {tracked_from}, {last_shown_on},
+            CAST({series_json} AS json), CAST({running_json} AS json)
+        )
+        ON CONFLICT (domain) DO UPDATE SET
+            fetch_id = excluded.fetch_id,
+            running_ads = excluded.running_ads,
+            is_minimum = excluded.is_minimum,
+            checked_on = excluded.checked_on,
+            tracked_from = excluded.tracked_from,
+            last_shown_on = excluded.last_shown_on,
+            series = excluded.series,
+            running = excluded.running
+    """
+    run_sql(connection, upsert)
+
+
+def _series_to_store(
+    counts: ActivityCounts, total: Series, completeness: Completeness
+) -> _StoredSeries:
+    """Choose what pages need from the counted series. `total` is the sum of all formats."""
+    # The day of the check is unfinished, so the daily numbers of ads end on the day before.
+    past_counts = {}
+    starts = {}
+    for ad_format, series in counts.by_format.items():
+        if any(series.running):
+            past_counts[ad_format] = series.running[:TODAY_INDEX]
+        if any(series.began):
+            starts[ad_format] = series.began
+
+    # The counted series differ in which rarely shown ads they include: `listed` has all of them,
+    # `drawn` those that still run, and `regular` none.
+    still_running_rare = []
+    ended_rare = []
+    for day in range(TODAY_INDEX):
+        still_running_rare.append(total.drawn[day] - total.regular[day])
+        # `drawn` exceeds `listed` in the last days, where it prolongs the ads that skip days.
+        ended_rare.append(max(total.listed[day] - total.drawn[day], 0))
+
+    return _StoredSeries(
         running=counts.running,
-        levels={name: daily.running[:TODAY_INDEX] for name, daily in formats if any(daily.running)},
-        starts={name: daily.began for name, daily in formats if any(daily.began)},
+        levels=past_counts,
+        # Unlike their namesakes in `Series`, these two include ads that have left the archive.
+        starts=starts,
         regular=total.whole[:TODAY_INDEX],
-        rare=list(map(sub, total.drawn, total.regular))[:TODAY_INDEX],
+        rare=still_running_rare,
         ended=total.ended,
         resumed=_to_sparse(total.resumed),
         removed=_to_sparse(total.removed),
         unseen=_to_sparse(total.unseen),
         completeness=completeness,
-        # `drawn` exceeds `listed` in the last days, where it prolongs the ads that skip days.
-        uncounted=[max(ads, 0) for ads in map(sub, total.listed, total.drawn)][:TODAY_INDEX],
+        uncounted=ended_rare,
     )
-    # How many days before the check ads were shown, the most recent day first.
-    showing_ages = (age for age, level in enumerate(reversed(total.listed)) if level)
-    last_shown_on = next((checked_on - timedelta(days=age) for age in showing_ages), None)
-    activity = Activity(checked_on, tracked_from, last_shown_on, *msgspec.structs.astuple(series))
-    running = counts.running_ads and replace(counts.running_ads, fetch_id=check_id)
-    parameters = {
-        "domain": domain,
-        "fetch": check_id,
-        "running": activity.running_ads,
-        "is_minimum": is_count_minimum(activity, checked_on),
-        "checked_on": checked_on,
-        "tracked_from": tracked_from,
-        "last_shown_on": last_shown_on,
-        "series": msgspec.json.encode(series).decode(),
-        "running_ads": running and msgspec.json.encode(running).decode(),
-    }
-    connection.execute(_UPSERT_ACTIVITY, parameters)
+
+
+def _last_day_with_ads(total: Series, checked_on: date) -> date | None:
+    """Return the last day on which an ad that is still in the archive was shown."""
+    for days_ago, ads in enumerate(reversed(total.listed)):
+        if ads:
+            return checked_on - timedelta(days=days_ago)
+    return None
 
 
 def _to_sparse(series: Sequence[int]) -> Mapping[int, int]:

@@ -1,7 +1,9 @@
 """Data types and date rules for volume changes: big changes in a domain's number of running ads.
 
-Google's archive lists some ads late, so a volume change is only *established* (certain) days after
-it happened. The package's docstring lists the kinds.
+A volume change is a launch, a new format, a return, or a *fall* (a cutback or a stop). It has
+several dates. Suppose that Oak's last ad was shown on 10 May. The stop's *day* is then 10 May, and
+it is *effective* from 11 May. Google's archive lists some ads late, so the stop is only
+*established* (certain) two weeks later, on 24 May.
 """
 
 from collections.abc import Mapping, Sequence
@@ -34,7 +36,8 @@ class VolumeChange:
     before: int
     """The running ads on the day before the first new ads, or on the last day before a fall."""
     after: int
-    """The running ads once those that ended in the change no longer count, or at the last check."""
+    """The running ads afterwards. Ended ads count for three more days, so this is the count on the
+    fourth day after the change, or at the last check if that is earlier."""
     started: Mapping[AdFormat, int] = field(default_factory=dict, hash=False)
     """The number of new ads, by format."""
     days: int = 1
@@ -46,7 +49,7 @@ class VolumeChange:
     shares: Sequence[Contribution] = ()
     """The contributions of the advertisers with the most ads in the volume change."""
     new_formats: Sequence[AdFormat] = ()
-    """Which formats in `started` are new. Set only for a new format, unless all of them are new."""
+    """For a new format, which formats in `started` are new. Empty if all of them are."""
 
     def is_of_new_ads(self, ads: int) -> bool:
         """Return whether most of the change's `ads` are new. A return may just resume old ads."""
@@ -76,9 +79,11 @@ class DatedVolumeChange(NamedTuple):
 
 def volume_change_dates(kind: Kind, day: date, change: VolumeChange) -> tuple[date, date]:
     """Return the first and last day on which a change's ads began, or those of a fall ended."""
+    last_day = day + timedelta(days=change.days - 1)
     if kind in FALL_KINDS:
-        return day - timedelta(days=LAG_DAYS), day + timedelta(days=change.days - 1)
-    return day, day + timedelta(days=change.days - 1)
+        # The ads that counted on `day` include those last shown up to three days earlier.
+        return day - timedelta(days=LAG_DAYS), last_day
+    return day, last_day
 
 
 def established_on(kind: Kind, day: date, change: VolumeChange) -> date:
@@ -86,19 +91,24 @@ def established_on(kind: Kind, day: date, change: VolumeChange) -> date:
 
     If it was detected months late, return the earliest day on which it could have been.
     """
-    wait_days = change.established_after
-    if wait_days > MAX_NEWS_DAYS:
-        wait_days = change.days - 1 + (CONFIRM_DAYS if kind in FALL_KINDS else LAG_DAYS)
-    return day + timedelta(days=wait_days)
+    if change.established_after <= MAX_NEWS_DAYS:
+        return day + timedelta(days=change.established_after)
+
+    last_day = day + timedelta(days=change.days - 1)
+    if kind in FALL_KINDS:
+        return last_day + timedelta(days=CONFIRM_DAYS)
+    return last_day + timedelta(days=LAG_DAYS)
 
 
 def effective_date(kind: Kind, day: date) -> date:
     """Return the first day with a change's new ads, or the first day without the ads of a fall."""
-    return day + timedelta(days=1) if kind in FALL_KINDS else day
+    if kind in FALL_KINDS:
+        return day + timedelta(days=1)
+    return day
 
 
 def lead_day(kind: Kind, day: date, change: VolumeChange, tracked_from: date) -> date:
-    """Return the day that a report's period must include for the volume change to open that report.
+    """Return the day that decides which period's report may begin with this volume change.
 
     That is the day on which it was established, since earlier reports were sent without it. A
     change from before tracking began has missed no report, and keeps its own date.

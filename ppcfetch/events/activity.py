@@ -1,18 +1,22 @@
 """Count a domain's ads by day after a complete check, and store its volume changes, such as stops.
 
-The end of a check only queues this work, so that ending costs the same for any number of ads. A
-sweep, a worker's periodic maintenance round, calls `count_queued`. The whole year is counted again,
-since late-listed and removed ads change the past too.
+When a check of oak.example ends, Oak's chart needs new figures, and its watchers need to hear of a
+launch or a stop. The check only queues this work, so that ending costs the same for any number of
+ads. A worker's periodic maintenance then calls `count_queued`. The whole year is counted again,
+since ads that Google lists late or removes change the past too.
 
-Each count records the version of its rules. Sweeps recount domains with an earlier version, and
+A check that could not read all ads leaves a *gap*; see `ppcfetch.checks.lifecycle.gaps`. Missing
+ads look like a cutback, and their later arrival like a launch, so gaps limit what is reported.
+
+Each count records the version of its rules. Workers recount domains with an earlier version, and
 notify nobody.
 """
 
 import time
 from datetime import date, datetime, timedelta
-from typing import Any
+from typing import NamedTuple
 
-from sqlalchemy import Connection, Engine, Row
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.ad_volume.activity import Completeness
 from ppcfetch.ad_volume.counting import count_by_day
@@ -34,6 +38,27 @@ MAX_INLINE_ADS = 10_000
 """A domain with at most this many ads can be counted while a user waits."""
 
 
+class _LastCheck(NamedTuple):
+    """A domain's last complete, trusted check."""
+
+    id: int
+    checked_at: datetime
+    finished_at: datetime
+    gaps: Gaps
+    tracked_from: date | None
+    """The day of the domain's first complete check."""
+    all_running_read_at: datetime | None
+    """The time of the last trusted check that has read all running ads."""
+    may_be_cut: bool
+    """Whether the archive's listing is in doubt only because it may have ended early."""
+    has_earlier_rules: bool
+    """Whether the previous count used an earlier version of the rules."""
+    follows_full_check: bool
+    """Whether a full check has ended since the previous count."""
+    previous_full_check_id: int
+    """The last flawless full check before the latest full check, or 0 if there is none."""
+
+
 def count_queued(engine: Engine, length: timedelta) -> int:
     """Count queued domains, then those with outdated rules, for `length`; return how many.
 
@@ -41,8 +66,11 @@ def count_queued(engine: Engine, length: timedelta) -> int:
     """
     deadline = time.monotonic() + length.total_seconds()
     counted = process_day_queue(engine, _TASK, length, _record_queued)
-    # If nothing was counted yet, try the outdated domains even after the deadline.
-    while (remaining := deadline - time.monotonic()) > 0 or not counted:
+    while True:
+        remaining = deadline - time.monotonic()
+        # If nothing was counted yet, try the outdated domains even after the deadline.
+        if remaining <= 0 and counted:
+            break
         with translate_db_errors(), engine.begin() as connection:
             if not _queue_outdated(connection):
                 break
@@ -56,34 +84,43 @@ def _queue_outdated(connection: Connection) -> int:
     Return how many. Domains that are being checked are skipped: a silent recount could find a
     launch in the ads saved so far and never report it.
     """
-    query = t"""
+    queue_domains = t"""
         INSERT INTO event_queue (domain, task, first_day, last_day)
-        SELECT domain, {_TASK:literal}, checked_on, checked_on FROM domain_activity counted
+        SELECT domain, {_TASK:literal}, checked_on, checked_on
+        FROM domain_activity
         WHERE rules < {COUNTING_RULES:literal}
             AND NOT EXISTS (
-                SELECT FROM event_queue WHERE domain = counted.domain AND task = {_TASK:literal}
+                SELECT FROM event_queue
+                WHERE domain = domain_activity.domain AND task = {_TASK:literal}
             )
-            AND NOT EXISTS (SELECT FROM fetches WHERE domain = counted.domain AND state = 'active')
+            AND NOT EXISTS (
+                SELECT FROM fetches WHERE domain = domain_activity.domain AND state = 'active'
+            )
         LIMIT 5
         ON CONFLICT (domain, task) DO NOTHING
     """
-    return run_sql(connection, query).rowcount
+    return run_sql(connection, queue_domains).rowcount
 
 
 def count_if_awaited(connection: Connection, domain: str) -> None:
     """Record a small domain's activity immediately if a user is waiting for its check."""
-    # Whether the domain is small and a user is waiting for its check (a row of `fetches`). Nobody
-    # waits for a scheduled check or an import, unless it was promoted to run sooner. A first import
-    # is the exception: the user watches the new domain list fill up, with no earlier count to show.
-    query = t"""
+    select_is_awaited = t"""
         SELECT ads <= {MAX_INLINE_ADS} AND (
-            (promoted_at >= asked_at) IS true OR reason NOT IN ('schedule', 'import')
-            OR reason = 'import'
+            -- Somebody has promoted the check to run sooner.
+            (promoted_at >= asked_at) IS true
+            -- Otherwise nobody waits for a scheduled check or an import.
+            OR reason NOT IN ('schedule', 'import')
+            -- But at a first import the user watches the list fill up, with no count to show.
+            OR (
+                reason = 'import'
                 AND NOT EXISTS (SELECT FROM domain_activity WHERE domain = {domain})
+            )
         )
-        FROM domains JOIN fetches ON fetches.id = complete_fetch_id WHERE domains.domain = {domain}
+        FROM domains
+        JOIN fetches ON fetches.id = complete_fetch_id
+        WHERE domains.domain = {domain}
     """
-    if run_sql(connection, query).scalar():
+    if run_sql(connection, select_is_awaited).scalar():
         take_step(connection, {"task": _TASK, "domain": domain}, _record_queued)
 
 
@@ -92,50 +129,79 @@ def record_activity(connection: Connection, domain: str, news_from: date | None 
 
     `news_from` is the first day that no earlier check has covered; if None, nobody is notified.
     """
-    row = _read_last_check(connection, domain)
-    if row is not None:
-        _count_and_store(connection, domain, row, news_from)
-    query = t"UPDATE domain_activity SET rules = {COUNTING_RULES:literal} WHERE domain = {domain}"
-    run_sql(connection, query)
+    last_check = _read_last_check(connection, domain)
+    if last_check is not None:
+        _count_and_store(connection, domain, last_check, news_from)
+    run_sql(
+        connection,
+        t"UPDATE domain_activity SET rules = {COUNTING_RULES:literal} WHERE domain = {domain}",
+    )
 
 
-def _read_last_check(connection: Connection, domain: str) -> Row[Any] | None:
-    """Return a domain's last complete, trusted check, with its gaps and its previous count."""
-    query = t"""
-        SELECT checks.id, checks.checked_at, checks.finished_at, stays_short, gap_before, gap_after,
+def _read_last_check(connection: Connection, domain: str) -> _LastCheck | None:
+    # `domains.walked_in` is the ID of the latest full check.
+    select_check = t"""
+        SELECT complete_checks.id, complete_checks.checked_at, complete_checks.finished_at,
+            stays_short, gap_before, gap_after,
             (
-                SELECT min(day) FROM events
+                SELECT min(day)
+                FROM events
                 WHERE domain = {domain} AND kind = {Kind.TRACKING_BEGAN} AND advertiser_id IS NULL
             ) AS tracked_from,
-            (counted.rules < {COUNTING_RULES:literal}) IS true AS has_earlier_rules,
+            (domain_activity.rules < {COUNTING_RULES:literal}) IS true AS has_earlier_rules,
             {ALL_RUNNING_READ_AT_SQL} AS all_running_read_at,
-            stays_short AND may_be_cut_since IS NOT NULL AS may_be_cut,
-            -- Whether a full check has ended since the previous count.
-            (walked_in > counted.fetch_id) IS true AS follows_full_check,
-            -- The whole, full check before the latest one.
+            (stays_short AND may_be_cut_since IS NOT NULL) AS may_be_cut,
+            (walked_in > domain_activity.fetch_id) IS true AS follows_full_check,
             (
-                SELECT coalesce(max(id), 0) FROM fetches
+                SELECT coalesce(max(id), 0)
+                FROM fetches
                 WHERE domain = {domain} AND id < walked_in AND kind = 'full' AND state = 'done'
                     AND NOT (broke_off OR has_recent_gap OR is_doubted)
-            ) AS previous_whole_id
-        FROM complete_checks checks JOIN domains USING (domain)
-        LEFT JOIN domain_activity counted USING (domain)
-        WHERE domain = {domain} AND NOT is_doubted ORDER BY checks.id DESC LIMIT 1
+            ) AS previous_full_check_id
+        FROM complete_checks
+        JOIN domains USING (domain)
+        LEFT JOIN domain_activity USING (domain)
+        WHERE domain = {domain} AND NOT is_doubted
+        ORDER BY complete_checks.id DESC
+        LIMIT 1
     """
-    return run_sql(connection, query).one_or_none()
+    row = run_sql(connection, select_check).one_or_none()
+    if row is None:
+        return None
+    return _LastCheck(
+        id=row.id,
+        checked_at=row.checked_at,
+        finished_at=row.finished_at,
+        gaps=Gaps(row.stays_short, row.gap_before, row.gap_after),
+        tracked_from=row.tracked_from,
+        all_running_read_at=row.all_running_read_at,
+        may_be_cut=row.may_be_cut,
+        has_earlier_rules=row.has_earlier_rules,
+        follows_full_check=row.follows_full_check,
+        previous_full_check_id=row.previous_full_check_id,
+    )
 
 
 def _count_and_store(
-    connection: Connection, domain: str, last_check: Row[Any], news_from: date | None
+    connection: Connection, domain: str, last_check: _LastCheck, news_from: date | None
 ) -> None:
     today = archive_day(last_check.checked_at)
     tracked_from = last_check.tracked_from or today
-    previous = read_activity(connection, [domain]).get(domain)
-    judged_on = previous.known_until if previous else None  # No count in a gap looks for changes.
-    days_since_judged = max((today - judged_on).days, 0) if judged_on else 0
-    counts = count_by_day(connection, domain, today, days_since_judged)
-    gaps = Gaps(last_check.stays_short, last_check.gap_before, last_check.gap_after)
-    completeness = _completeness(gaps, last_check.all_running_read_at)
+    gaps = last_check.gaps
+    completeness = _complete_days(gaps, last_check.all_running_read_at)
+
+    # Find the last day on which we looked for volume changes. That can be earlier than the previous
+    # count, because we do not look while running ads are missing.
+    last_examined_on = None
+    previous_completeness = completeness
+    if previous := read_activity(connection, [domain]).get(domain):
+        last_examined_on = previous.known_until
+        previous_completeness = previous.completeness
+    days_since_examined = 0
+    if last_examined_on:
+        days_since_examined = max((today - last_examined_on).days, 0)
+
+    counts = count_by_day(connection, domain, today, days_since_examined)
     store_activity(
         connection,
         domain,
@@ -148,39 +214,54 @@ def _count_and_store(
     if gaps.gap_after:
         return  # The missing running ads could turn a steady shop into a launch or a cutback.
 
-    complete_from, ended_on = completeness.first_day, archive_day(last_check.finished_at)
-    if judged_on is None and ended_on > today:
+    complete_from = completeness.first_day
+    finished_on = archive_day(last_check.finished_at)
+    if last_examined_on is None and finished_on > today:
         # While the check was delayed, the archive has dropped the oldest ads of its year.
-        complete_from = max(complete_from, ended_on - timedelta(days=HORIZON))
-    earlier = previous.completeness if previous else completeness
-    is_whole = not gaps.exist and (last_check.follows_full_check or earlier.is_lower_bound)
+        complete_from = max(complete_from, finished_on - timedelta(days=HORIZON))
+
+    # Ads that earlier checks missed may contradict the volume changes that those checks reported.
+    may_have_found_missed_ads = (
+        last_check.follows_full_check or previous_completeness.is_lower_bound
+    )
+    reviews_from_id = None
+    if may_have_found_missed_ads and not gaps.exist:
+        reviews_from_id = last_check.previous_full_check_id
+
     check = CountedCheck(
         domain=domain,
         id=last_check.id,
         day=today,
         tracked_from=tracked_from,
-        counted_before=judged_on,
+        last_examined_on=last_examined_on,
         news_from=news_from,
         has_earlier_rules=last_check.has_earlier_rules,
         complete_from=complete_from,
-        shows_all_falls=last_check.may_be_cut,
-        fills_past=completeness.first_day < earlier.first_day,
-        reviews_from_id=last_check.previous_whole_id if is_whole else None,
+        lacks_only_oldest_ads=last_check.may_be_cut,
+        has_filled_past_gap=completeness.first_day < previous_completeness.first_day,
+        reviews_from_id=reviews_from_id,
     )
     write_volume_changes(connection, check, counts)
 
 
-def _completeness(gaps: Gaps, all_running_read_at: datetime | None) -> Completeness:
-    """Return the days that a domain's gaps leave complete, which decides its `known_until`."""
-    first_day, last_day = date.min, date.max
-    # The ads that a delayed first check lacks have probably moved to the top. Its chart stays, with
-    # every day marked as a minimum, unless the next check finds that the listing is short.
-    is_only_delayed = gaps.gap_after and not (all_running_read_at or gaps.stays_short)
+def _complete_days(gaps: Gaps, all_running_read_at: datetime | None) -> Completeness:
+    """Return the range of days whose counts a domain's gaps leave complete."""
+    # The ads that a delayed first check lacks have probably moved to the top of the archive's
+    # listing. Its chart stays, with every day marked as a minimum, unless the next check finds
+    # that the listing is short.
+    is_only_delayed = gaps.gap_after and not all_running_read_at and not gaps.stays_short
+
+    first_day = date.min
     if gaps.gap_before and not is_only_delayed:
-        # An ad counts as running for some days after it was last shown.
+        # Old ads are missing. They would count as running for some days after their last showing.
         first_day = archive_day(gaps.gap_before) + timedelta(days=LAG_DAYS + 1)
-    if gaps.gap_after:
-        last_day = archive_day(all_running_read_at) if all_running_read_at else date.min
+
+    if not gaps.gap_after:
+        last_day = date.max  # No running ads are missing.
+    elif all_running_read_at:
+        last_day = archive_day(all_running_read_at)
+    else:
+        last_day = date.min  # No check has ever read all running ads.
     return Completeness(gaps.exist, first_day, last_day)
 
 

@@ -1,38 +1,32 @@
 """Write the events of a check, in the transaction that ends it.
 
-The events are new ads, advertisers that arrive or go quiet (no ad for 30 days), and *takedowns*, in
-which almost all running ads leave Google's archive. Users are notified of events with `is_news`.
+Suppose that today's check of oak.example has found three new ads, one of them from a stranger.
+`write_events` stores events for the new ads, and one for the stranger's arrival. Users are notified
+of the events that have `is_news`. Slower work, such as detecting a launch, is only queued.
 
-A complete check reads the large table `ads` only after a takedown. Otherwise it uses `pending_ads`,
-where each saved page records its recently started ads, and `domain_advertisers.state`, the state at
-the last complete check. So what a failed check found is reported by the next complete one.
+Not every check can prove that something is absent:
 
-An ad is new in the check that first finds it, unless it began before `days.first_new_day`: then a
-more thorough check has found an old ad. If that ad is running, it still warns users who marked its
-advertiser as "somebody else". In a first check, the ads of the last 7 days are new.
+- A *partial* check has read only the newest ads, because the archive's listing broke off or the
+  domain has never been read completely. It reports only arrivals and new ads.
+- A check with a *recent gap* has read to the end, but may have missed running ads (see
+  `ppcfetch.checks.lifecycle.coverage`). It reports no advertiser as quiet. The next check without
+  such a gap *fills the gap*, and reports what has ended meanwhile.
 
-A check has a *recent gap* if it may have missed running ads (`ppcfetch.checks.lifecycle.coverage`).
-It reports only what it has found. The next check without one *fills the gap*: it reports what has
-ended since the last check before the gap. Of the ads that it adds, only those that began in the
-week up to that earlier check, or later, are new.
+Except after a takedown, a complete check does not read the large table `ads`. It uses
+`pending_ads`, where each saved page records its recently started ads, and the stored state of each
+advertiser. So what a failed check found is reported by the next complete one.
 """
 
 from dataclasses import dataclass
 from datetime import date, datetime, timedelta
-from typing import Any, TypedDict
+from typing import NamedTuple
 
-from ppcfetch.days import (
-    ACTIVE_PERIOD,
-    RECENT_PERIOD,
-    archive_day,
-    archive_day_sql,
-    first_new_day,
-    start_of,
-)
+from ppcfetch.days import RECENT_PERIOD, archive_day, archive_day_sql, first_new_day
+from ppcfetch.events import advertisers, takedowns
+from ppcfetch.events.check_context import CheckContext, run_in_check
 from ppcfetch.events.day_queue import MERGE_DAYS_SQL
 from ppcfetch.events.kinds import MAX_AD_IDS
-from ppcfetch.infrastructure.database.driver import RawConnection, run_prepared
-from ppcfetch.infrastructure.database.sql import fragment_text
+from ppcfetch.infrastructure.database.driver import RawConnection
 from ppcfetch.news_kinds import Kind
 
 BACKFILL_PERIOD = timedelta(days=365)
@@ -41,204 +35,11 @@ PHRASE_END_AGE = timedelta(days=7)
 """A phrase has ended when no ad has shown it for this long."""
 
 _DAY = timedelta(days=1)
-_MERGE_DAYS = fragment_text(MERGE_DAYS_SQL)
-
-# One row about the domain's earlier checks. `previous` is the last complete one without a recent
-# gap. `fetches` has one row per check.
-_SELECT_PREVIOUS_STATE = f"""
-SELECT previous.checked_at AS compared_at,
-    (
-        SELECT day FROM events
-        WHERE domain = %(domain)s AND advertiser_id IS NULL AND kind = '{Kind.TRACKING_BEGAN}'
-        LIMIT 1
-    ) AS tracked_from,
-    -- The day on which an ongoing takedown began.
-    (SELECT max(day) FROM takedowns WHERE domain = %(domain)s) AS taken_down_on,
-    (
-        SELECT CAST(sum(new) AS bigint) FROM fetches
-        WHERE domain = %(domain)s AND id > coalesce(previous.id, 0)
-    ) AS new,  -- The ads first found since the previous check.
-    EXISTS (
-        SELECT FROM removals, fetches
-        WHERE removals.domain = %(domain)s AND fetches.id = %(fetch)s AND fetches.kind = 'full'
-    ) AS may_find_removed  -- Whether removed ads may have reappeared.
-FROM (SELECT) single_row  -- Yields a row even without a previous check.
-LEFT JOIN (
-    SELECT id, checked_at FROM complete_checks
-    WHERE domain = %(domain)s AND id < %(fetch)s AND NOT has_recent_gap
-    ORDER BY id DESC LIMIT 1
-) previous ON true
-""".encode()
-
-_INSERT_DOMAIN_EVENT = b"""
-INSERT INTO events (domain, kind, fetch_id, known_at, day, ads, away_since)
-VALUES (%(domain)s, %(kind)s, %(fetch)s, %(known_at)s, %(day)s, %(ads)s, %(away_since)s)
-"""
-
-# Marks the advertisers that this check missed. If seen again they count as having returned, however
-# short the gap.
-_REMOVE_ADVERTISERS = b"""
-UPDATE domain_advertisers SET is_removed = true, state = 'removed', away_since = last_shown
-WHERE domain = %(domain)s AND seen_in IS DISTINCT FROM %(fetch)s
-"""
-
-# Counts the ads that advertisers have regained since the ongoing takedown. `ads_left` is how many
-# the takedown left them (NULL if they lost none), and `seen_in` the last check that found them.
-_COUNT_RETURNED_ADS = b"""
-SELECT CAST(coalesce(sum(listed.ads - account.ads_left), 0) AS bigint) AS ads
-FROM takedowns JOIN domain_advertisers account USING (domain), LATERAL (
-    SELECT count(*) AS ads FROM ads
-    WHERE domain = account.domain AND advertiser_id = account.advertiser_id
-        AND last_fetch_id >= takedowns.fetch_id
-) listed
-WHERE takedowns.domain = %(domain)s AND ads_left IS NOT NULL AND seen_in > takedowns.fetch_id
-"""
-
-# Counts the ads that the domain's owner started in another account since the old were last found.
-_COUNT_MOVED_ADS = f"""
-SELECT count(*) AS ads
-FROM takedowns JOIN owner_accounts USING (domain)
-JOIN domain_advertisers USING (domain, advertiser_id) JOIN ads USING (domain, advertiser_id)
-WHERE domain = %(domain)s AND ads_left IS NULL AND last_fetch_id >= takedowns.fetch_id
-    AND {fragment_text(archive_day_sql(t"ads.first_shown"))}
-        >= takedowns.day - {RECENT_PERIOD.days}
-    AND first_fetch_id > (
-        SELECT coalesce(max(id), 0) FROM complete_checks
-        WHERE domain = %(domain)s AND id < takedowns.fetch_id AND NOT is_doubted
-    )
-""".encode()
-
-_END_TAKEDOWN = b"""
-UPDATE domain_advertisers SET ads_left = NULL WHERE domain = %(domain)s AND ads_left IS NOT NULL
-"""
-
-# Removed ads count again once the returned ads outnumber the active ads that are still missing.
-# This runs only in a full check, and in the check that ends the takedown.
-_UNDO_REMOVAL = f"""
-UPDATE events takedown SET is_undone = true
-WHERE domain = %(domain)s AND kind = '{Kind.TAKEN_DOWN}' AND advertiser_id IS NULL
-    AND NOT is_undone AND (
-        SELECT count(*) FILTER (WHERE last_fetch_id > takedown.fetch_id) > count(*) FILTER (
-            WHERE last_fetch_id < takedown.fetch_id
-                AND last_shown > takedown.day - {ACTIVE_PERIOD.days}
-        )
-        FROM ads WHERE domain = takedown.domain AND first_fetch_id < takedown.fetch_id
-    )
-""".encode()
-
-# One row per advertiser whose stored state is outdated. It `has_come` if it has become active
-# since the previous check, even if it has gone quiet again. An advertiser stored as quiet needs a
-# showing after `away_since` for that: otherwise the clock was merely set back.
-_SELECT_STATE_CHANGES = b"""
-SELECT advertiser_id, state, first_shown, last_shown, away_since, has_come, was_active, is_active
-FROM domain_advertisers, LATERAL (
-    SELECT state IS DISTINCT FROM 'active' AND last_shown >= %(was_active_from)s
-        AND (state = 'quiet' AND last_shown <= away_since) IS NOT true AS has_come
-) arrival, LATERAL (
-    SELECT (has_come OR state = 'active') IS true AS was_active,
-        ((has_come OR state = 'active') AND last_shown >= %(active_from)s) IS true AS is_active
-) judged
-WHERE domain = %(domain)s AND NOT is_removed AND (
-    state IS DISTINCT FROM CASE WHEN is_active THEN 'active' ELSE 'quiet' END
-    OR NOT is_active AND away_since IS DISTINCT FROM last_shown
-)
-"""
-
-# The same columns, for a domain without a complete check: the active advertisers that no earlier
-# partial check (one that stopped at its spending limit, `needs_consent`) has found.
-_SELECT_NEWCOMERS = b"""
-SELECT advertiser_id, state, first_shown, last_shown, away_since,
-    true AS has_come, true AS was_active, true AS is_active
-FROM domain_advertisers account, (
-    SELECT max(id) AS id FROM fetches WHERE domain = %(domain)s AND id < %(fetch)s AND needs_consent
-) earlier
-WHERE domain = %(domain)s AND state IS NULL AND last_shown >= %(active_from)s
-    AND earlier.id IS NOT NULL AND NOT EXISTS (
-        SELECT FROM ads WHERE domain = account.domain AND advertiser_id = account.advertiser_id
-            AND first_fetch_id <= earlier.id
-    )
-"""
-
-_SET_STATE = b"""
-UPDATE domain_advertisers SET state = %(state)s,
-    away_since = CASE %(state)s WHEN 'active' THEN away_since ELSE last_shown END
-WHERE domain = %(domain)s AND advertiser_id = ANY(CAST(%(advertisers)s AS text[]))
-"""
-
-# Inserts one event per new or returning advertiser. `counted` has its active ads, and `resumed` the
-# start of its first new ad since it was away. At a first check, an advertiser is new only if all
-# its ads are, so an undated ad ('-infinity') rules it out.
-_INSERT_ARRIVALS = f"""
-INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, ads, is_news)
-SELECT %(domain)s, '{Kind.ADVERTISER_ACTIVE}', %(fetch)s, %(known_at)s, arrived.advertiser_id,
-    least(arrived.day, resumed.day), away_since, counted.ads, is_news
-FROM unnest(
-    CAST(%(advertisers)s AS text[]), CAST(%(days)s AS date[]), CAST(%(away)s AS date[]),
-    CAST(%(news)s AS boolean[])
-) AS arrived (advertiser_id, day, away_since, is_news)
-CROSS JOIN LATERAL (
-    SELECT coalesce(sum(ended) FILTER (WHERE day > %(quiet_until)s), 0) AS ads,
-        bool_or(day = '-infinity' AND started > 0) AS is_undated
-    FROM ad_days WHERE domain = %(domain)s AND advertiser_id = arrived.advertiser_id
-) counted
-CROSS JOIN LATERAL (
-    SELECT min(day) AS day FROM ad_days
-    WHERE domain = %(domain)s AND advertiser_id = arrived.advertiser_id AND started > 0
-        AND day > arrived.away_since
-) resumed
-WHERE (%(is_first)s AND is_undated) IS NOT true
-ORDER BY arrived.advertiser_id
-""".encode()
-
-_INSERT_QUIET_EVENTS = f"""
-INSERT INTO events (domain, kind, fetch_id, known_at, advertiser_id, day, away_since, is_news)
-SELECT %(domain)s, '{Kind.ADVERTISER_QUIET}', %(fetch)s, %(known_at)s, advertiser_id,
-    away_since + {ACTIVE_PERIOD.days}, away_since, is_news
-FROM unnest(
-    CAST(%(advertisers)s AS text[]), CAST(%(away)s AS date[]), CAST(%(news)s AS boolean[])
-) AS gone (advertiser_id, away_since, is_news)
-ORDER BY advertiser_id
-""".encode()
-
-# Consumes the domain's `pending_ads`, and inserts their events, grouped by advertiser and day. Ads
-# that began by `old_until` are not news, except as a warning about "somebody else" (`may_warn`).
-_INSERT_NEW_AD_EVENTS = f"""
-WITH found AS (
-    DELETE FROM pending_ads WHERE domain = %(domain)s
-    RETURNING *, {fragment_text(archive_day_sql(t"first_shown"))} AS day
-)
-INSERT INTO events
-    (domain, kind, fetch_id, known_at, advertiser_id, day, ads, creative_ids, is_news, only_warns)
-SELECT %(domain)s, '{Kind.NEW_ADS}', %(fetch)s, %(known_at)s, advertiser_id, day, count(*),
-    (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:{MAX_AD_IDS}],
-    is_new OR only_warns, only_warns
-FROM found,
-    LATERAL (SELECT day > %(old_until)s AS is_new) dated,
-    LATERAL (SELECT may_warn AND NOT (is_new OR %(is_first)s) AS only_warns) older
-GROUP BY advertiser_id, day, is_new, only_warns ORDER BY day, advertiser_id
-RETURNING ads
-""".encode()
-
-_QUEUE_BACKFILL = f"""
-INSERT INTO event_queue (domain, task, first_day, last_day)
-VALUES (%(domain)s, 'past', %(past_from)s, %(today)s) {_MERGE_DAYS}
-""".encode()
-
-_QUEUE_ACTIVITY = f"""
-INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
-VALUES (%(domain)s, 'activity', %(today)s, %(today)s, %(news_from)s) {_MERGE_DAYS}
-""".encode()
-
-_QUEUE_PHRASE_ENDINGS = f"""
-INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
-SELECT %(domain)s, 'endings', %(next_day)s, %(today)s, %(next_day)s
-WHERE EXISTS (SELECT FROM ad_versions WHERE domain = %(domain)s) {_MERGE_DAYS}
-""".encode()
 
 
 @dataclass(frozen=True, slots=True)
 class CompleteCheck:
-    """A check that has just read its domain's ads to the end, and whose result is accepted."""
+    """A check that has just ended, and whose result is accepted."""
 
     domain: str
     check_id: int
@@ -256,162 +57,188 @@ class CompleteCheck:
     """Whether earlier checks may have missed the ads that this one has added."""
 
 
-class _Parameters(TypedDict):
-    """The parameters that this module's statements share. Days are in the archive's time zone."""
+class _History(NamedTuple):
+    """What was known about a domain before a check."""
 
-    domain: str
-    fetch: int  # The ID of the check.
-    known_at: datetime
-    is_first: bool  # This is the domain's first complete check.
-    may_find_old: bool  # What this check adds may have been running long before.
-    today: date
-    next_day: date  # The day after the previous check.
-    old_until: date  # An ad that began on or before this day is not new.
-    quiet_until: date  # An ad last shown on or before this day is no longer active.
-    active_from: datetime  # An advertiser last shown at or after this time is active.
-    was_active_from: datetime  # The same limit, as it was at the previous check.
-    past_from: date  # The earliest day to backfill.
+    previous_checked_at: datetime | None
+    """The time of the *previous check*: the last complete one without a recent gap."""
+    tracked_from: date | None
+    """The day of the first complete check."""
+    taken_down_on: date | None
+    """The day on which an ongoing takedown began."""
+    added_ads: int | None
+    """How many ads were first found since the previous check."""
+    may_find_removed: bool
+    """Whether this is a full check, and the domain has removed ads that may have reappeared."""
 
 
 def write_events(raw: RawConnection, check: CompleteCheck, *, is_partial: bool = False) -> None:
-    """Store a check's events, and queue the slower work. The caller must lock the domain.
-
-    A check that `is_partial` has read only the newest ads: the archive's listing broke off, or the
-    domain has never been read completely. It can prove arrivals and new ads, but no absence.
-    """
-    check_key = {"domain": check.domain, "fetch": check.check_id}
-    previous = run_prepared(raw, _SELECT_PREVIOUS_STATE, check_key).fetchall()[0]
-    is_first = previous.tracked_from is None and not is_partial
-    values = _shared_parameters(check, previous, is_first=is_first)
+    """Store a check's events, and queue the slower work. The caller must lock the domain."""
+    history = _read_history(raw, check)
+    is_first = history.tracked_from is None and not is_partial
+    context = _build_context(raw, check, history, is_first=is_first)
     if is_partial:
-        query = _SELECT_STATE_CHANGES if previous.tracked_from else _SELECT_NEWCOMERS
-        active_rows = [row for row in run_prepared(raw, query, values).fetchall() if row.is_active]
-        _write_advertiser_events(raw, values, active_rows)
-        run_prepared(raw, _INSERT_NEW_AD_EVENTS, values)
-        return
-
-    _write_domain_events(raw, check, previous, values)
-    changed_rows = run_prepared(raw, _SELECT_STATE_CHANGES, values).fetchall()
-    if check.has_recent_gap:
-        changed_rows = [row for row in changed_rows if row.is_active]
-    _write_advertiser_events(raw, values, changed_rows)
-    recent_ads = sum(row.ads for row in run_prepared(raw, _INSERT_NEW_AD_EVENTS, values).fetchall())
-    # Older ads were not in `pending_ads`, so their events must be backfilled.
-    has_older_ads = recent_ads < (previous.new or 0) or (is_first and check.found > 0)
-    _queue_slow_work(raw, check, values, has_older_ads=has_older_ads)
-
-
-def _queue_slow_work(
-    raw: RawConnection, check: CompleteCheck, values: _Parameters, *, has_older_ads: bool
-) -> None:
-    """Queue the search for volume changes and, if needed, for past events and ended phrases."""
-    news_from = values["today"] if values["is_first"] else values["next_day"]
-    run_prepared(raw, _QUEUE_ACTIVITY, {**values, "news_from": news_from})
-    if has_older_ads or check.may_fill_gap:
-        run_prepared(raw, _QUEUE_BACKFILL, values)
-    is_new_day = values["today"] >= values["next_day"]
-    if is_new_day and not check.has_recent_gap:
-        run_prepared(raw, _QUEUE_PHRASE_ENDINGS, values)
-
-
-def _shared_parameters(check: CompleteCheck, previous: Any, *, is_first: bool) -> _Parameters:
-    """Compute a check's parameters. `previous` is the row of `_SELECT_PREVIOUS_STATE`."""
-    today = archive_day(check.as_of or check.finished_at)
-    # Retention may have deleted the previous check, and the clock may have been set back.
-    compared_at = None if is_first else previous.compared_at or check.checked_before
-    previous_day = min(archive_day(compared_at), today) if compared_at else today
-    if is_first:
-        old_until = today - RECENT_PERIOD
+        _write_partial_check(context, history)
     else:
-        old_until = first_new_day(today, previous_day, after_gap=check.may_fill_gap) - _DAY
-    return {
-        "domain": check.domain,
-        "fetch": check.check_id,
-        "known_at": check.finished_at,
-        "is_first": is_first,
-        "may_find_old": is_first or check.may_fill_gap,
-        "today": today,
-        "next_day": previous_day + _DAY,
-        "old_until": old_until,
-        "quiet_until": today - ACTIVE_PERIOD,
-        "active_from": start_of(today - ACTIVE_PERIOD + _DAY),
-        "was_active_from": start_of(previous_day - ACTIVE_PERIOD + _DAY),
-        "past_from": (previous.tracked_from or today) - BACKFILL_PERIOD,
-    }
+        _write_complete_check(context, check, history)
 
 
-def _write_domain_events(
-    raw: RawConnection, check: CompleteCheck, previous: Any, values: _Parameters
-) -> None:
-    """Record the start of tracking, a takedown, or the end of a takedown."""
+def _write_partial_check(context: CheckContext, history: _History) -> None:
+    if history.tracked_from:
+        changes = advertisers.read_state_changes(context)
+    else:
+        changes = advertisers.read_newcomers(context)
+    advertisers.write_advertiser_events(context, [change for change in changes if change.is_active])
+    _insert_new_ad_events(context)
 
-    def write(kind: Kind, **columns: object) -> None:
-        defaults = {"day": values["today"], "ads": check.found, "away_since": None}
-        event = {**defaults, "kind": kind.value, **columns}
-        run_prepared(raw, _INSERT_DOMAIN_EVENT, {**values, **event})
 
-    if values["is_first"]:
-        write(Kind.TRACKING_BEGAN)
+def _write_complete_check(context: CheckContext, check: CompleteCheck, history: _History) -> None:
+    if context.is_first:
+        context.insert_domain_event(Kind.TRACKING_BEGAN, day=context.today, ads=check.found)
+
     if check.lost:
-        run_prepared(raw, _REMOVE_ADVERTISERS, values)
-        first_missed = archive_day(check.checked_before or check.finished_at)
-        write(Kind.TAKEN_DOWN, ads=check.lost, day=min(first_missed, values["today"]))
-    elif previous.taken_down_on:
-        returned = run_prepared(raw, _COUNT_RETURNED_ADS, values).fetchall()[0].ads
-        moved = run_prepared(raw, _COUNT_MOVED_ADS, values).fetchall()[0].ads
-        if ads := returned + moved:
-            run_prepared(raw, _END_TAKEDOWN, values)
-            run_prepared(raw, _UNDO_REMOVAL, values)
-            kind = Kind.ADS_BACK if returned else Kind.ADS_MOVED
-            write(kind, ads=ads, away_since=previous.taken_down_on)
-    elif previous.may_find_removed:
-        run_prepared(raw, _UNDO_REMOVAL, values)
+        first_missed_on = archive_day(check.checked_before or check.finished_at)
+        takedowns.begin_takedown(context, check.lost, first_missed_on)
+    elif history.taken_down_on:
+        takedowns.end_takedown_if_ads_are_back(context, history.taken_down_on)
+    elif history.may_find_removed:
+        takedowns.undo_removal_if_most_are_back(context)
+
+    changes = advertisers.read_state_changes(context)
+    if check.has_recent_gap:
+        changes = [change for change in changes if change.is_active]
+    advertisers.write_advertiser_events(context, changes)
+
+    recent_ads = _insert_new_ad_events(context)
+
+    _queue_count(context)
+    # Older ads were not in `pending_ads`, so their events must be backfilled.
+    has_older_ads = recent_ads < (history.added_ads or 0) or (context.is_first and check.found > 0)
+    if has_older_ads or check.may_fill_gap:
+        _queue_backfill(context, history.tracked_from or context.today)
+    if context.today > context.previous_day and not check.has_recent_gap:
+        _queue_phrase_endings(context)
 
 
-def _write_advertiser_events(raw: RawConnection, values: _Parameters, changed: list[Any]) -> None:
-    """Store the state of the `changed` advertisers, and record who has arrived or gone quiet."""
-    for state, is_active in (("active", True), ("quiet", False)):
-        if advertisers := [row.advertiser_id for row in changed if row.is_active == is_active]:
-            run_prepared(raw, _SET_STATE, {**values, "state": state, "advertisers": advertisers})
-    arrivals = [row for row in changed if row.has_come and _is_arrival(row, values)]
-    if arrivals:
-        known_on = archive_day(values["known_at"])
-        columns = {
-            "advertisers": [row.advertiser_id for row in arrivals],
-            "days": [min(_arrived_on(row, values), known_on) for row in arrivals],
-            "away": [row.away_since and archive_day(row.away_since) for row in arrivals],
-            # An advertiser that came and went between two checks is not news.
-            "news": [row.is_active for row in arrivals],
-        }
-        run_prepared(raw, _INSERT_ARRIVALS, {**values, **columns})
-    gone = [row for row in changed if row.was_active and row.last_shown and not row.is_active]
-    if gone:
-        columns = {
-            "advertisers": [row.advertiser_id for row in gone],
-            "away": [archive_day(row.last_shown) for row in gone],
-            "news": [not row.has_come for row in gone],
-        }
-        run_prepared(raw, _INSERT_QUIET_EVENTS, {**values, **columns})
-
-
-def _is_arrival(row: Any, values: _Parameters) -> bool:
-    """Return whether an advertiser that became active gets an event.
-
-    A returning advertiser always does. A new one does not if it is itself the target of the check,
-    or if it has older ads and is found by a first check, or by one that fills a gap.
+def _read_history(raw: RawConnection, check: CompleteCheck) -> _History:
+    # `fetches` has one row for each check.
+    select_history = t"""
+        SELECT previous.checked_at AS previous_checked_at,
+            (
+                SELECT day
+                FROM events
+                WHERE domain = {check.domain}
+                    AND advertiser_id IS NULL
+                    AND kind = {Kind.TRACKING_BEGAN}
+                LIMIT 1
+            ) AS tracked_from,
+            (SELECT max(day) FROM takedowns WHERE domain = {check.domain}) AS taken_down_on,
+            (
+                SELECT CAST(sum(new) AS bigint)
+                FROM fetches
+                WHERE domain = {check.domain} AND id > coalesce(previous.id, 0)
+            ) AS added_ads,
+            EXISTS (
+                SELECT FROM removals, fetches
+                WHERE removals.domain = {check.domain}
+                    AND fetches.id = {check.check_id}
+                    AND fetches.kind = 'full'
+            ) AS may_find_removed
+        FROM (SELECT) AS single_row  -- Yields a row even without a previous check.
+        LEFT JOIN (
+            SELECT id, checked_at
+            FROM complete_checks
+            WHERE domain = {check.domain} AND id < {check.check_id} AND NOT has_recent_gap
+            ORDER BY id DESC
+            LIMIT 1
+        ) AS previous ON true
     """
-    if row.away_since is not None:
-        return True
-    if row.advertiser_id == values["domain"]:
-        return False
-    is_recent = row.first_shown and archive_day(row.first_shown) > values["old_until"]
-    return bool(is_recent or not values["may_find_old"])
+    [row] = run_in_check(raw, select_history).fetchall()
+    return _History(*row)
 
 
-def _arrived_on(row: Any, values: _Parameters) -> date:
-    """Return the day by which an advertiser had arrived. A new ad may prove an earlier day."""
-    if row.state == "removed":
-        return archive_day(values["known_at"])
-    if row.away_since:
-        return archive_day(row.last_shown)
-    return archive_day(row.first_shown or row.last_shown)
+def _build_context(
+    raw: RawConnection, check: CompleteCheck, history: _History, *, is_first: bool
+) -> CheckContext:
+    today = archive_day(check.as_of or check.finished_at)
+    previous_day = today
+    if is_first:
+        old_until = today - RECENT_PERIOD  # The ads of the last 7 days are new.
+    else:
+        # Retention may have deleted the previous check, and the clock may have been set back.
+        previous_checked_at = history.previous_checked_at or check.checked_before
+        if previous_checked_at:
+            previous_day = min(archive_day(previous_checked_at), today)
+        # An ad is new in the check that first finds it, unless it began long before: then a more
+        # thorough check has merely found an old ad.
+        old_until = first_new_day(today, previous_day, after_gap=check.may_fill_gap) - _DAY
+
+    return CheckContext(
+        raw=raw,
+        domain=check.domain,
+        id=check.check_id,
+        finished_at=check.finished_at,
+        is_first=is_first,
+        may_find_old=is_first or check.may_fill_gap,
+        today=today,
+        previous_day=previous_day,
+        old_until=old_until,
+    )
+
+
+def _insert_new_ad_events(check: CheckContext) -> int:
+    """Turn the domain's `pending_ads` into events by advertiser and day. Return how many ads."""
+    insert_events = t"""
+        WITH found AS (
+            DELETE FROM pending_ads
+            WHERE domain = {check.domain}
+            RETURNING *, {archive_day_sql(t"first_shown")} AS day
+        )
+        INSERT INTO events (
+            domain, kind, fetch_id, known_at,
+            advertiser_id, day, ads, creative_ids, is_news, only_warns
+        )
+        SELECT {check.domain}, {Kind.NEW_ADS}, {check.id}, {check.finished_at},
+            advertiser_id, day, count(*),
+            (array_agg(creative_id ORDER BY first_shown DESC, creative_id))[:{MAX_AD_IDS:literal}],
+            is_new OR only_warns, only_warns
+        FROM found,
+            LATERAL (SELECT day > {check.old_until} AS is_new) AS dated,
+            -- An old ad that is running still warns those who marked its advertiser as
+            -- "somebody else".
+            LATERAL (SELECT may_warn AND NOT (is_new OR {check.is_first}) AS only_warns) AS older
+        GROUP BY advertiser_id, day, is_new, only_warns
+        ORDER BY day, advertiser_id
+        RETURNING ads
+    """
+    return sum(event.ads for event in check.run(insert_events).fetchall())
+
+
+def _queue_count(check: CheckContext) -> None:
+    """Queue the count of ads by day, which also detects launches and stops; see `activity`."""
+    news_from = check.today if check.is_first else check.previous_day + _DAY
+    check.run(t"""
+        INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
+        VALUES ({check.domain}, 'activity', {check.today}, {check.today}, {news_from})
+        {MERGE_DAYS_SQL}
+    """)
+
+
+def _queue_backfill(check: CheckContext, tracked_from: date) -> None:
+    """Queue the events of the past; see `past`."""
+    check.run(t"""
+        INSERT INTO event_queue (domain, task, first_day, last_day)
+        VALUES ({check.domain}, 'past', {tracked_from - BACKFILL_PERIOD}, {check.today})
+        {MERGE_DAYS_SQL}
+    """)
+
+
+def _queue_phrase_endings(check: CheckContext) -> None:
+    """Queue the search for phrases that have ended, if the words of any ad have been read."""
+    first_day = check.previous_day + _DAY
+    check.run(t"""
+        INSERT INTO event_queue (domain, task, first_day, last_day, news_from)
+        SELECT {check.domain}, 'endings', {first_day}, {check.today}, {first_day}
+        WHERE EXISTS (SELECT FROM ad_versions WHERE domain = {check.domain})
+        {MERGE_DAYS_SQL}
+    """)

@@ -60,6 +60,8 @@ class Progress(Enum):
 
 
 type Step = Callable[[Connection, QueuedDays], date | Progress]
+"""Does one piece of a row's work. A task that works through the days, latest first, returns the
+earliest day that it has covered. Any other task returns its `Progress`."""
 
 
 class DeferredErrors:
@@ -87,8 +89,7 @@ class DeferredErrors:
 def process_day_queue(engine: Engine, task: str, length: timedelta, step: Step) -> int:
     """Run `step` on due rows until none is left or `length` has passed, trying at least one.
 
-    `step` processes the latest days of a row and returns the earliest day that it covered, or else
-    its `Progress`. Return the number of steps that made progress.
+    Return the number of steps that made progress.
     Raises: DatabaseUnavailable; at the end, the first error of a step.
     """
     deadline = time.monotonic() + length.total_seconds()
@@ -103,7 +104,8 @@ def process_day_queue(engine: Engine, task: str, length: timedelta, step: Step) 
             if domain is None:
                 return step_count
             with failures.kept(), connection.begin():
-                step_count += take_step(connection, {"task": task, "domain": domain}, step)
+                if take_step(connection, {"task": task, "domain": domain}, step):
+                    step_count += 1
             if time.monotonic() >= deadline:
                 return step_count
 
@@ -120,15 +122,20 @@ def is_due_sql(until: datetime) -> Template:
 
 def _take_next_domain(connection: Connection, task: str, until: datetime) -> str | None:
     """Set the retry time of a task's next due row, and return its domain."""
-    query = t"""
-        UPDATE event_queue SET retry_at = {BACKOFF}
+    take_next = t"""
+        UPDATE event_queue
+        SET retry_at = {BACKOFF}
         WHERE task = {task} AND domain = (
-            SELECT domain FROM event_queue WHERE task = {task} AND {is_due_sql(until)}
-            ORDER BY retry_at NULLS FIRST, queued_at LIMIT 1 FOR UPDATE SKIP LOCKED
+            SELECT domain
+            FROM event_queue
+            WHERE task = {task} AND {is_due_sql(until)}
+            ORDER BY retry_at NULLS FIRST, queued_at
+            LIMIT 1
+            FOR UPDATE SKIP LOCKED
         )
         RETURNING domain
     """
-    return run_sql(connection, query).scalar()
+    return run_sql(connection, take_next).scalar()
 
 
 def take_step(connection: Connection, key: dict[str, str], step: Step) -> bool:
@@ -137,30 +144,35 @@ def take_step(connection: Connection, key: dict[str, str], step: Step) -> bool:
     A row that another worker has locked is skipped.
     """
     task, domain = key["task"], key["domain"]
-    query = t"""
-        SELECT domain, first_day, last_day, news_from FROM event_queue
-        WHERE task = {task} AND domain = {domain} FOR UPDATE SKIP LOCKED
+    lock_row = t"""
+        SELECT domain, first_day, last_day, news_from
+        FROM event_queue
+        WHERE task = {task} AND domain = {domain}
+        FOR UPDATE SKIP LOCKED
     """
-    row = run_sql(connection, query).one_or_none()
+    row = run_sql(connection, lock_row).one_or_none()
     if row is None:
         return False
+
     result = step(connection, QueuedDays(*row))
     if result is Progress.WAITING:
         return False
     if result is Progress.UNFINISHED:
-        _shorten_range(connection, task, domain, row.first_day)
+        # Such a task is not divided by days, so one day is enough to keep its row in the queue.
+        _shorten_range(connection, task, domain, last_day=row.first_day)
     elif isinstance(result, date) and result > row.first_day:
-        _shorten_range(connection, task, domain, result - timedelta(days=1))
+        # The days before `result` are still to do.
+        _shorten_range(connection, task, domain, last_day=result - timedelta(days=1))
     else:
-        query = t"DELETE FROM event_queue WHERE task = {task} AND domain = {domain}"
-        run_sql(connection, query)
+        run_sql(connection, t"DELETE FROM event_queue WHERE task = {task} AND domain = {domain}")
     return True
 
 
 def _shorten_range(connection: Connection, task: str, domain: str, last_day: date) -> None:
     # Also moves the row to the back of the queue, so that a large domain does not delay the others.
-    query = t"""
-        UPDATE event_queue SET last_day = {last_day}, retry_at = NULL, queued_at = clock_timestamp()
+    shorten = t"""
+        UPDATE event_queue
+        SET last_day = {last_day}, retry_at = NULL, queued_at = clock_timestamp()
         WHERE task = {task} AND domain = {domain}
     """
-    run_sql(connection, query)
+    run_sql(connection, shorten)

@@ -1,13 +1,16 @@
 """Backfill a domain's history with events for new ads and advertisers, from the ads' dates.
 
-Normally a check writes these events. Workers call `backfill_events` for what no check reported: the
-year before the first check, and old ads that a later check finds. Only missing events are written,
-so the backfill is idempotent. Nobody is notified of them.
+Ada starts to watch oak.example today, and its *History* page should show what happened last spring.
+No check reported that, so workers derive the events of the year before the first check. They do
+the same for old ads that a later check finds. Only missing events are written, so the backfill is
+idempotent. Nobody is notified of them.
 
-`ad_days` counts the ads that started and ended on each day; an empty advertiser ID is the total.
+The table `ad_days` counts each advertiser's ads that were first shown (`started`) and last shown
+(`ended`) on each day. An unknown day is '-infinity', and an empty advertiser ID is the total.
 """
 
 from datetime import date, timedelta
+from string.templatelib import Template
 
 from sqlalchemy import Connection, Engine
 
@@ -34,99 +37,132 @@ def backfill_events(engine: Engine, length: timedelta) -> int:
 def _backfill_batch(connection: Connection, queued: QueuedDays) -> date:
     """Backfill the latest queued days, and return the earliest day covered."""
     domain = queued.domain
-    # Counts back from the last day, and returns the day on which a batch of started ads is full.
-    query = t"""
-        SELECT max(day) FROM (
-            SELECT day, sum(sum(started)) OVER (ORDER BY day DESC) AS ads FROM ad_days
-            WHERE domain = {domain} AND advertiser_id = ''
+    # Count back from the last day until a batch of started ads is full.
+    select_first_day = t"""
+        SELECT max(day)
+        FROM (
+            SELECT day, sum(sum(started)) OVER (ORDER BY day DESC) AS ads_since_day
+            FROM ad_days
+            WHERE domain = {domain}
+                AND advertiser_id = ''
                 AND day BETWEEN {queued.first_day} AND {queued.last_day}
             GROUP BY day
-        ) latest WHERE ads >= {_AD_BATCH_SIZE}
+        ) AS days
+        WHERE ads_since_day >= {_AD_BATCH_SIZE}
     """
-    first: date = run_sql(connection, query).scalar() or queued.first_day
+    first_day: date = run_sql(connection, select_first_day).scalar() or queued.first_day
 
-    query = t"""
-        SELECT min(fetch_id) FROM events
+    # All backfilled events belong to the domain's first check.
+    select_first_check = t"""
+        SELECT min(fetch_id)
+        FROM events
         WHERE domain = {domain} AND kind = {Kind.TRACKING_BEGAN} AND advertiser_id IS NULL
     """
-    check_id = run_sql(connection, query).scalar()
+    check_id = run_sql(connection, select_first_check).scalar()
 
-    _insert_new_ad_events(connection, domain, check_id, first_day=first, last_day=queued.last_day)
+    _insert_new_ad_events(
+        connection, domain, check_id, first_day=first_day, last_day=queued.last_day
+    )
+
     # Advertisers are backfilled once, with the final batch.
-    if first == queued.first_day:
-        advertiser_ids = _read_recent_advertisers(connection, domain, first)
+    if first_day == queued.first_day:
+        advertiser_ids = _read_recent_advertisers(connection, domain, first_day)
         for start in range(0, len(advertiser_ids), _ADVERTISER_BATCH_SIZE):
             batch = advertiser_ids[start : start + _ADVERTISER_BATCH_SIZE]
-            _insert_advertiser_events(connection, domain, check_id, batch, first_day=first)
-    return first
+            _insert_advertiser_events(connection, domain, check_id, batch, first_day=first_day)
+    return first_day
 
 
 def _insert_new_ad_events(
     connection: Connection, domain: str, check_id: int | None, *, first_day: date, last_day: date
 ) -> None:
-    formats = sorted(FORMATS_BY_CODE)
-    # If an advertiser started 10 ads on a day and events cover 7, this inserts an event for the
-    # other 3. The final UNION and GROUP BY join the `missing` counts with the `started` ads.
-    query = t"""
-        WITH reported AS MATERIALIZED (  -- The ads that are in an event, or are waiting for one.
-            SELECT advertiser_id, day, ads, creative_ids FROM events
-            WHERE domain = {domain} AND kind = {Kind.NEW_ADS}
+    """Insert one event for each advertiser and day with started ads that no event covers.
+
+    If an advertiser started 10 ads on a day and events cover 7, the new event is for the other 3.
+    """
+    # The ads that are in an event, or are waiting for one.
+    reported = t"""
+        SELECT advertiser_id, day, ads, creative_ids
+        FROM events
+        WHERE domain = {domain} AND kind = {Kind.NEW_ADS} AND day BETWEEN {first_day} AND {last_day}
+        UNION ALL
+        SELECT advertiser_id, {archive_day_sql(t"first_shown")}, 1, ARRAY[creative_id]
+        FROM pending_ads
+        WHERE domain = {domain}
+    """
+    # One row for each advertiser and day: its started ads minus its reported ads.
+    missing = t"""
+        SELECT advertiser_id, day, CAST(sum(ads) AS integer) AS ads
+        FROM (
+            SELECT advertiser_id, day, started AS ads
+            FROM ad_days
+            WHERE domain = {domain}
+                AND advertiser_id <> ''
                 AND day BETWEEN {first_day} AND {last_day}
-            UNION ALL
-            SELECT advertiser_id, {archive_day_sql(t"first_shown")}, 1, ARRAY[creative_id]
-            FROM pending_ads WHERE domain = {domain}
-        ), missing AS MATERIALIZED (
-            -- How many started ads no event covers, by advertiser and day.
-            SELECT advertiser_id, day, CAST(sum(ads) AS integer) AS ads FROM (
-                SELECT advertiser_id, day, started AS ads FROM ad_days
-                WHERE domain = {domain} AND advertiser_id <> ''
-                    AND day BETWEEN {first_day} AND {last_day}
-                UNION ALL SELECT advertiser_id, day, -ads FROM reported
-            ) counted
-            GROUP BY advertiser_id, day HAVING sum(ads) > 0
-        ), started AS (  -- The candidates for example ads.
-            SELECT advertiser_id, day, creative_id, first_shown, first_fetch_id
-            FROM (SELECT DISTINCT day FROM missing) days
-            CROSS JOIN unnest(CAST({formats} AS smallint[])) AS wanted (format)
-            CROSS JOIN LATERAL (
-                SELECT * FROM ads
-                WHERE format = wanted.format AND domain = {domain}
-                    AND first_shown >= {start_of_sql(t"day")}
-                    AND first_shown < {start_of_sql(t"day + 1")}
-                -- Stops the planner from flattening this index look-up per day and format.
-                OFFSET 0
-            ) found
-            WHERE creative_id NOT IN (SELECT unnest(creative_ids) FROM reported)
-        )
+            UNION ALL SELECT advertiser_id, day, -ads FROM reported
+        ) AS counted
+        GROUP BY advertiser_id, day
+        HAVING sum(ads) > 0
+    """
+    # One row for each ad that started on one of those days, and that no event names.
+    examples = t"""
+        SELECT advertiser_id, day, creative_id, first_shown, first_fetch_id
+        FROM (SELECT DISTINCT day FROM missing) AS days
+        CROSS JOIN unnest(CAST({sorted(FORMATS_BY_CODE)} AS smallint[])) AS wanted (format)
+        CROSS JOIN LATERAL (
+            SELECT *
+            FROM ads
+            WHERE format = wanted.format
+                AND domain = {domain}
+                AND first_shown >= {start_of_sql(t"day")}
+                AND first_shown < {start_of_sql(t"day + 1")}
+            OFFSET 0  -- Stops the planner from flattening this index look-up per day and format.
+        ) AS ads_of_day
+        WHERE creative_id NOT IN (SELECT unnest(creative_ids) FROM reported)
+    """
+    # The last step joins `missing` with `examples` by grouping their rows together. A group has at
+    # most one row with a number of ads, which `max` picks out, and one row for each example.
+    missing_ads = t"max(ads)"
+    example_ids = t"""
+        array_agg(creative_id ORDER BY first_fetch_id DESC, first_shown DESC, creative_id)
+            FILTER (WHERE creative_id IS NOT NULL)
+    """
+    insert_events = t"""
+        WITH reported AS MATERIALIZED ({reported}),
+            missing AS MATERIALIZED ({missing}),
+            examples AS ({examples})
         INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, ads, creative_ids)
-        SELECT {domain}, {Kind.NEW_ADS}, {check_id}, false, advertiser_id, day, max(ads), coalesce((
-            array_agg(creative_id ORDER BY first_fetch_id DESC, first_shown DESC, creative_id)
-                FILTER (WHERE creative_id IS NOT NULL)
-        )[1 : least(max(ads), {MAX_AD_IDS:literal})], '{{}}')
+        SELECT {domain}, {Kind.NEW_ADS}, {check_id}, false, advertiser_id, day, {missing_ads},
+            coalesce(({example_ids})[1 : least({missing_ads}, {MAX_AD_IDS:literal})], '{{}}')
         FROM (
             SELECT advertiser_id, day, ads, NULL, NULL, NULL FROM missing
             UNION ALL
-            SELECT advertiser_id, day, NULL, creative_id, first_shown, first_fetch_id FROM started
-        ) combined (advertiser_id, day, ads, creative_id, first_shown, first_fetch_id)
-        GROUP BY day, advertiser_id HAVING max(ads) > 0 ORDER BY day, advertiser_id
+            SELECT advertiser_id, day, NULL, creative_id, first_shown, first_fetch_id FROM examples
+        ) AS combined (advertiser_id, day, ads, creative_id, first_shown, first_fetch_id)
+        GROUP BY day, advertiser_id
+        HAVING {missing_ads} > 0
+        ORDER BY day, advertiser_id
     """
-    run_sql(connection, query)
+    run_sql(connection, insert_events)
 
 
 def _read_recent_advertisers(connection: Connection, domain: str, first_day: date) -> list[str]:
+    """Return the advertisers that may have arrived or gone quiet since `first_day`."""
     active_from = t"CAST({first_day} AS date) - {ACTIVE_PERIOD.days:literal}"
-    query = t"""
-        SELECT advertiser_id FROM domain_advertisers
-        WHERE domain = {domain} AND state IS NOT NULL
-            -- Missing ads would fake arrivals and pauses. The check that fills the gap queues this
-            -- again.
+    select_advertisers = t"""
+        SELECT advertiser_id
+        FROM domain_advertisers
+        WHERE domain = {domain}
+            AND state IS NOT NULL
+            -- If checks have missed ads, that gap would fake arrivals and pauses. The check that
+            -- fills the gap queues the backfill again.
             AND (
                 SELECT gap_before IS NULL AND gap_after IS NULL FROM domains WHERE domain = {domain}
             )
             AND last_shown >= {start_of_sql(active_from)}
         ORDER BY advertiser_id
     """
-    return list(run_sql(connection, query).scalars())
+    return list(run_sql(connection, select_advertisers).scalars())
 
 
 def _insert_advertiser_events(
@@ -137,53 +173,79 @@ def _insert_advertiser_events(
     *,
     first_day: date,
 ) -> None:
-    """Insert an event whenever an advertiser's number of active ads leaves or reaches zero."""
-    formats = sorted(FORMATS_BY_CODE)
-    query = t"""
-        WITH changes AS (
-            -- An ad counts from its first day until 30 days after its last.
-            SELECT advertiser_id, turn.*
-            FROM ad_days,
-                LATERAL (VALUES (day, started), (day + {ACTIVE_PERIOD.days:literal}, -ended))
-                    AS turn (day, change)
-            WHERE domain = {domain} AND advertiser_id = ANY({advertiser_ids}) AND change <> 0
-            UNION ALL
-            -- Cancels out the ads without a last day (-infinity in ad_days), as never active.
-            SELECT advertiser_id, coalesce(turn.day, '-infinity'), change
-            FROM ads,
-                LATERAL (VALUES ({archive_day_sql(t"first_shown")}, -1), (NULL, 1))
-                    AS turn (day, change)
-            WHERE format = ANY(CAST({formats} AS smallint[])) AND domain = {domain}
-                AND last_shown IS NULL AND advertiser_id = ANY({advertiser_ids})
-        ), counted AS (  -- The running total.
-            SELECT advertiser_id, day, sum(change) AS change,
-                sum(sum(change)) OVER (PARTITION BY advertiser_id ORDER BY day) AS active
-            FROM changes GROUP BY advertiser_id, day
-        ), turns AS (  -- The days on which the total reached or left zero.
-            SELECT advertiser_id, day, active,
-                CASE active WHEN 0 THEN {Kind.ADVERTISER_QUIET} ELSE {Kind.ADVERTISER_ACTIVE} END
-                    AS kind,
-                CASE active
-                    WHEN 0 THEN day ELSE lag(day) OVER (PARTITION BY advertiser_id ORDER BY day)
-                END - {ACTIVE_PERIOD.days:literal} AS away_since
-            FROM counted WHERE change <> 0 AND active IN (0, change)
-        ), reported AS (
-            -- The existing events. From the first of them on, checks report the turns.
-            SELECT advertiser_id, min(day) AS day, array_agg(concat(kind, away_since)) AS turns
-            FROM events
-            WHERE domain = {domain} AND kind IN ({Kind.ADVERTISER_ACTIVE}, {Kind.ADVERTISER_QUIET})
-                AND advertiser_id = ANY({advertiser_ids})
-            GROUP BY advertiser_id
-        )
+    """Insert an event for each day on which an advertiser became active or went quiet."""
+    # One row for each such day. `away_since` is the last showing before the advertiser's absence.
+    transitions = t"""
+        SELECT advertiser_id, day, active_ads,
+            CASE
+                WHEN active_ads = 0 THEN {Kind.ADVERTISER_QUIET}
+                ELSE {Kind.ADVERTISER_ACTIVE}
+            END AS kind,
+            CASE
+                WHEN active_ads = 0 THEN day
+                ELSE lag(day) OVER (PARTITION BY advertiser_id ORDER BY day)  -- When it went quiet.
+            END - {ACTIVE_PERIOD.days:literal} AS away_since
+        FROM ({_active_ads_sql(domain, advertiser_ids)}) AS daily_totals
+        WHERE change <> 0
+            AND (
+                active_ads = 0  -- It has no active ad left.
+                OR active_ads = change  -- It had none the day before.
+            )
+    """
+    # An event's kind and the start of the absence identify it, even if its day differs.
+    event_key = t"concat(kind, away_since)"
+    # One row for each advertiser that already has events.
+    reported = t"""
+        SELECT advertiser_id, min(day) AS first_day, array_agg({event_key}) AS event_keys
+        FROM events
+        WHERE domain = {domain}
+            AND kind IN ({Kind.ADVERTISER_ACTIVE}, {Kind.ADVERTISER_QUIET})
+            AND advertiser_id = ANY({advertiser_ids})
+        GROUP BY advertiser_id
+    """
+    last_check_day = t"SELECT {archive_day_sql(t'checked_at')} FROM domains WHERE domain = {domain}"
+    insert_events = t"""
+        WITH transitions AS ({transitions}), reported AS ({reported})
         INSERT INTO events (domain, kind, fetch_id, is_news, advertiser_id, day, away_since, ads)
-        SELECT {domain}, kind, {check_id}, false, advertiser_id, turns.day, away_since, active
-        FROM turns LEFT JOIN reported USING (advertiser_id)
-        WHERE turns.day BETWEEN {first_day}
-                AND (SELECT {archive_day_sql(t"checked_at")} FROM domains WHERE domain = {domain})
-            AND (turns.day >= reported.day OR concat(kind, away_since) = ANY(reported.turns))
-                IS NOT true
+        SELECT {domain}, kind, {check_id}, false, advertiser_id, day, away_since, active_ads
+        FROM transitions
+        LEFT JOIN reported USING (advertiser_id)
+        WHERE day BETWEEN {first_day} AND ({last_check_day})
+            -- From an advertiser's first event on, checks report its transitions. For an advertiser
+            -- without events, the condition in parentheses is NULL.
+            AND (day >= reported.first_day OR {event_key} = ANY(reported.event_keys)) IS NOT true
             -- An advertiser that is tracked directly gets no event for its first arrival.
             AND (advertiser_id <> {domain} OR away_since IS NOT NULL)
-        ORDER BY turns.day, advertiser_id
+        ORDER BY day, advertiser_id
     """
-    run_sql(connection, query)
+    run_sql(connection, insert_events)
+
+
+def _active_ads_sql(domain: str, advertiser_ids: list[str]) -> Template:
+    """Return a query for each advertiser's `active_ads` by day, and their `change` on that day."""
+    # An ad is active from its first day until 30 days after its last.
+    starts_and_ends = t"""
+        SELECT advertiser_id, step.day, change
+        FROM ad_days, LATERAL (
+            VALUES (day, started), (day + {ACTIVE_PERIOD.days:literal}, -ended)
+        ) AS step (day, change)
+        WHERE domain = {domain} AND advertiser_id = ANY({advertiser_ids}) AND change <> 0
+    """
+    # An ad without a last day was never active. The rows above add 1 on its first day and subtract
+    # 1 at '-infinity', so these rows do the opposite.
+    corrections = t"""
+        SELECT advertiser_id, coalesce(step.day, '-infinity'), change
+        FROM ads, LATERAL (
+            VALUES ({archive_day_sql(t"first_shown")}, -1), (NULL, 1)
+        ) AS step (day, change)
+        WHERE format = ANY(CAST({sorted(FORMATS_BY_CODE)} AS smallint[]))
+            AND domain = {domain}
+            AND last_shown IS NULL
+            AND advertiser_id = ANY({advertiser_ids})
+    """
+    return t"""
+        SELECT advertiser_id, day, sum(change) AS change,
+            sum(sum(change)) OVER (PARTITION BY advertiser_id ORDER BY day) AS active_ads
+        FROM ({starts_and_ends} UNION ALL {corrections}) AS changes
+        GROUP BY advertiser_id, day
+    """

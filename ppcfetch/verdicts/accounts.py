@@ -1,7 +1,12 @@
 """Load the verdicts on advertisers, for every page and notification that shows them.
 
-A verdict says whether an advertiser is a domain's own account, a partner or somebody else. It comes
-from a user, or else from the advertiser's record: its name and ad history (see `verdicts.rule`).
+Ada looks at oak.example, which both "Oak Ltd" and "Best Deals" advertise. A *verdict* says whether
+each of them is the domain's own account, a partner or somebody else. It is built in two steps:
+
+1. An advertiser's *record* is its name and its history of ads. It is the same for every viewer,
+   and may prove that the advertiser is the owner; see `verdicts.rule`.
+2. Its *account* is the record together with the user's verdict that applies for one viewer.
+
 Keys are (domain, advertiser ID) pairs. `viewer` is a user's ID, or None for an anonymous visitor.
 """
 
@@ -13,8 +18,8 @@ from sqlalchemy import Connection, Row
 
 from ppcfetch.days import RECORDS_BEGIN
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.infrastructure.database.cached_plans import planned_once
 from ppcfetch.infrastructure.database.rows import as_named_tuples
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts.names import likeness
 from ppcfetch.verdicts.rule import (
     ESTABLISHED_AFTER,
@@ -30,45 +35,6 @@ from ppcfetch.verdicts.store import (
     read_given_verdicts,
     read_user_verdicts,
 )
-
-# One row per requested key, with the advertiser's name, ads and dates, and its domain's totals.
-_SELECT_RECORDS = planned_once("""
-WITH requested AS (
-    SELECT * FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[])) AS pair (domain, id)
-), domain_totals AS MATERIALIZED (
-    SELECT *, (SELECT created_at FROM domains WHERE domain = target.domain) AS tracked_since
-    FROM (SELECT DISTINCT domain FROM requested) target CROSS JOIN LATERAL (
-        SELECT CAST(sum(ads) AS bigint) AS all_ads,
-            -- When the first established advertiser began.
-            min(first_shown) FILTER (WHERE last_shown - first_shown >= :established)
-                AS established_since,
-            bool_or(first_shown IS NULL AND ads > 0) AS has_undated
-        FROM domain_advertisers WHERE domain = target.domain
-    ) counted
-)
-SELECT requested.domain, requested.id, all_ads, established_since, has_undated, tracked_since,
-    history.*, (SELECT name FROM advertisers WHERE advertiser_id = requested.id) AS name
-FROM requested JOIN domain_totals USING (domain)
-LEFT JOIN LATERAL (
-    -- came_later means that the first complete check of the domain missed the advertiser.
-    SELECT ads, first_shown, last_shown, came_later FROM domain_advertisers
-    WHERE domain = requested.domain AND advertiser_id = requested.id LIMIT 1
-) history ON true
-""")
-
-# One row per key: how many ads started after the given day, for the advertiser and for the whole
-# domain. `ad_days` stores the domain's totals under an empty advertiser ID.
-_COUNT_RECENT_ADS = planned_once("""
-SELECT requested.domain, requested.id, recent.*
-FROM unnest(CAST(:domains AS text[]), CAST(:ids AS text[]), CAST(:days AS date[]))
-    AS requested (domain, id, day)
-CROSS JOIN LATERAL (
-    SELECT CAST(coalesce(sum(started) FILTER (WHERE advertiser_id <> ''), 0) AS bigint) AS ads,
-        CAST(coalesce(sum(started) FILTER (WHERE advertiser_id = ''), 0) AS bigint) AS all_ads
-    FROM ad_days
-    WHERE domain = requested.domain AND advertiser_id IN (requested.id, '') AND day > requested.day
-) recent
-""")
 
 
 def read_accounts(
@@ -87,14 +53,17 @@ def read_verdicts_and_owners(
     """Return the verdicts, and the advertisers whose ads are attributed to the domain's owner.
 
     This is faster than `read_accounts`, since it loads no record for an advertiser that has a
-    user's verdict. Keys in `user_verdict_only` get neither a record nor an automatic verdict.
+    user's verdict. To save more work, a caller can name in `user_verdict_only` the advertisers for
+    which it needs no automatic verdict. They are left out unless a user has given one.
     """
     user_verdicts = read_given_verdicts(connection, keys, viewer)
-    records = read_records(connection, {*keys}.difference(user_verdicts, user_verdict_only))
-    verdicts = user_verdicts | {
-        key: AdvertiserAccount(record).verdict for key, record in records.items()
-    }
-    shares = {key: record.share for key, record in records.items()}
+    keys_needing_record = set(keys).difference(user_verdicts, user_verdict_only)
+
+    verdicts = dict(user_verdicts)
+    shares = {}
+    for key, record in read_records(connection, keys_needing_record).items():
+        verdicts[key] = AdvertiserAccount(record).verdict
+        shares[key] = record.share
     owners = {key for key in verdicts if is_attributed_to_owner(verdicts[key], shares.get(key, 0))}
     return verdicts, owners
 
@@ -122,45 +91,107 @@ def read_records(
     """Return each advertiser's name match and ad history, which are the same for all viewers."""
     if not keys:
         return {}
-    result = connection.execute(
-        _SELECT_RECORDS, {**_key_parameters(keys), "established": ESTABLISHED_AFTER}
-    )
-    rows = {(row.domain, row.id): row for row in as_named_tuples(result.all())}
+    rows = _read_histories(connection, keys)
     records = {key: _record_from_row(row) for key, row in rows.items()}
-    # Having most ads can prove ownership (`may_be_main`), unless the majority is a recent flood.
+
+    # Having most ads can prove ownership, unless the majority is a recent flood. Ruling that out
+    # takes another query, so it is done only for the advertisers that might qualify.
     candidates = {key: rows[key] for key, record in records.items() if record.may_be_main}
     for key, early_share in _read_early_shares(connection, candidates).items():
         records[key] = replace(records[key], early_share=early_share)
     return records
 
 
+def _read_histories(
+    connection: Connection, keys: Collection[AdvertiserKey]
+) -> Mapping[AdvertiserKey, Row[Any]]:
+    """Return a row for each key: the advertiser's name, ads and dates, and its domain's totals."""
+    domains = [domain for domain, _advertiser_id in keys]
+    advertiser_ids = [advertiser_id for _domain, advertiser_id in keys]
+    # One row for each requested domain.
+    domain_totals = t"""
+        SELECT *, (SELECT created_at FROM domains WHERE domain = target.domain) AS tracked_since
+        FROM (SELECT DISTINCT domain FROM requested) AS target
+        CROSS JOIN LATERAL (
+            SELECT CAST(sum(ads) AS bigint) AS all_ads,
+                -- When the first established advertiser began.
+                min(first_shown) FILTER (WHERE last_shown - first_shown >= {ESTABLISHED_AFTER})
+                    AS established_since,
+                bool_or(first_shown IS NULL AND ads > 0) AS has_undated_advertiser
+            FROM domain_advertisers
+            WHERE domain = target.domain
+        ) AS totals
+    """
+    select_histories = t"""
+        WITH requested AS (
+            SELECT *
+            FROM unnest(CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]))
+                AS pair (domain, id)
+        ), domain_totals AS MATERIALIZED ({domain_totals})
+        SELECT requested.domain, requested.id, history.*,
+            (SELECT name FROM advertisers WHERE advertiser_id = requested.id) AS name,
+            all_ads, established_since, has_undated_advertiser, tracked_since
+        FROM requested
+        JOIN domain_totals USING (domain)
+        LEFT JOIN LATERAL (
+            SELECT ads, first_shown, last_shown,
+                came_later  -- The domain's first complete check missed the advertiser.
+            FROM domain_advertisers
+            WHERE domain = requested.domain AND advertiser_id = requested.id
+            LIMIT 1
+        ) AS history ON true
+    """
+    rows = run_sql(connection, select_histories, plan_once=True).all()
+    return {(row.domain, row.id): row for row in as_named_tuples(rows)}
+
+
 def _read_early_shares(
-    connection: Connection, rows: Mapping[AdvertiserKey, Row[Any]]
+    connection: Connection, histories: Mapping[AdvertiserKey, Row[Any]]
 ) -> Mapping[AdvertiserKey, float]:
     """Return each advertiser's fraction of its domain's ads half a year before its last showing."""
-    if not rows:
+    if not histories:
         return {}
-    cutoffs = [(row.last_shown - YEAR / 2).date() for row in rows.values()]
+    domains = [history.domain for history in histories.values()]
+    advertiser_ids = [history.id for history in histories.values()]
+    cutoffs = [(history.last_shown - YEAR / 2).date() for history in histories.values()]
+    # One row for each key, with the ads that started after its cutoff.
+    count_recent_ads = t"""
+        SELECT requested.domain, requested.id, recent.*
+        FROM unnest(
+            CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]), CAST({cutoffs} AS date[])
+        ) AS requested (domain, id, cutoff)
+        CROSS JOIN LATERAL (
+            -- `ad_days` stores the domain's totals under an empty advertiser ID.
+            SELECT
+                CAST(coalesce(sum(started) FILTER (WHERE advertiser_id <> ''), 0) AS bigint) AS ads,
+                CAST(coalesce(sum(started) FILTER (WHERE advertiser_id = ''), 0) AS bigint)
+                    AS all_ads
+            FROM ad_days
+            WHERE domain = requested.domain
+                AND advertiser_id IN (requested.id, '')
+                AND day > requested.cutoff
+        ) AS recent
+    """
     shares = {}
-    for recent in connection.execute(_COUNT_RECENT_ADS, {**_key_parameters(rows), "days": cutoffs}):
+    for recent in run_sql(connection, count_recent_ads, plan_once=True):
         key = recent.domain, recent.id
-        shares[key] = (rows[key].ads - recent.ads) / max(1, rows[key].all_ads - recent.all_ads)
+        early_ads = histories[key].ads - recent.ads
+        all_early_ads = histories[key].all_ads - recent.all_ads
+        shares[key] = early_ads / max(1, all_early_ads)
     return shares
 
 
-def _key_parameters(keys: Collection[AdvertiserKey]) -> dict[str, list[str]]:
-    return {"domains": [key[0] for key in keys], "ids": [key[1] for key in keys]}
-
-
 def _record_from_row(row: Row[Any]) -> AccountRecord:
-    # Another advertiser without a first date may have been there since the archive began.
-    has_undated_peer = row.has_undated and row.first_shown is not None
+    established_since = row.established_since
+    if row.has_undated_advertiser and row.first_shown is not None:
+        # Another advertiser has no first date, so it may have been there since the archive began.
+        established_since = RECORDS_BEGIN
     return AccountRecord(
         likeness=likeness(row.name, DomainName(row.domain)),
         share=(row.ads or 0) / (row.all_ads or 1),
         first_shown=row.first_shown,
         last_shown=row.last_shown,
-        established_since=RECORDS_BEGIN if has_undated_peer else row.established_since,
+        established_since=established_since,
         tracked_since=row.tracked_since,
         came_later=bool(row.came_later),
     )

@@ -87,7 +87,9 @@ def likeness(name: str | None, domain: DomainName) -> Likeness:
         _compare_words(fold_text(spelling).split(), label, full_domain, ordinary_words)
         for spelling in (lowered, lowered.translate(_SPELLED_OUT))
     )
-    return best if len(label) >= MIN_LETTERS else min(best, Likeness.SIMILAR)
+    if len(label) < MIN_LETTERS:
+        return min(best, Likeness.SIMILAR)
+    return best
 
 
 @lru_cache(maxsize=10_000)
@@ -105,7 +107,9 @@ def brand_name(name: str | None, domain: DomainName) -> str:
     for spelling, domain_form in product((as_written, spelled_out), (full_domain, label)):
         for start, end in _find_spans(spelling, domain_form):  # The first match wins.
             brand = " ".join(words[start:end]).strip(" ,.-")
-            return brand.title() if brand.isupper() and len(brand) > _MAX_ACRONYM_LENGTH else brand
+            if brand.isupper() and len(brand) > _MAX_ACRONYM_LENGTH:
+                return brand.title()
+            return brand
     return ""
 
 

@@ -161,8 +161,10 @@ class AdvertiserAccount:
 
     @property
     def evidence(self) -> VerdictBasis | None:
-        """The basis of the verdict, if there is one."""
-        return VerdictBasis.PERSON if self.said else self.record.proof
+        """The basis of the verdict: a person's word, or else the record's `proof`, if any."""
+        if self.said:
+            return VerdictBasis.PERSON
+        return self.record.proof
 
     @property
     def is_for_review(self) -> bool:
@@ -181,7 +183,9 @@ def effective_verdict(user_verdict: Verdict | None, *, is_proven: bool) -> Verdi
     """Return the user's verdict if any, else `OWN` if ownership is proven, else None."""
     if user_verdict:
         return user_verdict
-    return Verdict.OWN if is_proven else None
+    if is_proven:
+        return Verdict.OWN
+    return None
 
 
 def advertises_for_owner(
@@ -207,10 +211,11 @@ def advertises_for_owner(
     is_main = record.share >= _MAIN_FRACTION
     if not ad_counts:
         return is_main
-    return any(
-        ads / all_ads >= LARGE_FRACTION and (ads >= _MIN_ADS or is_main)
-        for ads, all_ads in ad_counts
-    )
+    for ads, all_ads in ad_counts:
+        is_large = ads / all_ads >= LARGE_FRACTION
+        if is_large and (ads >= _MIN_ADS or is_main):
+            return True
+    return False
 
 
 def is_attributed_to_owner(verdict: Verdict | None, share: float) -> bool:
@@ -224,15 +229,29 @@ def suggest_verdict(record: AccountRecord, other_domains: int) -> Verdict:
     """Return the likeliest verdict, given how many other domains the advertiser has ads for."""
     if record.proof:
         return Verdict.OWN
+    has_exact_name = record.likeness is Likeness.SAME
+
     # A recent arrival needs the exact name, most of the ads and some history to be the owner.
     if record.is_unfamiliar:
-        is_owner = record.likeness is Likeness.SAME and record.has_most_ads
-        return Verdict.OWN if is_owner and record.ad_span >= MIN_OWNER_HISTORY else Verdict.OTHER
-    # Small advertisers are unrelated, and so are short-lived ones without the exact name.
-    is_short_lived = not record.is_established
-    if record.share < LARGE_FRACTION or (is_short_lived and record.likeness is not Likeness.SAME):
+        if has_exact_name and record.has_most_ads and record.ad_span >= MIN_OWNER_HISTORY:
+            return Verdict.OWN
         return Verdict.OTHER
-    looks_like_agency = other_domains >= MIN_AGENCY_DOMAINS
-    if record.likeness is not Likeness.NONE or (record.has_most_ads and not looks_like_agency):
+
+    # Small advertisers are unrelated, and so are short-lived ones without the exact name.
+    if record.share < LARGE_FRACTION:
+        return Verdict.OTHER
+    if not record.is_established and not has_exact_name:
+        return Verdict.OTHER
+
+    # A large advertiser whose name resembles the domain is the owner.
+    if record.likeness is not Likeness.NONE:
         return Verdict.OWN
-    return Verdict.PARTNER if record.has_most_ads or record.ad_span >= YEAR else Verdict.OTHER
+
+    # Under another name, whoever pays for most ads is the owner or, with many domains, an agency.
+    if record.has_most_ads:
+        if other_domains >= MIN_AGENCY_DOMAINS:
+            return Verdict.PARTNER
+        return Verdict.OWN
+    if record.ad_span >= YEAR:
+        return Verdict.PARTNER
+    return Verdict.OTHER

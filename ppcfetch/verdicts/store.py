@@ -1,11 +1,15 @@
 """Store users' verdicts on whether an advertiser is a domain's owner, partner or somebody else.
 
-Users can disagree, so each has a row per domain and advertiser, and never overwrites another's. The
+Ada says that "Best Deals" is a partner of oak.example, and Bob says that it is somebody else. Users
+can disagree, so each has a row per domain and advertiser, and never overwrites another's. The
 verdict that applies for a user is the first of these that exists:
 
 1. The latest *own* verdict. Operators and colleagues form a team, whose members count each other's
    shared verdicts (`by_team`) as their own, but only on domains in the team's lists.
 2. The latest verdict from an operator (`by_operator`).
+
+A *mark* is the verdict "somebody else", which is stored as 'other'. An unrelated user's mark does
+not change what applies for Ada, but it *flags* the advertiser for her to review.
 """
 
 from collections.abc import Collection, Mapping
@@ -32,13 +36,15 @@ SELECT domain, advertiser_id, set_by, set_at, by_operator FROM verdicts WHERE ve
 """Selects all "somebody else" verdicts, whoever gave them."""
 
 _VERDICT_BY_VALUE = {verdict.value: verdict for verdict in Verdict}
+_TEAM_AUTHOR = 0
+"""The placeholder author of a verdict that the team has kept from a former member."""
 
 
 def _user_or_team_sql(user: int | Template) -> Template:
     """Return SQL that tests whether a verdict is the user's, or their team's on a team domain."""
     return t"""(
         set_by = {user}
-        OR by_team AND {is_in_team(user)} AND {is_team_domain(t"verdicts.domain")}
+        OR (by_team AND {is_in_team(user)} AND {is_team_domain(t"verdicts.domain")})
     )"""
 
 
@@ -46,12 +52,12 @@ def viewer_verdicts_sql(condition: Template, viewer: int | None) -> Template:
     """Return SQL that selects the verdict that applies for a viewer, per domain and advertiser.
 
     That is the latest from the viewer or their team, else an operator's. A viewer of None is an
-    anonymous visitor. The column `is_trusted` is unused, and always true.
+    anonymous visitor.
     """
     is_theirs = _user_or_team_sql(t"CAST({viewer} AS bigint)")
     return t"""
     SELECT DISTINCT ON (domain, advertiser_id) domain, advertiser_id, verdict, set_by, set_at,
-        by_operator, true AS is_trusted
+        by_operator
     FROM verdicts WHERE ({condition}) AND (by_operator OR {is_theirs})
     ORDER BY domain, advertiser_id, {is_theirs} DESC, set_at DESC
     """
@@ -68,7 +74,7 @@ def read_user_verdicts(
     rows = run_sql(connection, _domain_verdicts_sql(domains, viewer), plan_once=True).all()
     return {
         (domain, advertiser): UserVerdict(_VERDICT_BY_VALUE[verdict], set_by, set_at, by_operator)
-        for domain, advertiser, verdict, set_by, set_at, by_operator, _is_trusted in rows
+        for domain, advertiser, verdict, set_by, set_at, by_operator in rows
     }
 
 
@@ -107,7 +113,7 @@ def read_flagged(
 def own_verdicts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Mapping[str, tuple[Verdict, datetime]]:
-    """Map advertiser IDs to the user's own (verdict, time), with no fallback to an operator's."""
+    """Map advertiser IDs to the latest (verdict, time) from a user or their team."""
     query = t"""
         SELECT DISTINCT ON (advertiser_id) * FROM verdicts
         WHERE domain = {domain.name} AND {_user_or_team_sql(user_id)}
@@ -175,8 +181,9 @@ def audit_removed_mark(
 ) -> None:
     """Write to the audit log that an operator removed a user's "somebody else" verdict."""
     domain, advertiser_id = key
-    detail = f"{advertiser_id}: other, set by user {set_by}"
-    reason = f"{detail}; {action.reason}" if action.reason else detail
+    reason = f"{advertiser_id}: other, set by user {set_by}"
+    if action.reason:
+        reason += f"; {action.reason}"
     record_audit(connection, replace(action, reason=reason), verdicts_target(DomainName(domain)))
 
 
@@ -199,7 +206,8 @@ def copy_team_verdicts(connection: Connection, pairs: Collection[tuple[int, str]
     """Make the team's verdicts on a domain a user's own, for each (user ID, domain) pair."""
     if not pairs:
         return
-    users, domains = map(list, zip(*pairs, strict=True))
+    users = [user_id for user_id, _domain in pairs]
+    domains = [domain for _user_id, domain in pairs]
     # Gives each user a private copy of the team's latest verdict on each advertiser of a domain.
     query = t"""
         INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at)
@@ -275,19 +283,26 @@ def _write_verdict(
     verdict: Verdict | None,
     user_id: int | None,
 ) -> None:
-    """Replace a user's verdict, or delete it if `verdict` is None, and audit each change."""
-    query = t"SELECT operator FROM users WHERE id = {user_id}"
-    is_operator = bool(run_sql(connection, query).scalar())
-    is_member = is_in_team(t"{user_id}")
+    """Replace a user's verdict, and audit each change.
 
-    # A user who has left the team must not change the verdicts that the team relies on. So before
-    # their shared verdict is deleted or rewritten, it is copied to the placeholder author 0.
+    A `verdict` of None deletes the user's verdict, or everybody's if `user_id` is None too.
+    """
+    select_is_operator = t"SELECT operator FROM users WHERE id = {user_id}"
+    is_operator = bool(run_sql(connection, select_is_operator).scalar())
+    is_member_sql = is_in_team(t"{user_id}")
+
+    # A user who has left the team must not change the verdicts that the team relies on. So the team
+    # gets a copy before their shared verdict is deleted or rewritten.
     copy_to_team = t"""
         INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_team)
-        SELECT domain, advertiser_id, verdict, 0, set_at, true FROM verdicts
+        SELECT domain, advertiser_id, verdict, {_TEAM_AUTHOR:literal}, set_at, true
+        FROM verdicts
         WHERE domain = {domain.name} AND advertiser_id = {advertiser_id} AND set_by = {user_id}
-            AND by_team AND NOT {is_member} AND {is_team_domain(t"verdicts.domain")}
-            AND (verdict IS DISTINCT FROM {verdict} OR by_operator)  -- Either causes a rewrite.
+            -- The user shared the verdict, and has left the team since.
+            AND by_team AND NOT {is_member_sql}
+            AND {is_team_domain(t"verdicts.domain")}
+            -- The row will be rewritten, with another verdict or without an operator's authority.
+            AND (verdict IS DISTINCT FROM {verdict} OR by_operator)
         ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
             verdict = excluded.verdict, set_at = excluded.set_at
         WHERE verdicts.set_at < excluded.set_at  -- A newer copy is never replaced.
@@ -295,21 +310,22 @@ def _write_verdict(
     run_sql(connection, copy_to_team)
 
     delete_differing = t"""
-        DELETE FROM verdicts WHERE domain = {domain.name} AND advertiser_id = {advertiser_id}
+        DELETE FROM verdicts
+        WHERE domain = {domain.name} AND advertiser_id = {advertiser_id}
             AND verdict IS DISTINCT FROM {verdict}  -- NULL matches every verdict.
             AND set_by = coalesce(CAST({user_id} AS bigint), set_by)  -- NULL matches every author.
         RETURNING set_by, verdict
     """
-    changes = [
-        (AuditAction.REMOVE_VERDICT, f"{row.verdict}, set by user {row.set_by}")
-        for row in run_sql(connection, delete_differing)
-    ]
+    changes = []
+    for deleted in run_sql(connection, delete_differing):
+        detail = f"{deleted.verdict}, set by user {deleted.set_by}"
+        changes.append((AuditAction.REMOVE_VERDICT, detail))
 
     upsert = t"""
         INSERT INTO verdicts (domain, advertiser_id, verdict, set_by, set_at, by_operator, by_team)
         VALUES (
             {domain.name}, {advertiser_id}, {verdict}, {user_id}, clock_timestamp(), {is_operator},
-            {is_member}
+            {is_member_sql}
         )
         ON CONFLICT (domain, advertiser_id, set_by) DO UPDATE SET
             verdict = excluded.verdict, set_at = excluded.set_at,

@@ -188,7 +188,7 @@ def test_counting_in_parts_gives_the_same(rival):
 
     with rival.engine.connect() as connection:
         whole, in_parts = (
-            count_by_day(connection, SHOES, rival.day(0), 0, part=ads) for ads in (1000, 40)
+            count_by_day(connection, SHOES, rival.day(0), 0, batch_size=ads) for ads in (1000, 40)
         )
 
     assert in_parts == whole

@@ -1,0 +1,235 @@
+"""The query that says by how many ads each of a domain's daily series changes on each day.
+
+Counting a million ads again for each of 365 days would be slow. So each ad contributes only on the
+few days when something happens to it, which are its *milestones*. Five ads that were shown from
+day 10 to day 20 have these:
+
+| Milestone    | Day | Delta | Meaning                                                     |
+| ------------ | --- | ----- | ----------------------------------------------------------- |
+| start        | 10  | +5    | They are first shown.                                       |
+| last showing | 20  | +5    | Only the series `ended` uses this.                          |
+| end          | 21  | -5    | They leave the *level*, the number of ads shown on a day.   |
+| expiry       | 24  | -5    | They leave the *count*, which allows for three days of lag. |
+
+Each field of `counts.Series` is the sum of certain milestones of certain ads. Days are indexes,
+from 0 (a year ago) to `TODAY_INDEX`. An ad is *listed* if Google's archive still has it, and *rare*
+if it was shown on under a third of the days of its lifetime.
+
+The archive forgets an ad's pause when the ad resumes. A trigger therefore stores in `ad_pauses` the
+pauses of a week or more that a check has seen. An ad stops counting three days into such a pause.
+"""
+
+from datetime import date, datetime, timedelta
+from functools import lru_cache
+from string.templatelib import Template
+from typing import NamedTuple
+
+from ppcfetch.ad_volume.check_depths import CheckDepths
+from ppcfetch.ad_volume.counts import TODAY_INDEX
+from ppcfetch.ad_volume.thresholds import DAILY_SHARE, LAG_DAYS, MONTH, RARE_SHARE
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE
+from ppcfetch.days import archive_day_sql, start_of
+
+
+class AdBatch(NamedTuple):
+    """The ads that were last shown in a range of time. The latest batch ends at "infinity"."""
+
+    since: datetime
+    until: datetime | str
+
+
+def daily_deltas_sql(
+    domain: str, first_day: date, batch: AdBatch, depths: CheckDepths, *, days_since_count: int
+) -> Template:
+    """Return a query with one row for each format and day on which a batch has milestones.
+
+    The columns after `format` and `day` are named like the fields of `Series`.
+    """
+    # A removed ad has "only just left" the archive if it was still shown on this day or later.
+    just_left_from = TODAY_INDEX - days_since_count - MONTH
+    return t"""
+        WITH vanished_advertisers AS MATERIALIZED (
+            SELECT advertiser_id
+            FROM domain_advertisers
+            WHERE domain = {domain} AND last_shown >= {depths.after_sql(t"seen_in")}
+        ),
+        ad_groups AS ({_ad_groups_sql(domain, first_day, depths, batch)}),
+        removal_days AS MATERIALIZED ({_removal_days_sql(domain, first_day)}),
+        counted_groups AS ({_counted_groups_sql()}),
+        milestones AS ({_milestones_sql()})
+        SELECT format, greatest(day, 0) AS day,
+            -- The level of the listed ads.
+            sum(delta) FILTER (WHERE changes_level AND is_listed) AS listed,
+            -- The same without rare ads.
+            sum(delta) FILTER (WHERE changes_level AND is_listed AND NOT is_rare) AS regular,
+            -- The level of the removed ads, without rare ads.
+            sum(delta) FILTER (WHERE changes_level AND NOT is_listed AND NOT is_rare) AS unlisted,
+            -- The level of all ads. Those that have only just left the archive never end.
+            sum(delta) FILTER (
+                WHERE changes_level
+                    AND (is_listed OR milestone <> 'end' OR last_index < {just_left_from})
+            ) AS stored,
+            -- Like `regular`, but running ads that skip days are included, and never end.
+            sum(delta) FILTER (
+                WHERE changes_level AND is_listed AND CASE
+                    WHEN skips_days AND is_running THEN milestone <> 'end'
+                    ELSE NOT is_rare
+                END
+            ) AS drawn,
+
+            -- The count that users see.
+            sum(delta) FILTER (
+                WHERE is_counted
+                    AND milestone IN ('start', 'expiry', 'expiry in pause', 'resumption')
+            ) AS running,
+            -- Removed ads that may have run on. An expiry adds to them, so the sign is reversed.
+            -sum(delta) FILTER (
+                WHERE ran_until_removed AND milestone IN ('expiry', 'removal')
+            ) AS unseen,
+
+            -- The rest say what happened on the day itself, so days before the year are left out.
+            sum(delta) FILTER (WHERE milestone = 'start' AND day >= 0) AS began,
+            sum(delta) FILTER (WHERE is_listed AND milestone = 'start' AND day >= 0) AS starts,
+            sum(delta) FILTER (
+                WHERE is_counted AND day >= 0 AND (
+                    (milestone = 'last showing' AND NOT ran_until_removed)
+                    OR milestone = 'last before pause'
+                )
+            ) AS ended,
+            sum(delta) FILTER (
+                WHERE is_counted AND milestone = 'resumption' AND day >= 0
+            ) AS resumed,
+            sum(delta) FILTER (WHERE milestone = 'removal' AND day >= 0) AS removed
+        FROM milestones,
+            LATERAL (
+                SELECT milestone IN ('start', 'end', 'pause', 'resumption') AS changes_level
+            ) AS effect
+        WHERE day <= {TODAY_INDEX}
+        GROUP BY 1, 2
+    """
+
+
+def _ad_groups_sql(domain: str, first_day: date, depths: CheckDepths, batch: AdBatch) -> Template:
+    """Step 1. One row for each group of ads with the same format, days and flags."""
+    tomorrow = start_of(first_day + timedelta(days=TODAY_INDEX + 1))
+    # `width_bucket` counts the days that have begun by a given time, by binary search. The array
+    # starts `LAG_DAYS` before day 0. All earlier days are too early to matter, and share one index.
+    day_starts = t"CAST({_day_starts_array(first_day)} AS timestamptz[])"
+    return t"""
+        SELECT format, pauses, last_fetch_id, count(*) AS ads,
+            coalesce(width_bucket(first_shown, {day_starts}), 0) - 1 - {LAG_DAYS} AS first_index,
+            width_bucket(last_shown, {day_starts}) - 1 - {LAG_DAYS} AS last_index,
+            (days_shown < {RARE_SHARE} * unpaused_days) IS true AS is_rare,
+            (days_shown < {DAILY_SHARE} * unpaused_days) IS true AS skips_days,
+            (
+                advertiser_id NOT IN (SELECT advertiser_id FROM vanished_advertisers)
+                -- Without a later check the depth is NULL, and the ad is still listed.
+                AND (last_shown >= {depths.after_sql(t"last_fetch_id")}) IS NOT true
+            ) AS is_listed
+        FROM ads
+        LEFT JOIN LATERAL (
+            SELECT
+                array_agg(int4range(first_day - {first_day}, last_day - {first_day} + 1)) AS pauses,
+                sum(last_day - first_day + 1) AS paused_days
+            FROM ad_pauses
+            WHERE ads.resumed_after IS NOT NULL
+                AND domain = {domain}
+                AND advertiser_id = ads.advertiser_id
+                AND creative_id = ads.creative_id
+        ) AS paused ON true,
+        LATERAL (
+            SELECT date_part('day', last_shown - first_shown) + 1 - coalesce(paused_days, 0)
+                AS unpaused_days
+        ) AS lifetime
+        WHERE format = ANY(CAST({sorted(FORMATS_BY_CODE)} AS smallint[]))
+            AND domain = {domain}
+            AND last_shown >= {batch.since}
+            AND last_shown < CAST({batch.until} AS timestamptz)
+            AND (first_shown >= {tomorrow}) IS NOT true
+        GROUP BY
+            format, pauses, last_fetch_id, first_index, last_index, is_rare, skips_days, is_listed
+    """
+
+
+def _removal_days_sql(domain: str, first_day: date) -> Template:
+    """Step 2. One row for each check that was the last to find some removed ads.
+
+    `seen` is the day of that check, and `missed` the day of the next check, which lacked the ads.
+    """
+    # Retention deletes old rows of `fetches`, and keeps only their times in `fetch_times`.
+    seen_at = t"coalesce(last_check.as_of, last_check.finished_at, fetch_times.finished_at)"
+    next_check_day = t"""
+        SELECT {archive_day_sql(t"coalesce(as_of, finished_at)")} - {first_day}
+        FROM fetches
+        WHERE domain = {domain} AND id > last_check.id AND state = 'done' AND NOT has_recent_gap
+        ORDER BY id
+        LIMIT 1
+    """
+    return t"""
+        SELECT last_fetch_id, seen,
+            -- If the next check is unknown, the ads are missed on the following day.
+            least(coalesce(missed, seen + 1), {TODAY_INDEX}) AS missed
+        FROM (SELECT DISTINCT last_fetch_id FROM ad_groups WHERE NOT is_listed) AS unlisted
+        LEFT JOIN fetches AS last_check ON last_check.id = last_fetch_id
+        LEFT JOIN fetch_times ON fetch_times.fetch_id = last_fetch_id,
+        LATERAL (
+            SELECT {archive_day_sql(seen_at)} - {first_day} AS seen, ({next_check_day}) AS missed
+        ) AS check_days
+    """
+
+
+def _counted_groups_sql() -> Template:
+    """Step 3. Each group again, with whether its ads are in the count, and until when."""
+    is_running = t"last_index >= {TODAY_INDEX} - {LAG_DAYS}"
+    return t"""
+        SELECT ad_groups.*, missed, ran_until_removed,
+            {is_running} AS is_running,
+            -- A rare ad counts only if it still runs, or did when it was removed.
+            (NOT is_rare OR ran_until_removed OR (is_listed AND {is_running})) AS is_counted,
+            least(last_index + {LAG_DAYS} + 1, missed) AS expiry_index
+        FROM ad_groups
+        LEFT JOIN removal_days
+            ON NOT is_listed AND removal_days.last_fetch_id = ad_groups.last_fetch_id,
+        LATERAL (SELECT (last_index >= seen - {LAG_DAYS}) IS true AS ran_until_removed) AS removal
+    """
+
+
+def _milestones_sql() -> Template:
+    """Step 4. One row for each group and `milestone`, with its `day` and `delta`."""
+    return t"""
+        SELECT counted_groups.*, point.*
+        FROM counted_groups, LATERAL (
+            VALUES
+                ('start', least(first_index, last_index), ads),
+                ('end', last_index + 1, -ads),
+                ('last showing', last_index, ads),
+                ('expiry', greatest(expiry_index, least(first_index, last_index)), -ads)
+        ) AS point (milestone, day, delta)
+
+        UNION ALL
+        SELECT counted_groups.*, 'removal', missed, ads
+        FROM counted_groups
+        WHERE ran_until_removed
+
+        UNION ALL
+        -- A pause has four similar milestones, with a resumption in place of the start.
+        SELECT counted_groups.*, milestone, least(day, last_index), delta
+        FROM counted_groups, unnest(pauses) AS pause, LATERAL (
+            VALUES
+                ('pause', lower(pause), -ads),
+                ('resumption', upper(pause), ads),
+                ('last before pause', lower(pause) - 1, ads),
+                ('expiry in pause', least(lower(pause) + {LAG_DAYS}, upper(pause)), -ads)
+        ) AS point (milestone, day, delta)
+        WHERE pauses IS NOT NULL
+    """
+
+
+@lru_cache(maxsize=4)
+def _day_starts_array(first_day: date) -> str:
+    """Return the first instant of each day whose ads count, as an array for PostgreSQL."""
+    instants = []
+    for index in range(-LAG_DAYS, TODAY_INDEX + 1):
+        day = first_day + timedelta(days=index)
+        instants.append(start_of(day).isoformat())
+    return "{" + ",".join(instants) + "}"
