@@ -7,11 +7,12 @@ or somebody else (see `ppcfetch.verdicts`). The first two are allowed, so the al
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.titles import read_disambiguated_names
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import sanitise_text
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts import accounts as advertiser_accounts
 from ppcfetch.verdicts.names import Likeness
 from ppcfetch.verdicts.rule import Verdict, suggest_verdict
@@ -19,16 +20,6 @@ from ppcfetch.verdicts.store import own_verdicts
 
 MAX_OFFERED_ACCOUNTS = 30
 """The form offers this many of the domain's largest advertisers, plus all that are allowed."""
-
-_SELECT_OFFERED_ACCOUNTS = text(f"""
-SELECT advertiser_id, name, max(ads) AS ads FROM (
-    (
-        SELECT advertiser_id, ads FROM domain_advertisers WHERE domain = :domain
-        ORDER BY ads DESC, advertiser_id LIMIT {MAX_OFFERED_ACCOUNTS}
-    ) UNION ALL SELECT unnest(CAST(:allowed AS text[])), 0
-) offered LEFT JOIN advertisers USING (advertiser_id)
-GROUP BY advertiser_id, name ORDER BY ads DESC, advertiser_id
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,9 +53,23 @@ def read_brand_accounts(
     allowed_ids = [
         account_id for account_id, verdict in user_verdicts.items() if verdict is not Verdict.OTHER
     ]
-    rows = connection.execute(
-        _SELECT_OFFERED_ACCOUNTS, {"domain": domain.name, "allowed": allowed_ids}
-    ).all()
+    offered_accounts_query = t"""
+        SELECT advertiser_id, name, max(ads) AS ads
+        FROM (
+            (
+                SELECT advertiser_id, ads FROM domain_advertisers
+                WHERE domain = {domain.name}
+                ORDER BY ads DESC, advertiser_id
+                LIMIT {MAX_OFFERED_ACCOUNTS:literal}
+            )
+            UNION ALL
+            SELECT unnest(CAST({allowed_ids} AS text[])), 0
+        ) offered
+        LEFT JOIN advertisers USING (advertiser_id)
+        GROUP BY advertiser_id, name
+        ORDER BY ads DESC, advertiser_id
+    """
+    rows = run_sql(connection, offered_accounts_query).all()
     ids = [row.advertiser_id for row in rows]
     accounts = advertiser_accounts.read_accounts(
         connection, [(domain.name, account_id) for account_id in ids], user_id
@@ -77,9 +82,11 @@ def read_brand_accounts(
         # Ticking stores "own" for a likely own account, or for "somebody else" who is named like
         # the domain. Any other advertiser becomes a partner.
         likely_verdict = account.verdict or suggest_verdict(account.record, 0)
-        is_own = likely_verdict is Verdict.OWN or (
+        if_allowed = Verdict.PARTNER
+        if likely_verdict is Verdict.OWN or (
             likely_verdict is Verdict.OTHER and is_named_like_domain
-        )
+        ):
+            if_allowed = Verdict.OWN
         offered.append(
             BrandAccount(
                 advertiser_id=account_id,
@@ -87,7 +94,7 @@ def read_brand_accounts(
                 ads=ads,
                 verdict=user_verdicts.get(account_id),
                 seen_as=account.verdict,
-                if_allowed=Verdict.OWN if is_own else Verdict.PARTNER,
+                if_allowed=if_allowed,
             )
         )
     return offered

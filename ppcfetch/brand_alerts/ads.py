@@ -1,42 +1,37 @@
-"""Search the text of ads for the words of brand alerts, and store the matches ("hits").
+"""Search the text of ads for the words of brand alerts.
 
-If a user's alert has the word "Oak", the ad "Cheap Oak Tents" is a hit. It is stored in
-`brand_ads`, and its advertiser becomes a finding, a row of `brand_findings` for the user to review.
+If Ada's alert has the word "Oak", the ad "Cheap Oak Tents" is a *hit*. It is stored in `brand_ads`,
+and its advertiser becomes a *finding*, a row of `brand_findings` for Ada to review.
 
-Workers call `match_queued` periodically. A trigger queues an ad whenever its text changes or it
-resumes after a gap, so the order of commits does not matter and unchanged ads cost nothing. Only an
-alert with new words scans all stored ads, once, in `match_stored`. If only our reading of an ad has
-changed (say, by better OCR), it is queued with `is_quiet`: hits are corrected, but nobody is
-notified.
+Workers search in two ways:
+
+- `match_queued` takes ads from a queue. A trigger queues an ad whenever its text changes or it
+  resumes after a gap, so the order of commits does not matter and unchanged ads cost nothing.
+- `match_stored` scans all stored ads, once, for an alert that has new words.
+
+An ad is queued as *quiet* if only our reading of it has changed, say by better OCR. Its hits are
+corrected, but nobody is notified.
 """
 
-import json
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
-from datetime import datetime
+from collections.abc import Sequence
 from functools import lru_cache
 from math import ceil
 from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.brand_alerts.findings import FINDINGS, Review
+from ppcfetch.brand_alerts.hits import Hit, upsert_hits
 from ppcfetch.brand_alerts.matching import domain_has_word, has_brand_word
-from ppcfetch.brand_alerts.mention_search import record_mentions
+from ppcfetch.brand_alerts.mention_search import AD_TEXTS_SQL, record_mentions
 from ppcfetch.brand_alerts.suspects import plan_checks
-from ppcfetch.days import (
-    ACTIVE_PERIOD,
-    ARCHIVE_LAG,
-    MAX_LISTING_DELAY,
-    RECENT_PERIOD,
-    archive_day_sql,
-)
 from ppcfetch.domains.targets import domain_in
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.watches.domain_status import read_now
 
-QUEUE_BATCH_SIZE, SCAN_BATCH_SIZE = 200, 2_000
+QUEUE_BATCH_SIZE = 200
+SCAN_BATCH_SIZE = 2_000
 MAX_BATCH_COMPARISONS = 20_000
 """Limits ads times brand words per batch: a batch that timed out would be retried forever."""
 MAX_ADVERTISERS = 1_000
@@ -47,13 +42,13 @@ _AD_KEY = t"domain, advertiser_id, creative_id"
 # `earlier` is a JSON array of the ad's previous texts, so its last `until` is the latest edit.
 _TEXT_COLUMNS = t"""
 {_AD_KEY}, display_url, business, picture_text, source, read_at,
-earlier -> -1 ->> 'until' AS reworded_at,
-array_remove(ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL)
-    AS texts
+earlier -> -1 ->> 'until' AS reworded_at, {AD_TEXTS_SQL} AS texts
 """
 
+_cached_domain_in = lru_cache(maxsize=1_000)(domain_in)
 
-type _Hit = dict[str, Any]
+type _AdKey = tuple[str, str]
+"""An advertiser ID and a creative ID."""
 
 
 def match_queued(connection: Connection) -> int:
@@ -62,33 +57,45 @@ def match_queued(connection: Connection) -> int:
     word_count = run_sql(connection, count_brand_words).scalar() or 1
     batch_size = min(QUEUE_BATCH_SIZE, ceil(MAX_BATCH_COMPARISONS / word_count))
     ads = _dequeue_ads(connection, batch_size)
+    if not ads:
+        return 0
+
     # Read the alerts after the ads: brand words saved later will find these ads in their own scan.
     alerts_query = t"SELECT id, domain, words, changed_at FROM brand_alerts ORDER BY id"
-    alerts = run_sql(connection, alerts_query).all() if ads else ()
-    hits = defaultdict[int, list[_Hit]](list)
+    alerts = run_sql(connection, alerts_query).all()
+    hits_by_alert = defaultdict(list)
     for ad in ads:
         for alert in alerts:
-            if hit := _first_hit(ad, alert, is_fresh=not ad.is_quiet):
-                hits[alert.id].append(hit | {"is_quiet": ad.is_quiet})
-    ocr_hits = _read_ocr_hits(connection, [ad for ad in ads if ad.is_quiet], alerts)
+            if hit := _first_hit(ad, alert, may_be_news=not ad.is_quiet):
+                hits_by_alert[alert.id].append(hit)
+
+    quiet_ads = [ad for ad in ads if ad.is_quiet]
+    reread_by_alert = _read_ads_with_ocr_hits(connection, quiet_ads, alerts)
     for alert in alerts:
-        if hits[alert.id] or ocr_hits[alert.id]:
-            # The user may have removed a word since the alerts were read.
-            lock_alert = t"SELECT words FROM brand_alerts WHERE id = {alert.id} FOR NO KEY UPDATE"
-            current_words = run_sql(connection, lock_alert).scalar() or ()
-            valid = [hit for hit in hits[alert.id] if hit["word"] in current_words]
-            _correct_hits(connection, alert, ocr_hits[alert.id], valid)
-            quiet_hits = [hit for hit in valid if hit["is_quiet"]]
-            other_hits = [hit for hit in valid if not hit["is_quiet"]]
-            _record_hits(connection, alert, other_hits)
-            _record_hits(connection, alert, quiet_hits, is_quiet=True)
+        hits = hits_by_alert[alert.id]
+        reread_ads = reread_by_alert[alert.id]
+        if hits or reread_ads:
+            _update_alert(connection, alert, hits, reread_ads)
     record_mentions(connection, ads)
     return len(ads)
 
 
+def _update_alert(
+    connection: Connection, alert: Row[Any], hits: Sequence[Hit], reread_ads: set[_AdKey]
+) -> None:
+    """Lock an alert, correct the stored hits of `reread_ads`, and store the hits of queued ads."""
+    lock_alert = t"SELECT words FROM brand_alerts WHERE id = {alert.id} FOR NO KEY UPDATE"
+    current_words = run_sql(connection, lock_alert).scalar() or ()
+    # The user may have removed a word since the alerts were read.
+    hits = [hit for hit in hits if hit.word in current_words]
+
+    _correct_hits(connection, alert.id, reread_ads, hits)
+    _record_hits(connection, alert, [hit for hit in hits if hit.may_be_news])
+    _record_hits(connection, alert, [hit for hit in hits if not hit.may_be_news], is_quiet=True)
+
+
 def _dequeue_ads(connection: Connection, batch_size: int) -> Sequence[Row[Any]]:
-    # Removes a batch from the queue and returns its texts. `OFFSET 0` forces one index look-up per
-    # ad.
+    """Remove a batch of ads from the queue, and return their texts."""
     statement = t"""
         WITH dequeued AS (
             DELETE FROM brand_queue WHERE id = ANY(ARRAY(
@@ -99,7 +106,7 @@ def _dequeue_ads(connection: Connection, batch_size: int) -> Sequence[Row[Any]]:
         SELECT content.*, is_quiet FROM dequeued CROSS JOIN LATERAL (
             SELECT {_TEXT_COLUMNS} FROM ad_content
             WHERE ({_AD_KEY}) = (dequeued.domain, dequeued.advertiser_id, dequeued.creative_id)
-            OFFSET 0
+            OFFSET 0  -- Forces one index look-up per ad.
         ) content
     """
     return run_sql(connection, statement).all()
@@ -121,11 +128,13 @@ def match_stored(connection: Connection) -> int:
         ORDER BY {_AD_KEY} LIMIT {SCAN_BATCH_SIZE:literal}
     """
     ads = run_sql(connection, stored_ads_query).all()
-    hits = (
-        _first_hit(ad, alert, is_fresh=bool(ad.read_at and ad.read_at > alert.changed_at))
-        for ad in ads
-    )
-    _record_hits(connection, alert, list(filter(None, hits)))
+    hits = []
+    for ad in ads:
+        is_read_since_saving = ad.read_at is not None and ad.read_at > alert.changed_at
+        if hit := _first_hit(ad, alert, may_be_news=is_read_since_saving):
+            hits.append(hit)
+    _record_hits(connection, alert, hits)
+
     next_cursor = None  # Marks the scan as finished.
     if len(ads) == SCAN_BATCH_SIZE:
         next_cursor = [ads[-1].domain, ads[-1].advertiser_id, ads[-1].creative_id]
@@ -137,87 +146,89 @@ def match_stored(connection: Connection) -> int:
     return 1
 
 
-def _first_hit(ad: Row[Any], alert: Row[Any], *, is_fresh: bool) -> _Hit | None:
-    """Return an ad's first match with an alert, or None.
-
-    Without `is_fresh` the hit cannot be news: its text is older than the alert's words, or is only
-    our own correction.
-    """
-    match = next(_find_brand_words(ad, alert), None)
+def _first_hit(ad: Row[Any], alert: Row[Any], *, may_be_news: bool) -> Hit | None:
+    match = _find_brand_word(ad, alert)
     if match is None:
         return None
     word, ad_text = match
-    return {
-        "target": ad.domain,
-        "advertiser": ad.advertiser_id,
-        "creative": ad.creative_id,
-        "word": word,
-        "quote": sanitise_text(" ".join(ad_text.split()), MAX_QUOTE_LENGTH),
-        "from_picture": ad.source == "picture" or ad_text == ad.picture_text,
-        "is_fresh": is_fresh,
-        "reworded_at": ad.reworded_at,
-    }
+    return Hit(
+        advertiser=ad.advertiser_id,
+        creative=ad.creative_id,
+        word=word,
+        quote=sanitise_text(" ".join(ad_text.split()), MAX_QUOTE_LENGTH),
+        from_picture=ad.source == "picture" or ad_text == ad.picture_text,
+        may_be_news=may_be_news,
+        reworded_at=ad.reworded_at,
+    )
 
 
-def _find_brand_words(ad: Row[Any], alert: Row[Any]) -> Iterator[tuple[str, str]]:
-    """Yield (brand word, text containing it) for an ad, ignoring the brand's own display URL."""
+def _find_brand_word(ad: Row[Any], alert: Row[Any]) -> tuple[str, str] | None:
+    """Return the first brand word in an ad and the text that contains it, or None."""
     for ad_text in ad.texts:
-        yield from ((word, ad_text) for word in alert.words if has_brand_word(ad_text, word))
-    for ad_text in filter(None, (ad.business, ad.display_url)):
+        for word in alert.words:
+            if has_brand_word(ad_text, word):
+                return word, ad_text
+
+    for ad_text in (ad.business, ad.display_url):
+        if not ad_text:
+            continue
         domain = _cached_domain_in(ad_text)
-        if domain is None or domain.name != alert.domain:
-            for word in alert.words:
-                if has_brand_word(ad_text, word) or (domain and domain_has_word(domain, word)):
-                    yield word, ad_text
+        if domain and domain.name == alert.domain:
+            continue  # Showing the brand's own address is not a use of the brand word.
+        for word in alert.words:
+            if has_brand_word(ad_text, word) or (domain and domain_has_word(domain, word)):
+                return word, ad_text
+    return None
 
 
-_cached_domain_in = lru_cache(maxsize=1_000)(domain_in)
-
-
-def _read_ocr_hits(
+def _read_ads_with_ocr_hits(
     connection: Connection, ads: Sequence[Row[Any]], alerts: Sequence[Row[Any]]
-) -> defaultdict[int, set[tuple[str, str]]]:
-    """Map alert IDs to the (advertiser, creative) keys of `ads` with a stored hit from OCR."""
-    ads_by_alert = defaultdict[int, set[tuple[str, str]]](set)
-    if ads and alerts:
-        alert_ids = [alert.id for alert in alerts]
-        advertisers = [ad.advertiser_id for ad in ads]
-        creatives = [ad.creative_id for ad in ads]
-        reworded = [ad.reworded_at for ad in ads]
-        # Skips hits from before the ad was last reworded: new OCR says nothing about the earlier
-        # text.
-        ocr_hits_query = t"""
-            SELECT alert_id, advertiser_id, creative_id
-            FROM unnest(CAST({alert_ids} AS bigint[])) AS alert_id
-            CROSS JOIN unnest(
-                CAST({advertisers} AS text[]), CAST({creatives} AS text[]),
-                CAST({reworded} AS timestamptz[])
-            ) AS ad (advertiser_id, creative_id, reworded_at)
-            JOIN brand_ads USING (alert_id, advertiser_id, creative_id)
-            WHERE from_picture AND found_at >= coalesce(reworded_at, '-infinity')
-        """
-        for row in run_sql(connection, ocr_hits_query):
-            ads_by_alert[row.alert_id].add((row.advertiser_id, row.creative_id))
+) -> defaultdict[int, set[_AdKey]]:
+    """Return, by alert ID, which of the ads have a stored hit that was read by OCR."""
+    ads_by_alert = defaultdict[int, set[_AdKey]](set)
+    if not ads or not alerts:
+        return ads_by_alert
+
+    alert_ids = [alert.id for alert in alerts]
+    advertisers = [ad.advertiser_id for ad in ads]
+    creatives = [ad.creative_id for ad in ads]
+    reworded = [ad.reworded_at for ad in ads]
+    ocr_hits_query = t"""
+        SELECT alert_id, advertiser_id, creative_id
+        FROM unnest(CAST({alert_ids} AS bigint[])) AS alert_id
+        CROSS JOIN unnest(
+            CAST({advertisers} AS text[]), CAST({creatives} AS text[]),
+            CAST({reworded} AS timestamptz[])
+        ) AS ad (advertiser_id, creative_id, reworded_at)
+        JOIN brand_ads USING (alert_id, advertiser_id, creative_id)
+        WHERE from_picture
+            -- New OCR says nothing about a text from before the ad was last reworded.
+            AND found_at >= coalesce(reworded_at, '-infinity')
+    """
+    for row in run_sql(connection, ocr_hits_query):
+        ads_by_alert[row.alert_id].add((row.advertiser_id, row.creative_id))
     return ads_by_alert
 
 
 def _correct_hits(
-    connection: Connection, alert: Row[Any], ad_keys: set[tuple[str, str]], hits: Sequence[_Hit]
+    connection: Connection, alert_id: int, reread_ads: set[_AdKey], hits: Sequence[Hit]
 ) -> None:
     """Update the quotes of re-read ads, or withdraw those without a hit. Needs the alert's lock."""
-    hits_by_ad = {(hit["advertiser"], hit["creative"]): hit for hit in hits}
-    for advertiser, creative in ad_keys:
+    hits_by_ad = {(hit.advertiser, hit.creative): hit for hit in hits}
+    has_withdrawn = False
+    for advertiser, creative in reread_ads:
         if hit := hits_by_ad.get((advertiser, creative)):
             update_quote = t"""
-                UPDATE brand_ads SET word = {hit["word"]}, quote = {hit["quote"]}
-                WHERE alert_id = {alert.id} AND advertiser_id = {advertiser}
+                UPDATE brand_ads SET word = {hit.word}, quote = {hit.quote}
+                WHERE alert_id = {alert_id} AND advertiser_id = {advertiser}
                     AND creative_id = {creative}
             """
             run_sql(connection, update_quote)
         else:
-            _withdraw_hit(connection, alert.id, advertiser, creative)
-    if ad_keys - hits_by_ad.keys():
-        plan_checks(connection, alert.id)
+            _withdraw_hit(connection, alert_id, advertiser, creative)
+            has_withdrawn = True
+    if has_withdrawn:
+        plan_checks(connection, alert_id)
 
 
 def _withdraw_hit(connection: Connection, alert_id: int, advertiser: str, creative: str) -> None:
@@ -231,6 +242,7 @@ def _withdraw_hit(connection: Connection, alert_id: int, advertiser: str, creati
         WHERE alert_id = {alert_id} AND advertiser_id = {advertiser} AND creative_id = {creative}
     """
     run_sql(connection, delete_hit)
+    # `said_at` is when the advertiser's first hit was found, and NULL if it has none.
     clear_said_at = t"""
         UPDATE brand_findings SET said_at = NULL
         WHERE alert_id = {alert_id} AND target = {advertiser} AND NOT EXISTS (
@@ -246,13 +258,14 @@ def _withdraw_hit(connection: Connection, alert_id: int, advertiser: str, creati
     run_sql(connection, note_revised_claim)
     delete_finding = t"""
         DELETE FROM brand_findings
-        WHERE alert_id = {alert_id} AND target = {advertiser} AND (named, said_at, review) IS NULL
+        WHERE alert_id = {alert_id} AND target = {advertiser}
+            AND named IS NULL AND said_at IS NULL AND review IS NULL
     """
     run_sql(connection, delete_finding)
 
 
 def _record_hits(
-    connection: Connection, alert: Row[Any], hits: Sequence[_Hit], *, is_quiet: bool = False
+    connection: Connection, alert: Row[Any], hits: Sequence[Hit], *, is_quiet: bool = False
 ) -> None:
     """Store hits. Needs the alert's lock, which notifications also take so as to miss no hit."""
     if not hits:
@@ -262,7 +275,7 @@ def _record_hits(
         SELECT target FROM brand_findings WHERE alert_id = {alert.id} AND said_at IS NOT NULL
     """
     tracked = set(run_sql(connection, tracked_ids_query).scalars())
-    untracked = sorted({hit["advertiser"] for hit in hits} - tracked)
+    untracked = sorted({hit.advertiser for hit in hits} - tracked)
     added = untracked[: MAX_ADVERTISERS - len(tracked)]
     if added:
         # `said_at` is when the advertiser's first hit was found. With `is_quiet` it is set to the
@@ -276,81 +289,13 @@ def _record_hits(
         run_sql(connection, add_advertisers)
         plan_checks(connection, alert.id)
         tracked.update(added)
-    # An ad can be stored under several domains. Reversing keeps its first hit.
-    first_hits = {(hit["advertiser"], hit["creative"]): hit for hit in reversed(hits)}
-    rows = json.dumps([hit for hit in first_hits.values() if hit["advertiser"] in tracked])
-    has_new_ads = any(_upsert_hits(connection, alert.id, rows, since=alert.changed_at, now=now))
+
+    first_hits: dict[_AdKey, Hit] = {}
+    for hit in reversed(hits):  # An ad can be stored under several domains. Its first hit wins.
+        if hit.advertiser in tracked:
+            first_hits[hit.advertiser, hit.creative] = hit
+    has_new_ads = upsert_hits(
+        connection, alert.id, list(first_hits.values()), saved_at=alert.changed_at, now=now
+    )
     if has_new_ads or (added and not is_quiet):
         run_sql(connection, t"UPDATE brand_alerts SET news_at = {now} WHERE id = {alert.id}")
-
-
-def _upsert_hits(
-    connection: Connection, alert_id: int, hits_json: str, *, since: datetime, now: datetime
-) -> Sequence[bool]:
-    # Stores hits, and returns for each stored row whether it is news (`is_new`). An old ad is not
-    # news just because we read it late. `since` is when the alert's words were saved. A hit with
-    # `is_fresh` is news in three cases, of which the third follows the rule of `events.checks`.
-    statement = t"""
-        INSERT INTO brand_ads AS stored
-            (alert_id, advertiser_id, creative_id, word, quote, from_picture, found_at, is_new)
-        SELECT {alert_id}, advertiser, creative, word, quote, from_picture, {now}, (is_fresh AND (
-            -- 1. The ad was reworded recently, and after the words were saved.
-            reworded_at > greatest({since}, {now} - {RECENT_PERIOD:literal})
-            -- 2. It resumed after a gap recently, and after the words were saved.
-            OR EXISTS (
-                SELECT FROM resumed_ads
-                WHERE advertiser_id = hit.advertiser AND creative_id = hit.creative
-                    AND found_at > greatest({since}, {now} - {ACTIVE_PERIOD:literal})
-            ) OR (
-                -- 3. A recent check was the first to find the ad, and either of the following is
-                -- true.
-                SELECT found.at > {now} - {ACTIVE_PERIOD:literal} AND (
-                    -- It began at most a week before both the saving of the words and the previous
-                    -- check.
-                    coalesce(first_shown, last_shown, {now}) + {RECENT_PERIOD:literal}
-                        > greatest({since}, coalesce(previous_check.at, found.at))
-                    -- The archive listed it late, so the previous check lacked it. It must have
-                    -- begun within the longest listing delay, or else belong to a confirmed third
-                    -- party and have run until about the previous check or later.
-                    OR found.at > {since} AND previous_check.at IS NOT NULL AND (
-                        {archive_day_sql(t"first_shown")}
-                            >= {archive_day_sql(t"found.at")} - {MAX_LISTING_DELAY.days:literal}
-                        OR {archive_day_sql(t"last_shown")}
-                            >= {archive_day_sql(t"previous_check.at")} - {ARCHIVE_LAG.days:literal}
-                            AND hit.advertiser IN (
-                                SELECT target FROM ({FINDINGS}) finding
-                                WHERE alert_id = {alert_id} AND review = {Review.OTHER}
-                            )
-                    )
-                )
-                FROM (
-                    SELECT * FROM ads
-                    WHERE advertiser_id = hit.advertiser AND creative_id = hit.creative
-                    ORDER BY first_fetch_id LIMIT 1
-                ) ads, LATERAL (
-                    -- The end of the check that first found the ad.
-                    SELECT max(coalesce(finished_at, {now})) AS at FROM fetches
-                    WHERE id = first_fetch_id
-                ) found, LATERAL (
-                    -- The end of the last complete check before that one, or NULL.
-                    SELECT max(finished_at) AS at FROM complete_checks
-                    WHERE domain = ads.domain AND id < first_fetch_id
-                ) previous_check
-            )
-        )) IS true
-        FROM jsonb_to_recordset(CAST({hits_json} AS jsonb)) AS hit (
-            target text, advertiser text, creative text, word text, quote text,
-            from_picture boolean, is_fresh boolean, reworded_at timestamptz
-        )
-        ON CONFLICT (alert_id, advertiser_id, creative_id) DO UPDATE SET word = excluded.word,
-            quote = excluded.quote, from_picture = excluded.from_picture, found_at = {now},
-            is_new = true
-        -- An existing hit is updated only if its ad has resumed since.
-        WHERE excluded.is_new AND EXISTS (
-            SELECT FROM resumed_ads
-            WHERE advertiser_id = stored.advertiser_id AND creative_id = stored.creative_id
-                AND found_at > stored.found_at
-        )
-        RETURNING is_new
-    """
-    return run_sql(connection, statement).scalars().all()

@@ -51,19 +51,24 @@ def read_alerts(
         WHERE id IN ({user_alerts_sql(user_id)}) AND domain = coalesce({domain_name}, domain)
         ORDER BY domain
     """
-    return [
-        Alert(
-            id=row.id,
-            domain=DomainName(row.domain),
-            words=row.words,
-            searches=row.searches,
-            scanned=row.scanned if row.scan_after else None,  # A finished scan has no cursor.
-            is_full=row.is_full,
-            counts=count_findings(connection, row.id),
-            is_own=row.user_id == user_id,
+    alerts = []
+    for row in run_sql(connection, alerts_query).all():
+        scanned = None
+        if row.scan_after:  # Only an unfinished scan has a cursor.
+            scanned = row.scanned
+        alerts.append(
+            Alert(
+                id=row.id,
+                domain=DomainName(row.domain),
+                words=row.words,
+                searches=row.searches,
+                scanned=scanned,
+                is_full=row.is_full,
+                counts=count_findings(connection, row.id),
+                is_own=row.user_id == user_id,
+            )
         )
-        for row in run_sql(connection, alerts_query).all()
-    ]
+    return alerts
 
 
 def read_full_alerts(connection: Connection, user_id: int) -> Sequence[DomainName]:

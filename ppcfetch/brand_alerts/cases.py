@@ -1,8 +1,13 @@
-"""Read the case against a brand alert's suspect, for the case page and its evidence download.
+"""Read the case against somebody who uses a brand, for the case page and its evidence download.
 
-A suspect is an advertiser or a look-alike domain (`oak-outlet.example`) that uses a brand word; a
-finding is its entry in the alert. An advertiser's case consists of its ads that contain a brand
-word or lead to a look-alike. A `DomainName` holds either a domain or an advertiser's ID.
+Ada's alert for "Oak" has found Tents Ltd, which advertises "Cheap Oak Tents" and also pays for ads
+of the look-alike domain `oak-outlet.example`. Its *case* collects both kinds of ads, so that Ada
+can review the company once, and download the evidence.
+
+- The *suspect* is the advertiser or the look-alike domain. A `DomainName` can hold either.
+- A *finding* is a suspect's entry in the alert.
+- A *review* is how Ada has classified a finding. `OTHER` (somebody else) confirms the suspicion.
+- A *verdict* is her classification of an advertiser for the whole site, and counts as a review.
 """
 
 from collections.abc import Mapping, Sequence
@@ -87,36 +92,37 @@ def read_advertiser_statuses(
 ) -> Sequence[AdvertiserStatus]:
     """Return an advertiser's status in each brand alert that a user sees."""
     verdict = own_verdict_sql(t"alert.domain", t"{advertiser_id}", user_id)
-    # One row per alert of the user. A finding counts only while a brand word is in its ads
-    # (`said_at`) or its name (`named`). The review 'other' means that the user has confirmed the
-    # suspicion.
     statuses_query = t"""
-        SELECT domain, {verdict} AS verdict, found.*
-        FROM brand_alerts alert CROSS JOIN LATERAL (
+        SELECT domain, {verdict} AS verdict, findings.*
+        FROM brand_alerts alert
+        CROSS JOIN LATERAL (
             SELECT count(*) > 0 AS has_case,
                 bool_or(target = {advertiser_id} AND review = 'unrelated') IS true AS is_unrelated,
-                bool_or(review = 'other') IS true AS has_marked_look_alike
+                bool_or(review = 'other') IS true AS has_confirmed_look_alike
             FROM brand_findings
-            WHERE alert_id = alert.id AND (said_at IS NOT NULL OR named IS NOT NULL)
+            WHERE alert_id = alert.id
+                -- A finding counts only while a brand word is in its ads or in its name.
+                AND (said_at IS NOT NULL OR named IS NOT NULL)
                 AND {_in_case_sql(advertiser_id)}
-        ) found
-        WHERE alert.id IN ({user_alerts_sql(user_id)}) ORDER BY domain
+        ) findings
+        WHERE alert.id IN ({user_alerts_sql(user_id)})
+        ORDER BY domain
     """
-    return [
-        AdvertiserStatus(
-            domain=DomainName(row.domain),
-            verdict=_effective_verdict(row),
-            has_case=row.has_case,
-            is_unrelated=row.is_unrelated and not row.verdict,
-        )
-        for row in run_sql(connection, statuses_query)
-    ]
+    return [_build_status(row) for row in run_sql(connection, statuses_query)]
 
 
-def _effective_verdict(row: Row[Any]) -> Verdict | None:
+def _build_status(row: Row[Any]) -> AdvertiserStatus:
+    verdict = None
     if row.verdict:
-        return Verdict(row.verdict)
-    return Verdict.OTHER if row.has_marked_look_alike and not row.is_unrelated else None
+        verdict = Verdict(row.verdict)
+    elif row.has_confirmed_look_alike and not row.is_unrelated:
+        verdict = Verdict.OTHER
+    return AdvertiserStatus(
+        domain=DomainName(row.domain),
+        verdict=verdict,
+        has_case=row.has_case,
+        is_unrelated=row.is_unrelated and not row.verdict,
+    )
 
 
 def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: DomainName) -> Case:
@@ -129,59 +135,80 @@ def read_case(connection: Connection, user_id: int, brand: DomainName, suspect: 
         WHERE id IN ({user_alerts_sql(user_id)}) AND domain = {brand.name}
     """
     alert = run_sql(connection, alert_query).first()
-    alert_id = alert and alert.id
+    not_found = f"your brand alert for {brand} has not found {suspect}"
+    if alert is None:
+        raise NotFound(not_found)
+
     findings_query = t"""
         SELECT target, name, named, review FROM ({FINDINGS}) finding
-        WHERE alert_id = {alert_id} AND {_in_case_sql(suspect.name)} ORDER BY target
+        WHERE alert_id = {alert.id} AND {_in_case_sql(suspect.name)}
+        ORDER BY target
     """
     rows = {row.target: row for row in run_sql(connection, findings_query)}
-    if alert is None or not rows:
-        raise NotFound(f"your brand alert for {brand} has not found {suspect}")
-    own_finding = rows.get(suspect.name)  # None if the suspect only advertises a look-alike.
-    verdict = own_verdict_sql(t"{brand.name}", t"{suspect.name}", user_id)
-    suspect_query = t"""
-        SELECT (SELECT name FROM advertisers WHERE advertiser_id = {suspect.name}) AS name,
-            (SELECT political FROM advertisers WHERE advertiser_id = {suspect.name}) IS true
-                AS is_political,
-            (SELECT checked_at FROM domains WHERE domain = {suspect.name}) AS checked_at,
-            {verdict} AS verdict
-    """
-    details = run_sql(connection, suspect_query).one()
-    # Without a finding or verdict of its own, an advertiser takes the review of its domains,
-    # preferring a domain that is still under suspicion.
-    reviews = [row.review for row in rows.values()]
-    worst_review = next((value for value in reviews if value in _UNCLEARED), reviews[0])
-    review = Review(own_finding.review if own_finding else details.verdict or worst_review)
+    if not rows:
+        raise NotFound(not_found)
+    reviews = {target: Review(row.review) for target, row in rows.items()}
+    uncleared = [target for target, review in reviews.items() if review in _UNCLEARED]
+
+    profile = _select_profile(connection, user_id, brand, suspect)
+    if own_finding := rows.get(suspect.name):
+        name = own_finding.name
+        word_in_name = own_finding.named
+        review = reviews[suspect.name]
+    else:
+        # The suspect only advertises look-alike domains. Without a verdict, it takes their review.
+        name = profile.name
+        word_in_name = None
+        if profile.verdict:
+            review = Review(profile.verdict)
+        elif uncleared:
+            review = reviews[uncleared[0]]
+        else:
+            review = next(iter(reviews.values()))
+
     # While the suspect is not cleared, omit its domains that the user has cleared: an agency may
     # also work for an innocent company of the same name.
     targets = list(rows)
-    if review in _UNCLEARED:
-        targets = [target for target in rows if rows[target].review in _UNCLEARED] or targets
-    findings = list(map(DomainName, targets))
-    domains = [target.name for target in findings if not target.advertiser_id]
-    ads = _select_case_ads(connection, alert.id, suspect.name, domains)
+    if review in _UNCLEARED and uncleared:
+        targets = uncleared
+    findings = [DomainName(target) for target in targets]
+    look_alikes = [target.name for target in findings if not target.advertiser_id]
+    ads = _select_case_ads(connection, alert.id, suspect.name, look_alikes)
     return Case(
         alert_id=alert.id,
         brand=brand,
         words=alert.words,
         suspect=suspect,
-        name=sanitise_text(own_finding.name if own_finding else details.name) or suspect.unicode,
+        name=sanitise_text(name) or suspect.unicode,
         review=review,
-        named=own_finding.named if own_finding else None,
+        named=word_in_name,
         findings=findings,
         ads=[row.creative_id for row in ads],
         with_word=sum(row.has_word for row in ads),
-        checked_at=details.checked_at,
-        is_political=details.is_political,
+        checked_at=profile.checked_at,
+        is_political=profile.is_political,
     )
+
+
+def _select_profile(
+    connection: Connection, user_id: int, brand: DomainName, suspect: DomainName
+) -> Row[Any]:
+    """Return what the site knows about a suspect apart from the alert, and the user's verdict."""
+    profile_query = t"""
+        SELECT (SELECT name FROM advertisers WHERE advertiser_id = {suspect.name}) AS name,
+            (SELECT political FROM advertisers WHERE advertiser_id = {suspect.name}) IS true
+                AS is_political,
+            (SELECT checked_at FROM domains WHERE domain = {suspect.name}) AS checked_at,
+            {own_verdict_sql(t"{brand.name}", t"{suspect.name}", user_id)} AS verdict
+    """
+    return run_sql(connection, profile_query).one()
 
 
 def _select_case_ads(
     connection: Connection, alert_id: int, advertiser_id: str, domains: list[str]
 ) -> Sequence[Row[Any]]:
-    # The advertiser's ads that contain a brand word or lead to one of the look-alike `domains`.
-    # `OFFSET 0` makes Postgres look up each ad by its key.
-    query = t"""
+    """Return the advertiser's ads that contain a brand word or lead to one of the `domains`."""
+    case_ads_query = t"""
         WITH chosen AS (
             SELECT creative_id, true AS has_word FROM brand_ads
             WHERE alert_id = {alert_id} AND advertiser_id = {advertiser_id}
@@ -189,14 +216,18 @@ def _select_case_ads(
             SELECT creative_id, false FROM ads
             WHERE domain = ANY(CAST({domains} AS text[])) AND advertiser_id = {advertiser_id}
         )
-        SELECT creative_id, bool_or(has_word) AS has_word FROM chosen CROSS JOIN LATERAL (
+        SELECT creative_id, bool_or(has_word) AS has_word
+        FROM chosen
+        CROSS JOIN LATERAL (
             SELECT last_shown FROM ads
-            WHERE advertiser_id = {advertiser_id} AND creative_id = chosen.creative_id OFFSET 0
+            WHERE advertiser_id = {advertiser_id} AND creative_id = chosen.creative_id
+            OFFSET 0  -- Forces a look-up by key.
         ) ad
-        GROUP BY creative_id ORDER BY max(last_shown) DESC NULLS LAST, creative_id
+        GROUP BY creative_id
+        ORDER BY max(last_shown) DESC NULLS LAST, creative_id
         LIMIT {MAX_ADS:literal}
     """
-    return run_sql(connection, query).all()
+    return run_sql(connection, case_ads_query).all()
 
 
 def read_exhibits(connection: Connection, case: Case, ads: Sequence[str]) -> Sequence[Exhibit]:
@@ -217,13 +248,13 @@ def read_exhibits(connection: Connection, case: Case, ads: Sequence[str]) -> Seq
         {JOIN_CONTENT_SQL}
         ORDER BY wanted.place
     """
-    return [
-        Exhibit(
-            stored_ad(row),
-            AdExcerpt(row.creative_id, row.word, row.quote, row.from_picture) if row.word else None,
-        )
-        for row in run_sql(connection, exhibits_query)
-    ]
+    exhibits = []
+    for row in run_sql(connection, exhibits_query):
+        quote = None
+        if row.word:
+            quote = AdExcerpt(row.creative_id, row.word, row.quote, row.from_picture)
+        exhibits.append(Exhibit(stored_ad(row), quote))
+    return exhibits
 
 
 def read_look_alike_advertisers(

@@ -1,7 +1,8 @@
-"""Group the findings of brand alerts by company and rank them, for the inbox and review pages.
+"""Group what brand alerts have found by company, for the inbox and the review pages.
 
-A finding is an advertiser or a look-alike domain (`oak-outlet.example`) that uses a brand word. A
-company is an advertiser together with the look-alike domains that it advertises.
+Ada's alert for "Oak" finds the advertiser Tents Ltd, and also the look-alike domain
+`oak-outlet.example`, whose ads Tents Ltd pays for. These are two *suspects*, but one *company*, so
+Ada is asked about them together.
 """
 
 from collections import defaultdict
@@ -11,7 +12,7 @@ from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.brand_alerts.findings import FINDING_ADS_SQL, FINDINGS, Review
+from ppcfetch.brand_alerts.findings import FINDINGS, IS_AD_OF_FINDING_SQL, Review
 from ppcfetch.brand_alerts.mentions import read_own_accounts
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.followed import user_alerts_sql
@@ -22,7 +23,7 @@ from ppcfetch.verdicts.rule import YEAR
 
 @dataclass(frozen=True, slots=True)
 class Suspect:
-    """The facts about a finding that are needed to group and rank it."""
+    """An advertiser or domain that one alert has found, with the facts to group and rank it."""
 
     alert_id: int
     brand: str
@@ -59,9 +60,15 @@ def read_companies(
 def _select_suspects(
     connection: Connection, user_id: int, review: Review, alert_id: int | None
 ) -> Sequence[Row[*tuple[Any, ...]]]:
-    # One row per finding with the given review, with the fields of `Suspect`. `named` is the brand
-    # word in the finding's name, if there is one.
-    query = t"""
+    """Return one row per suspect with the given review, with the fields of `Suspect`."""
+    has_brand_word_in_name = t"finding.named IS NOT NULL"
+    is_old_and_unconnected = t"""(
+        SELECT min(advertised.first_shown) < now() - {YEAR}
+            AND NOT bool_or(advertised.domain = finding.brand)
+        FROM domain_advertisers advertised
+        WHERE advertised.advertiser_id = finding.target
+    ) IS true"""
+    suspects_query = t"""
         WITH finding AS MATERIALIZED (
             -- OFFSET 0 forces Postgres to collect the findings alert by alert.
             SELECT found.*, brand.domain AS brand
@@ -80,17 +87,16 @@ def _select_suspects(
                 AND (alert_id, advertiser_id) IN (SELECT alert_id, target FROM finding)
             ORDER BY alert_id, target, ads DESC, advertiser_id
         )
-        SELECT alert_id, brand, target, coalesce(advertiser_id, target) AS company,
-            (SELECT count(*) FROM {FINDING_ADS_SQL}) AS brand_ads,
-            EXISTS (SELECT FROM domains WHERE domain = target AND ads > 0) AS has_ads,
-            named IS NOT NULL AND (
-                SELECT min(first_shown) < now() - {YEAR} AND NOT bool_or(domain = brand)
-                FROM domain_advertisers advertised WHERE advertised.advertiser_id = target
-            ) IS true AS is_namesake
-        FROM finding LEFT JOIN main_advertiser USING (alert_id, target)
+        SELECT alert_id, brand, target,
+            coalesce(main_advertiser.advertiser_id, target) AS company,
+            (SELECT count(*) FROM brand_ads WHERE {IS_AD_OF_FINDING_SQL}) AS brand_ads,
+            EXISTS (SELECT FROM domains WHERE domain = finding.target AND ads > 0) AS has_ads,
+            ({has_brand_word_in_name} AND {is_old_and_unconnected}) AS is_namesake
+        FROM finding
+        LEFT JOIN main_advertiser USING (alert_id, target)
         ORDER BY found_at DESC, target, brand
     """
-    return run_sql(connection, query, plan_once=True).all()
+    return run_sql(connection, suspects_query, plan_once=True).all()
 
 
 def without_listed_rivals(
@@ -106,11 +112,15 @@ def without_listed_rivals(
     rivals_by_brand = read_rivals_of(connection, user_id, {suspect.brand for suspect in suspects})
     if not any(rivals_by_brand.values()):
         return companies
-    domains = [*set(rivals_by_brand).union(*rivals_by_brand.values())]
-    ids = [suspect.target for suspect in suspects]
+
+    brands_and_rivals = set(rivals_by_brand)
+    for rivals in rivals_by_brand.values():
+        brands_and_rivals.update(rivals)
+    targets = [suspect.target for suspect in suspects]
     advertised_domains_query = t"""
         SELECT domain, advertiser_id FROM domain_advertisers
-        WHERE domain = ANY(CAST({domains} AS text[])) AND advertiser_id = ANY(CAST({ids} AS text[]))
+        WHERE domain = ANY(CAST({list(brands_and_rivals)} AS text[]))
+            AND advertiser_id = ANY(CAST({targets} AS text[]))
     """
     advertised = {
         (row.domain, row.advertiser_id)
@@ -121,16 +131,21 @@ def without_listed_rivals(
         owned_domains[advertiser].add(domain)
 
     def needs_review(suspect: Suspect) -> bool:
-        is_rival = rivals_by_brand[suspect.brand] & {suspect.target, *owned_domains[suspect.target]}
-        return not is_rival or (suspect.brand, suspect.target) in advertised
+        if (suspect.brand, suspect.target) in advertised:
+            return True
+        rivals = rivals_by_brand[suspect.brand]
+        return suspect.target not in rivals and owned_domains[suspect.target].isdisjoint(rivals)
 
-    filtered = [list(filter(needs_review, company)) for company in companies]
-    return [company for company in filtered if company]
+    remaining_companies = []
+    for company in companies:
+        remaining_suspects = [suspect for suspect in company if needs_review(suspect)]
+        if remaining_suspects:
+            remaining_companies.append(remaining_suspects)
+    return remaining_companies
 
 
 def _sort_key(company: Sequence[Suspect]) -> tuple[bool, bool, int]:
-    return (
-        not any(suspect.has_ads or suspect.brand_ads for suspect in company),
-        any(suspect.is_namesake for suspect in company),
-        -sum(suspect.brand_ads for suspect in company),
-    )
+    has_ads = any(suspect.has_ads or suspect.brand_ads for suspect in company)
+    is_namesake = any(suspect.is_namesake for suspect in company)
+    brand_ads = sum(suspect.brand_ads for suspect in company)
+    return not has_ads, is_namesake, -brand_ads

@@ -8,8 +8,9 @@ advertiser, the first three are *verdicts*, which apply on the whole site and ar
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import product
+from typing import Any
 
-from sqlalchemy import Connection, Engine
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.brand_alerts.findings import Review
 from ppcfetch.brand_alerts.matching import brand_word_parts, parse_words
@@ -50,18 +51,7 @@ class AlertEditor:
             """
             alert = run_sql(connection, lock_own_alert).first()
             if alert is None:
-                searches = searches_for(words)
-                insert_alert_within_limit = t"""
-                    INSERT INTO brand_alerts (user_id, domain, words, searches)
-                    SELECT {user_id}, {domain.name}, {words}, {searches}
-                    WHERE (SELECT count(*) FROM brand_alerts WHERE user_id = {user_id})
-                        < {MAX_ALERTS:literal}
-                    RETURNING id, words
-                """
-                alert = run_sql(connection, insert_alert_within_limit).first()
-            if alert is None:
-                message = _("You already have {} brand alerts, the maximum.")
-                raise NotAllowedNow(message.format(MAX_ALERTS))
+                alert = _create_alert(connection, user_id, domain, words)
             if set(alert.words) != set(words):
                 _replace_words(connection, alert.id, alert.words, words)
             change_own_verdicts(connection, domain, verdicts, user_id)
@@ -78,14 +68,20 @@ class AlertEditor:
                 FOR NO KEY UPDATE
             """
             alert_id = run_sql(connection, lock_own_or_shared_alert).scalar()
-            verdicts = {target.name: review.verdict for target in targets if target.advertiser_id}
+            verdicts = {}
             for target in targets:
-                is_verdict = verdicts.get(target.name) is not None
-                stored = None if is_verdict or review is Review.UNKNOWN else review.value
+                stored_review: str | None = review.value
+                if review is Review.UNKNOWN:
+                    stored_review = None
+                if target.advertiser_id:
+                    verdicts[target.name] = review.verdict
+                    if review.verdict is not None:
+                        stored_review = None  # The verdict takes the place of the review.
                 set_review = t"""
-                    UPDATE brand_findings SET review = {stored}
+                    UPDATE brand_findings SET review = {stored_review}
                     WHERE alert_id = {alert_id} AND target = {target.name}
                 """
+                # If the alert is gone, `alert_id` is None and no row matches.
                 if not run_sql(connection, set_review).rowcount:
                     raise NotFound(f"{target} is no finding of this alert")
             change_own_verdicts(connection, domain, verdicts, user_id)
@@ -112,6 +108,24 @@ class AlertEditor:
             monitored = run_sql(connection, monitored_findings_query).scalars().all()
             yield connection
         cancel_orphans(self._engine, user_id, [domain.name, *monitored])
+
+
+def _create_alert(
+    connection: Connection, user_id: int, domain: DomainName, words: list[str]
+) -> Row[Any]:
+    """Insert an alert, and return its ID and words. Raises: NotAllowedNow beyond `MAX_ALERTS`."""
+    searches = searches_for(words)
+    insert_alert_within_limit = t"""
+        INSERT INTO brand_alerts (user_id, domain, words, searches)
+        SELECT {user_id}, {domain.name}, {words}, {searches}
+        WHERE (SELECT count(*) FROM brand_alerts WHERE user_id = {user_id}) < {MAX_ALERTS:literal}
+        RETURNING id, words
+    """
+    alert = run_sql(connection, insert_alert_within_limit).first()
+    if alert is None:
+        message = _("You already have {} brand alerts, the maximum.")
+        raise NotAllowedNow(message.format(MAX_ALERTS))
+    return alert
 
 
 def _replace_words(

@@ -1,9 +1,15 @@
-"""Read the findings of brand alerts, and provide the SQL that the rest of the package shares.
+"""Read what a brand alert has found, and how the user has classified it.
 
-A finding is an advertiser or a look-alike domain (`oak-outlet.example`) that uses a brand word, in
-its ads or in its name. The user reviews each finding. "Own", "partner" and "unrelated" clear it;
-"other" (somebody else) confirms it. All but "unrelated" double as verdicts, which say whose account
-an advertiser is for a domain (see `ppcfetch.verdicts`).
+Ada has an alert for the word "Oak". It finds an advertiser whose ads say "Cheap Oak Tents", and the
+look-alike domain `oak-outlet.example`. Each is a *finding*, which Ada *reviews*: "own", "partner"
+and "unrelated" clear it, and "other" (somebody else) confirms the suspicion. For an advertiser, all
+reviews but "unrelated" are stored as *verdicts*, which apply on the whole site.
+
+The table `brand_findings` has three columns whose names need explaining:
+
+- `target` is the advertiser's ID, or the look-alike domain.
+- `named` is the brand word in the target's name, or NULL.
+- `said_at` is when the target's first ad with a brand word was found, or NULL.
 """
 
 from collections.abc import Mapping, Sequence
@@ -43,7 +49,9 @@ class Review(StrEnum):
     @property
     def verdict(self) -> Verdict | None:
         """The verdict that this review gives to an advertiser, if any."""
-        return None if self in {Review.UNKNOWN, Review.UNRELATED} else Verdict(self.value)
+        if self in {Review.UNKNOWN, Review.UNRELATED}:
+            return None
+        return Verdict(self.value)
 
 
 @dataclass(frozen=True, slots=True)
@@ -61,6 +69,7 @@ class Finding:
     """An advertiser or a domain that uses a brand."""
 
     target: DomainName
+    """The advertiser's ID, or the look-alike domain."""
     name: str
     review: Review
     named: str | None
@@ -72,6 +81,7 @@ class Finding:
     payers: Mapping[str, str]
     """The names of a domain's largest advertisers, by ID."""
     stored_ads: int
+    """The number of its stored ads, with or without a brand word."""
     checked_at: datetime | None
     is_failing: bool
     check_every: timedelta | None
@@ -86,56 +96,72 @@ class Finding:
 UNCLEARED_SQL = t"('unknown', 'other')"
 """The reviews with which a finding is still checked and reported."""
 
-# An unreviewed domain inherits the review of its advertisers, once all of them are reviewed. If
-# they differ, `min` makes 'other' win.
-_ADVERTISERS_REVIEW_SQL = t"""
-SELECT CASE WHEN bool_and(review <> 'unknown') THEN min(review) END FROM (
-    SELECT coalesce({own_verdict_sql(t"alert.domain", t"paying.advertiser_id", t"alert.user_id")}, (
-        SELECT review FROM brand_findings
-        WHERE alert_id = alert.id AND target = paying.advertiser_id
-    ), 'unknown') AS review
+# The next two queries are parts of `FINDINGS`, and use its rows `alert` and `suspect`.
+
+# An unreviewed domain inherits the review of its advertisers, once all of them are reviewed.
+_REVIEW_FROM_ADVERTISERS_SQL = t"""
+-- If the reviews differ, 'other' must win. It is the first of them in the alphabet.
+SELECT CASE WHEN bool_and(review <> 'unknown') THEN min(review) END
+FROM (
+    SELECT coalesce(
+        {own_verdict_sql(t"alert.domain", t"paying.advertiser_id", t"alert.user_id")},
+        (
+            SELECT review FROM brand_findings
+            WHERE alert_id = alert.id AND target = paying.advertiser_id
+        ),
+        'unknown'
+    ) AS review
     FROM domain_advertisers paying
-    WHERE paying.domain = found.target AND {is_domain_sql(t"found.target")}
-) payers
+    WHERE paying.domain = suspect.target AND {is_domain_sql(t"suspect.target")}
+) advertiser_reviews
 """
 
 # An advertiser inherits the review 'other' from a domain that it advertises. Reviews that clear a
 # domain are not inherited, because anybody can buy an ad that leads to a cleared domain.
-_LOOK_ALIKE_REVIEW_SQL = t"""
-SELECT 'other' FROM domain_advertisers paying
-JOIN brand_findings marked ON marked.alert_id = alert.id AND marked.target = paying.domain
-WHERE paying.advertiser_id = found.target AND marked.review = 'other' LIMIT 1
+_REVIEW_FROM_LOOK_ALIKE_SQL = t"""
+SELECT 'other'
+FROM domain_advertisers paying
+JOIN brand_findings look_alike
+    ON look_alike.alert_id = alert.id AND look_alike.target = paying.domain
+WHERE paying.advertiser_id = suspect.target AND look_alike.review = 'other'
+LIMIT 1
 """
 
+FINDINGS = t"""
+SELECT alert_id, target, suspect.found_at, said_at, check_every,
+    coalesce(advertiser.name, suspect.name) AS name, named,
+    coalesce(
+        -- A verdict by the owner of the alert, or by their team, outranks all other reviews.
+        {own_verdict_sql(t"alert.domain", t"suspect.target", t"alert.user_id")},
+        suspect.review,
+        ({_REVIEW_FROM_ADVERTISERS_SQL}),
+        ({_REVIEW_FROM_LOOK_ALIKE_SQL}),
+        'unknown'
+    ) AS review
+FROM brand_findings suspect
+JOIN brand_alerts alert ON alert.id = alert_id
+LEFT JOIN LATERAL (
+    SELECT name FROM advertisers WHERE advertiser_id = target
+    OFFSET 0  -- Forces a look-up by key.
+) advertiser ON true
+WHERE said_at IS NOT NULL OR named IS NOT NULL
+"""
+"""Selects each finding that has a brand word in its ads or name, with the review that applies."""
+
 LOOK_ALIKE_ADVERTISERS_SQL = t"""
-SELECT alert.domain, paying.advertiser_id, user_id AS set_by, marked.found_at AS set_at,
+SELECT alert.domain, paying.advertiser_id, user_id AS set_by, look_alike.found_at AS set_at,
     false AS by_operator
-FROM brand_alerts alert JOIN brand_findings marked ON alert_id = alert.id AND review = 'other'
-JOIN domain_advertisers paying ON paying.domain = marked.target
+FROM brand_alerts alert
+JOIN brand_findings look_alike ON alert_id = alert.id AND review = 'other'
+JOIN domain_advertisers paying ON paying.domain = look_alike.target
 WHERE {own_verdict_sql(t"alert.domain", t"paying.advertiser_id", t"alert.user_id")} IS NULL
 """
 """Selects the advertisers that inherit 'other' from a look-alike, as if they had that verdict."""
 
-FINDINGS = t"""
-SELECT alert_id, target, found.found_at, said_at, check_every,
-    coalesce(known.name, found.name) AS name, named,
-    coalesce(
-        {own_verdict_sql(t"alert.domain", t"found.target", t"alert.user_id")},
-        found.review, ({_ADVERTISERS_REVIEW_SQL}), ({_LOOK_ALIKE_REVIEW_SQL}), 'unknown'
-    ) AS review
-FROM brand_findings found JOIN brand_alerts alert ON alert.id = alert_id
-LEFT JOIN LATERAL (
-    SELECT name FROM advertisers WHERE advertiser_id = target OFFSET 0
-) known ON true
-WHERE said_at IS NOT NULL OR named IS NOT NULL
+IS_AD_OF_FINDING_SQL = t"""
+brand_ads.alert_id = finding.alert_id AND brand_ads.advertiser_id = finding.target
 """
-"""Selects one row per finding with a brand word in its name (`named`) or ads (since `said_at`).
-
-`review` is the first of these that exists: a verdict by the alert's owner or their team, the
-finding's stored review, and an inherited review. `OFFSET 0` forces a look-up by key."""
-
-FINDING_ADS_SQL = t"brand_ads WHERE alert_id = finding.alert_id AND advertiser_id = finding.target"
-"""Follows FROM, to select the ads of the row `finding` that contain a brand word."""
+"""The condition that a row of `brand_ads` belongs to the query's row `finding`."""
 QUOTE_SQL = t"jsonb_build_array(creative_id, word, quote, from_picture)"
 """The fields of an `AdExcerpt`, from a row of `brand_ads`."""
 EDITED_BEFORE_FOUND_SQL = t"""(
@@ -153,10 +179,14 @@ It needs the columns `earlier` of `ad_content`, and `found_at` of the hit or men
 def count_findings(connection: Connection, alert_id: int) -> Mapping[Review, int]:
     """Return how many findings have each review."""
     count_by_review = t"""
-        SELECT review, count(*) FROM ({FINDINGS}) findings WHERE alert_id = {alert_id} GROUP BY 1
+        SELECT review, count(*) FROM ({FINDINGS}) findings
+        WHERE alert_id = {alert_id}
+        GROUP BY review
     """
-    counts = {row[0]: row[1] for row in run_sql(connection, count_by_review)}
-    return {review: counts.get(review, 0) for review in Review}
+    counts = dict.fromkeys(Review, 0)
+    for review, count in run_sql(connection, count_by_review):
+        counts[Review(review)] = count
+    return counts
 
 
 def read_findings(
@@ -164,11 +194,13 @@ def read_findings(
 ) -> Sequence[Finding]:
     """Return a page of the findings with one review, the newest first."""
     skipped = (page - 1) * FINDINGS_PER_PAGE
-    on_page = t"""
-        review = {review.value}
-        ORDER BY found_at DESC, target LIMIT {FINDINGS_PER_PAGE:literal} OFFSET {skipped}
+    findings_on_page = t"""
+        SELECT * FROM ({FINDINGS}) findings
+        WHERE alert_id = {alert_id} AND review = {review.value}
+        ORDER BY found_at DESC, target
+        LIMIT {FINDINGS_PER_PAGE:literal} OFFSET {skipped}
     """
-    rows = run_sql(connection, _details_sql(alert_id, on_page)).all()
+    rows = run_sql(connection, _with_details_sql(findings_on_page)).all()
     return _complete_findings(connection, alert_id, rows)
 
 
@@ -176,38 +208,45 @@ def read_findings_by_target(
     connection: Connection, alert_id: int, targets: Sequence[str]
 ) -> Sequence[Finding]:
     """Return an alert's findings for the given advertiser IDs and domains."""
-    query = _details_sql(alert_id, t"target = ANY(CAST({list(targets)} AS text[]))")
-    rows = run_sql(connection, query, plan_once=True).all()
+    wanted_findings = t"""
+        SELECT * FROM ({FINDINGS}) findings
+        WHERE alert_id = {alert_id} AND target = ANY(CAST({list(targets)} AS text[]))
+    """
+    rows = run_sql(connection, _with_details_sql(wanted_findings), plan_once=True).all()
     return _complete_findings(connection, alert_id, rows)
 
 
-def _details_sql(alert_id: int, chosen: Template) -> Template:
-    # One row per finding that matches the filter `chosen`, with the columns for a `Finding`.
+def _with_details_sql(findings: Template) -> Template:
+    """Add the other fields of `Finding` to a query that selects rows of `FINDINGS`."""
     return t"""
         SELECT finding.*, checked_at, coalesce(domains.ads, 0) AS stored_ads,
             (SELECT political FROM advertisers WHERE advertiser_id = target) IS true
                 AS is_political,
-            -- The latest check of the suspect did not complete, or checks have missed some of its
-            -- ads.
-            attempted_at > coalesce(checked_at, '-infinity') OR {IS_LOWER_BOUND_SQL} AS is_failing,
-            (SELECT count(*) FROM {FINDING_ADS_SQL}) AS ads,
+            (
+                attempted_at > coalesce(checked_at, '-infinity')  -- The last check was incomplete.
+                OR {IS_LOWER_BOUND_SQL}  -- Checks have missed some ads.
+            ) AS is_failing,
+            (SELECT count(*) FROM brand_ads WHERE {IS_AD_OF_FINDING_SQL}) AS ads,
             ARRAY(
-                -- Distinct texts, those of new ads first.
-                SELECT {QUOTE_SQL} FROM (
-                    SELECT DISTINCT ON (quote) * FROM {FINDING_ADS_SQL}
+                SELECT {QUOTE_SQL}
+                FROM (
+                    SELECT DISTINCT ON (quote) * FROM brand_ads
+                    WHERE {IS_AD_OF_FINDING_SQL}
                     ORDER BY quote, found_at DESC, creative_id
-                ) different ORDER BY is_new DESC, found_at DESC, from_picture, creative_id
+                ) distinct_quotes
+                ORDER BY is_new DESC, found_at DESC, from_picture, creative_id
                 LIMIT {SAMPLES_PER_FINDING:literal}
             ) AS quotes,
-            ARRAY(
+            ARRAY(  -- The largest advertisers of a look-alike domain.
                 SELECT jsonb_build_array(advertiser_id, advertisers.name)
-                FROM domain_advertisers paying LEFT JOIN advertisers USING (advertiser_id)
+                FROM domain_advertisers paying
+                LEFT JOIN advertisers USING (advertiser_id)
                 WHERE paying.domain = target AND {is_domain_sql(t"target")}
-                ORDER BY paying.ads DESC, advertiser_id LIMIT {SAMPLES_PER_FINDING:literal}
+                ORDER BY paying.ads DESC, advertiser_id
+                LIMIT {SAMPLES_PER_FINDING:literal}
             ) AS payers
-        FROM (
-            SELECT * FROM ({FINDINGS}) findings WHERE alert_id = {alert_id} AND {chosen}
-        ) finding LEFT JOIN domains ON domains.domain = target
+        FROM ({findings}) finding
+        LEFT JOIN domains ON domains.domain = target
         ORDER BY found_at DESC, target
     """
 
@@ -221,21 +260,25 @@ def _complete_findings(
     alert = run_sql(connection, alert_query, plan_once=True).first()
     if alert is None:
         return []
-    names = {
-        finding.target.name: finding.name for finding in findings if finding.target.advertiser_id
-    }
-    accounts = read_accounts(connection, [(alert.domain, key) for key in names], alert.user_id)
-    payer_names = {key: name for finding in findings for key, name in finding.payers.items()}
-    unique_names = read_disambiguated_names(connection, payer_names | names)
-    return [
-        replace(
-            finding,
-            account=accounts.get((alert.domain, finding.target.name), AdvertiserAccount()),
-            twin_name=unique_names.get(finding.target.name),
-            payers={key: unique_names.get(key, name) for key, name in finding.payers.items()},
-        )
-        for finding in findings
-    ]
+
+    advertiser_ids = []
+    payer_ids: list[str] = []
+    for finding in findings:
+        payer_ids.extend(finding.payers)
+        if finding.target.advertiser_id:
+            advertiser_ids.append(finding.target.name)
+    account_keys = [(alert.domain, advertiser_id) for advertiser_id in advertiser_ids]
+    accounts = read_accounts(connection, account_keys, alert.user_id)
+    unique_names = read_disambiguated_names(connection, {*payer_ids, *advertiser_ids})
+
+    completed = []
+    for finding in findings:
+        target = finding.target.name
+        account = accounts.get((alert.domain, target), AdvertiserAccount())
+        payers = {payer: unique_names.get(payer, name) for payer, name in finding.payers.items()}
+        twin_name = unique_names.get(target)
+        completed.append(replace(finding, account=account, twin_name=twin_name, payers=payers))
+    return completed
 
 
 def finding_name(row: Row[Any]) -> str:

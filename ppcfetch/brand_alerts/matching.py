@@ -25,7 +25,8 @@ from ppcfetch.text.comparing.letters import (
 from ppcfetch.text.comparing.terms import LetterRegex, SearchTerm, Spelling
 
 MAX_WORDS = 10
-MIN_LETTERS, MAX_LENGTH = 2, 60
+MIN_LETTERS = 2
+MAX_LENGTH = 60
 DISTINCTIVE_LENGTH = 6
 """A word with this many letters rarely matches by chance, inside another word or with l for i."""
 MIN_PREFIX_LENGTH = 4
@@ -36,7 +37,12 @@ _SEPARATOR_PATTERN = re.compile("[,;\r\n\u3001\uff0c]")
 
 _LOOK_ALIKE_DIGITS = {"i": "1", "l": "1", "o": "0"}
 _LONG_WORD_SWAPS = {"i": "l", "l": "[Ii]", "m": "rn", "w": "vv|VV"}
-_SHORT_WORD_SWAPS = {"i": "l(?=[A-Z])|(?<=[A-Z]{2})l", "l": "(?<=[a-z])I|(?<=[A-Z])I(?=[a-z])"}
+_SHORT_WORD_SWAPS = {
+    # A small l passes for a capital I before a capital, or after two capitals.
+    "i": "l(?=[A-Z])|(?<=[A-Z]{2})l",
+    # A capital I passes for a small l after a small letter, or between a capital and a small one.
+    "l": "(?<=[a-z])I|(?<=[A-Z])I(?=[a-z])",
+}
 """In short words, i and l swap only in an odd case: "Mall" matches "MaIl", but not "Mail"."""
 
 
@@ -54,7 +60,7 @@ def parse_words(typed: str) -> list[str]:
         if len(word) > MAX_LENGTH or len(normalise(word)) > MAX_LENGTH:
             message = _("“{}” is longer than {} characters. Put commas between brand words.")
             raise NotAllowedNow(message.format(sanitise_text(word, 30), MAX_LENGTH))
-        if len("".join(brand_word_parts(word))) < MIN_LETTERS:
+        if count_letters(word) < MIN_LETTERS:
             message = _("“{}” is too short: a brand word needs {} letters or digits.")
             raise NotAllowedNow(message.format(sanitise_text(word), MIN_LETTERS))
         words.setdefault(" ".join(brand_word_parts(word)), sanitise_text(word).strip('"“”'))
@@ -69,6 +75,11 @@ def normalise(text: str) -> str:
 def brand_word_parts(word: str) -> list[str]:
     """Split a brand word into runs of letters and digits: "Fern-Hill" gives "fern" and "hill"."""
     return _WORD_PART_PATTERN.findall(normalise(word).replace(ZERO_WIDTH, "").lower())
+
+
+def count_letters(word: str) -> int:
+    """Return the number of letters and digits in a brand word."""
+    return len("".join(brand_word_parts(word)))
 
 
 def has_brand_word(text: str, word: str) -> bool:
@@ -86,7 +97,7 @@ def domain_has_word(domain: DomainName, word: str) -> bool:
     """Return whether a domain's first label contains a brand word, even joined to other words."""
     label = domain.name.partition(".")[0]
     if label.startswith("xn--"):  # `DomainName.unicode` would leave deceptive labels encoded.
-        label = label[4:].encode().decode("punycode", "replace")
+        label = label.removeprefix("xn--").encode().decode("punycode", "replace")
     prefilter = _prefilter_pattern(word)
     return any(
         prefilter.search(form) and _domain_pattern(word).search(form)
@@ -97,12 +108,11 @@ def domain_has_word(domain: DomainName, word: str) -> bool:
 @lru_cache(maxsize=50_000)
 def _prefilter_pattern(word: str) -> re.Pattern[str]:
     """Match only the word's longest part, which rules out most texts and compiles far faster."""
-    return _compile_any(
-        Spelling((max(variant.parts, key=len),)).pattern(
-            _letter_expander(variant), starts=False, ends=False
-        )
-        for variant in SearchTerm(word).spellings
-    )
+    patterns = []
+    for spelling in SearchTerm(word).spellings:
+        longest_part = Spelling((max(spelling.parts, key=len),))
+        patterns.append(longest_part.pattern(_letter_expander(spelling), starts=False, ends=False))
+    return _compile_any(patterns)
 
 
 @lru_cache(maxsize=10_000)
@@ -116,20 +126,23 @@ def _domain_pattern(word: str) -> re.Pattern[str]:
 
     `starts` and `ends` say whether the match needs a word boundary on that side.
     """
-    return _compile_any(
-        _whole_word_pattern(variant)
-        if variant.letters < MIN_PREFIX_LENGTH
-        else variant.pattern(
-            _letter_expander(variant), starts=variant.letters < DISTINCTIVE_LENGTH, ends=False
-        )
-        for variant in SearchTerm(word).spellings
-    )
+    patterns = []
+    for spelling in SearchTerm(word).spellings:
+        if spelling.letters < MIN_PREFIX_LENGTH:
+            patterns.append(_whole_word_pattern(spelling))
+        elif spelling.letters < DISTINCTIVE_LENGTH:
+            patterns.append(spelling.pattern(_letter_expander(spelling), starts=True, ends=False))
+        else:
+            patterns.append(spelling.pattern(_letter_expander(spelling), starts=False, ends=False))
+    return _compile_any(patterns)
 
 
 def _whole_word_pattern(spelling: Spelling) -> str:
+    pattern = spelling.pattern(_letter_expander(spelling))
+    if spelling.parts[0].isdecimal():
+        return pattern
     # A plain number is not a disguised word: "101" must not match "lol".
-    no_number = "" if spelling.parts[0].isdecimal() else r"(?![0-9]+\b)"
-    return no_number + spelling.pattern(_letter_expander(spelling))
+    return r"(?![0-9]+\b)" + pattern
 
 
 def _compile_any(patterns: Iterable[str]) -> re.Pattern[str]:
@@ -146,23 +159,28 @@ def _letter_pattern(letter: str, *, is_long: bool) -> str:
     """Return a pattern for all ways to write a letter."""
     swaps = _LONG_WORD_SWAPS if is_long else _SHORT_WORD_SWAPS
     look_alikes = _look_alike_class(letter)
-    return f"(?:{look_alikes}|{swaps[letter]})" if letter in swaps else look_alikes
+    if letter in swaps:
+        return f"(?:{look_alikes}|{swaps[letter]})"
+    return look_alikes
 
 
 @lru_cache(maxsize=2_000)
 def _look_alike_class(letter: str) -> str:
     """Return a regex class of the characters that look like a letter, in upper or lower case."""
-    final_form = f"A{letter.upper()}".lower()[1]  # Sigma differs at the end of a word.
+    # Greek sigma has a special form at the end of a word, which `lower` gives after any letter.
+    final_form = f"A{letter.upper()}".lower()[1]
     cases = {letter, letter.upper()[0], final_form}
     # Look up twice: the table links a character to a prototype, which links to all the others.
     glyphs = _confusables(cases | _confusables(cases))
     with suppress(KeyError):
         glyphs.add(unicodedata.lookup(f"LATIN LETTER SMALL CAPITAL {letter.upper()}"))
-    # ASCII letters are not look-alikes of each other here: the swap tables decide those cases.
-    others = {
-        char for char in glyphs if char.isalnum() and not (char.isascii() and letter.isascii())
-    }
-    return f"[{''.join(sorted(cases | others))}{_LOOK_ALIKE_DIGITS.get(letter, '')}]"
+    look_alikes = {glyph for glyph in glyphs if glyph.isalnum()}
+    if letter.isascii():
+        # The swap tables decide when one ASCII letter passes for another.
+        look_alikes = {glyph for glyph in look_alikes if not glyph.isascii()}
+    characters = "".join(sorted(cases | look_alikes))
+    digit = _LOOK_ALIKE_DIGITS.get(letter, "")
+    return f"[{characters}{digit}]"
 
 
 def _confusables(letters: set[str]) -> set[str]:

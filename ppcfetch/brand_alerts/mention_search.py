@@ -9,131 +9,197 @@ puts its rivals into `mention_queue`, and workers rescan their ads with `scan_fo
 """
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 from zlib import crc32
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.splitting import split_ad
 from ppcfetch.brand_alerts.matching import (
     MIN_LETTERS,
     brand_word_parts,
+    count_letters,
     has_brand_word,
     has_brand_word_in_forms,
 )
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import ACTIVE_PERIOD
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.rivalries import read_clients_of
 from ppcfetch.text.comparing.letters import normalised_forms
 
 _BATCH_SIZE = 200
 
-_DEQUEUE_RIVAL = text("""
-DELETE FROM mention_queue
-WHERE id = (SELECT id FROM mention_queue ORDER BY is_quiet DESC, id LIMIT 1 FOR UPDATE SKIP LOCKED)
-RETURNING rival, is_quiet, scan_after
-""")
-_SELECT_STORED_ADS = text(f"""
-SELECT domain, advertiser_id, creative_id, CAST(:is_quiet AS boolean) AS is_quiet,
-    array_remove(ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL)
-        AS texts
-FROM ad_content WHERE domain = :rival AND (advertiser_id, creative_id) > (:advertiser, :creative)
-ORDER BY advertiser_id, creative_id LIMIT {_BATCH_SIZE}
-""")
-_REQUEUE_RIVAL = text("""
-INSERT INTO mention_queue (rival, is_quiet, scan_after) VALUES (:rival, :is_quiet, :after)
-""")
+AD_TEXTS_SQL = t"""
+array_remove(ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL)
+"""
+"""The array of all texts in a row of `ad_content`."""
 
-# If an ad was inactive when its mention was found and has since resumed, deletes the mention so
-# that it is evaluated again like that of a new ad.
-_DELETE_RESUMED_MENTIONS = text("""
-DELETE FROM mentions known USING jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
-    client text, rival text, advertiser text, creative text, checksum bigint, is_quiet boolean
-)
-WHERE (known.client, known.rival, known.advertiser_id, known.checksum, known.creative_id)
-        = (hit.client, hit.rival, hit.advertiser, hit.checksum, hit.creative)
-    AND NOT is_news AND NOT is_quiet AND EXISTS (
-        SELECT FROM resumed_ads
-        WHERE (advertiser_id, creative_id) = (hit.advertiser, hit.creative)
-            AND found_at > known.found_at
-    )
-""")
 
-# Inserts one row per ad, client and phrase (identified by `checksum`). A phrase is reported only
-# once, however many ads repeat it.
-_INSERT_MENTIONS = text(f"""
-INSERT INTO mentions (client, rival, advertiser_id, creative_id, checksum, word, is_news)
-SELECT client, rival, advertiser, creative, checksum, word, NOT is_quiet AND EXISTS (
-    -- A mention is news only if its ad is active,
-    SELECT FROM ads WHERE (domain, advertiser_id, creative_id) = (rival, advertiser, creative)
-        AND coalesce(last_shown, now()) > now() - interval '{ACTIVE_PERIOD.days} days'
-) AND NOT EXISTS (
-    -- and no active ad of the same advertiser is already known to have the phrase.
-    SELECT FROM mentions known JOIN ads USING (advertiser_id, creative_id)
-    WHERE (known.client, known.rival, advertiser_id, known.checksum, ads.domain)
-        = (hit.client, hit.rival, hit.advertiser, hit.checksum, hit.rival)
-        AND coalesce(last_shown, now()) > now() - interval '{ACTIVE_PERIOD.days} days'
-)
-FROM jsonb_to_recordset(CAST(:hits AS jsonb)) AS hit (
-    client text, rival text, advertiser text, creative text, checksum bigint, word text,
-    is_quiet boolean
-)
-ORDER BY client, rival, advertiser, checksum, creative
-ON CONFLICT DO NOTHING
-""")
+class _Hit(NamedTuple):
+    """A phrase in a rival's ad that names a client."""
+
+    client: str
+    rival: str
+    advertiser: str
+    creative: str
+    checksum: int
+    """Identifies the phrase."""
+    word: str
+    """The client's name that was found."""
+    is_quiet: bool
 
 
 def scan_for_mentions(connection: Connection) -> int:
     """Search one batch of a queued rival's stored ads. Return 1, or 0 if the queue is empty."""
-    task = connection.execute(_DEQUEUE_RIVAL).one_or_none()
+    dequeue_rival = t"""
+        DELETE FROM mention_queue
+        WHERE id = (
+            SELECT id FROM mention_queue ORDER BY is_quiet DESC, id LIMIT 1 FOR UPDATE SKIP LOCKED
+        )
+        RETURNING rival, is_quiet, scan_after
+    """
+    task = run_sql(connection, dequeue_rival).one_or_none()
     if task is None:
         return 0
+
     advertiser, creative = task.scan_after
-    params = {"rival": task.rival, "is_quiet": task.is_quiet}
-    cursor = {"advertiser": advertiser, "creative": creative}
-    ads = connection.execute(_SELECT_STORED_ADS, params | cursor).all()
-    if record_mentions(connection, ads) and len(ads) == _BATCH_SIZE:
-        next_cursor = [ads[-1].advertiser_id, ads[-1].creative_id]
-        connection.execute(_REQUEUE_RIVAL, params | {"after": next_cursor})
+    stored_ads_query = t"""
+        SELECT domain, advertiser_id, creative_id, {AD_TEXTS_SQL} AS texts,
+            CAST({task.is_quiet} AS boolean) AS is_quiet
+        FROM ad_content
+        WHERE domain = {task.rival} AND (advertiser_id, creative_id) > ({advertiser}, {creative})
+        ORDER BY advertiser_id, creative_id
+        LIMIT {_BATCH_SIZE:literal}
+    """
+    ads = run_sql(connection, stored_ads_query).all()
+    is_still_rival = record_mentions(connection, ads)
+
+    if is_still_rival and len(ads) == _BATCH_SIZE:
+        last_key = [ads[-1].advertiser_id, ads[-1].creative_id]
+        queue_next_batch = t"""
+            INSERT INTO mention_queue (rival, is_quiet, scan_after)
+            VALUES ({task.rival}, {task.is_quiet}, {last_key})
+        """
+        run_sql(connection, queue_next_batch)
     return 1
 
 
 def record_mentions(connection: Connection, ads: Sequence[Row[Any]]) -> bool:
     """Store the mentions in the given ads. Return whether any ad belongs to a client's rival."""
-    clients_by_rival = read_clients_of(connection, {ad.domain for ad in ads}) if ads else {}
-    domains = set(clients_by_rival).union(*clients_by_rival.values())
+    if not ads:
+        return False
+    clients_by_rival = read_clients_of(connection, {ad.domain for ad in ads})
+    domains = set(clients_by_rival)
+    for clients in clients_by_rival.values():
+        domains.update(clients)
     names = {domain: _read_names(connection, DomainName(domain)) for domain in domains}
-    hits: list[dict[str, object]] = []
-    for rival, candidates in clients_by_rival.items():
+
+    hits = []
+    for rival, clients in clients_by_rival.items():
         rival_ads = [ad for ad in ads if ad.domain == rival]
-        # One search of the whole batch rules out nearly all clients, however many lists there are.
-        batch_text = normalised_forms(
-            " | ".join({ad_text for ad in rival_ads for ad_text in ad.texts})
-        )
-        mentioned = [
-            client
-            for client in candidates
-            if any(has_brand_word_in_forms(batch_text, word) for word in names[client])
-        ]
-        hits += (hit for ad in rival_ads for hit in _find_mentions(ad, mentioned, names))
+        likely_clients = _clients_named_anywhere(rival_ads, clients, names)
+        for ad in rival_ads:
+            for client in likely_clients:
+                hits += _find_hits(ad, client, names)
     if hits:
-        params = {"hits": json.dumps(hits)}
-        connection.execute(_DELETE_RESUMED_MENTIONS, params)
-        connection.execute(_INSERT_MENTIONS, params)
+        _store_hits(connection, hits)
     return bool(clients_by_rival)
+
+
+def _clients_named_anywhere(
+    ads: Sequence[Row[Any]], clients: Sequence[str], names: Mapping[str, Sequence[str]]
+) -> list[str]:
+    """Search all the ads at once, which rules out nearly all clients however many there are."""
+    texts = {ad_text for ad in ads for ad_text in ad.texts}
+    forms = normalised_forms(" | ".join(texts))
+    named_clients = []
+    for client in clients:
+        if any(has_brand_word_in_forms(forms, name) for name in names[client]):
+            named_clients.append(client)
+    return named_clients
+
+
+def _find_hits(ad: Row[Any], client: str, names: Mapping[str, Sequence[str]]) -> list[_Hit]:
+    """Return a hit for each phrase that names the client, with the first name that matches."""
+    hits: dict[int, _Hit] = {}
+    for name in names[client]:
+        phrases = phrases_with(name, ad.texts)
+        if not phrases:
+            continue
+        # A rival called "Oak and Loom" does not name a client called Oak.
+        if any(has_brand_word(rival_name, name) for rival_name in names[ad.domain]):
+            continue
+        for checksum in phrases:
+            hit = _Hit(
+                client, ad.domain, ad.advertiser_id, ad.creative_id, checksum, name, ad.is_quiet
+            )
+            hits.setdefault(checksum, hit)
+    return list(hits.values())
+
+
+def _store_hits(connection: Connection, hits: Sequence[_Hit]) -> None:
+    """Insert the hits that are not stored yet, and decide which of them are news."""
+    hits_json = json.dumps([hit._asdict() for hit in hits])
+    hit_table = t"""
+        jsonb_to_recordset(CAST({hits_json} AS jsonb)) AS hit (
+            client text, rival text, advertiser text, creative text, checksum bigint, word text,
+            is_quiet boolean
+        )
+    """
+    has_same_phrase = t"""
+        known.client = hit.client AND known.rival = hit.rival
+        AND known.advertiser_id = hit.advertiser AND known.checksum = hit.checksum
+    """
+    # If an ad was inactive when its mention was found and has since resumed, the mention is
+    # deleted, so that it is judged again like that of a new ad.
+    forget_resumed_mentions = t"""
+        DELETE FROM mentions known USING {hit_table}
+        WHERE {has_same_phrase} AND known.creative_id = hit.creative
+            AND NOT known.is_news AND NOT hit.is_quiet
+            AND EXISTS (
+                SELECT FROM resumed_ads
+                WHERE advertiser_id = hit.advertiser AND creative_id = hit.creative
+                    AND resumed_ads.found_at > known.found_at
+            )
+    """
+    run_sql(connection, forget_resumed_mentions)
+
+    was_shown_recently = t"coalesce(ads.last_shown, now()) > now() - {ACTIVE_PERIOD:literal}"
+    is_ad_active = t"""EXISTS (
+        SELECT FROM ads
+        WHERE ads.domain = hit.rival AND ads.advertiser_id = hit.advertiser
+            AND ads.creative_id = hit.creative AND {was_shown_recently}
+    )"""
+    # A phrase is reported only once, however many of the advertiser's active ads repeat it.
+    is_phrase_known = t"""EXISTS (
+        SELECT FROM mentions known JOIN ads USING (advertiser_id, creative_id)
+        WHERE {has_same_phrase} AND ads.domain = hit.rival AND {was_shown_recently}
+    )"""
+    insert_mentions = t"""
+        INSERT INTO mentions (client, rival, advertiser_id, creative_id, checksum, word, is_news)
+        SELECT client, rival, advertiser, creative, checksum, word,
+            NOT is_quiet AND {is_ad_active} AND NOT {is_phrase_known}
+        FROM {hit_table}
+        ORDER BY client, rival, advertiser, checksum, creative
+        ON CONFLICT DO NOTHING
+    """
+    run_sql(connection, insert_mentions)
 
 
 def phrases_with(word: str, texts: Sequence[str]) -> Mapping[int, str]:
     """Map the checksum of each phrase that contains `word` to the first text with that phrase."""
     text_by_checksum = {}
-    for ad_text in reversed(texts):
+    for ad_text in reversed(texts):  # So that an earlier text overwrites a later one.
         if not has_brand_word(ad_text, word):
             continue
         # Split the text like a headline (at separators), then like a description (into sentences).
-        for part in split_ad(ad_text, None, (), is_exact=True):
-            for sentence in split_ad(None, part.text, (), is_exact=True):
+        for part in split_ad(headline=ad_text, description=None, titles=(), is_exact=True):
+            for sentence in split_ad(
+                headline=None, description=part.text, titles=(), is_exact=True
+            ):
                 if has_brand_word(sentence.text, word):
                     # The checksum ignores case and punctuation.
                     checksum = crc32(" ".join(brand_word_parts(sentence.text)).encode())
@@ -145,29 +211,7 @@ def _read_names(connection: Connection, domain: DomainName) -> Sequence[str]:
     """Return how ads may name a domain's business: "Fern Hill" and "fernhill"."""
     name = read_brand_names(connection, [domain])[domain.name]
     first_label = domain.unicode.partition(".")[0]
-    names = [first_label] if name == domain.unicode else [name, first_label]
-    return [
-        spelling for spelling in names if len("".join(brand_word_parts(spelling))) >= MIN_LETTERS
-    ]
-
-
-def _find_mentions(
-    ad: Row[Any], clients: Sequence[str], names: Mapping[str, Sequence[str]]
-) -> Iterator[dict[str, object]]:
-    """Yield an ad's mentions. A rival called "Oak and Loom" does not name a client called Oak."""
-    ad_key = {"rival": ad.domain, "advertiser": ad.advertiser_id, "creative": ad.creative_id}
-    for client in clients:
-        # Reversing lets the client's first name win if a phrase matches several.
-        word_by_checksum = {
-            checksum: word
-            for word in reversed(names[client])
-            for checksum in phrases_with(word, ad.texts)
-            if not any(has_brand_word(rival_name, word) for rival_name in names[ad.domain])
-        }
-        for checksum, word in word_by_checksum.items():
-            yield ad_key | {
-                "client": client,
-                "checksum": checksum,
-                "word": word,
-                "is_quiet": ad.is_quiet,
-            }
+    names = [first_label]
+    if name != domain.unicode:
+        names = [name, first_label]
+    return [spelling for spelling in names if count_letters(spelling) >= MIN_LETTERS]

@@ -1,9 +1,11 @@
-"""Read mentions for news and reports: ads in which a rival names a client ("Cheaper Than Oak").
+"""Read the ads in which a rival names a client, for news and reports.
 
-Clients and rivals are the two roles in a user's domain list; only its editors see mentions, and
-only ads from the rival's own advertiser accounts count. `mention_search` stores just a checksum of
-the matching phrase. The quote is taken from the ad as it is stored now, so a mention disappears
-when an OCR error is corrected or a name is hidden.
+Ada's domain list has the client `oak.example` and the rival `elm.example`. When Elm advertises
+"Cheaper Than Oak", that is a *mention*. Only the list's editors see it, and only ads from Elm's own
+advertiser accounts count.
+
+`mention_search` stores just a checksum of the phrase with the name. The quote is taken from the ad
+as it is stored now, so a mention disappears when an OCR error is corrected or a name is hidden.
 """
 
 import re
@@ -11,12 +13,13 @@ from collections import defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, datetime
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Row
 
 from ppcfetch.brand_alerts.findings import EDITED_BEFORE_FOUND_SQL, AdExcerpt
-from ppcfetch.brand_alerts.mention_search import phrases_with
+from ppcfetch.brand_alerts.mention_search import AD_TEXTS_SQL, phrases_with
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.days import archive_day_sql
 from ppcfetch.domains.domain_name import DomainName
@@ -30,6 +33,7 @@ from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import AdvertiserKey
 
 _MAX_SHORT_NAME_LENGTH = 4
+_MIN_LOWER_CASE_TEXTS = 2
 _MAX_QUOTE_LENGTH = 140
 _CONTEXT_LENGTH = 60
 """An excerpt of a long text starts at most this many characters before the client's name."""
@@ -73,91 +77,119 @@ def read_mentions(
         by_quote: return one mention per distinct text, for a report's author to choose from.
             Otherwise a client whose name is a common word has no mentions.
     """
-    all_rows = _select_mentions(connection, user_id, list_id, span)
-    rows = [row for row in all_rows if with_alerted or not row.is_in_alert]
+    rows_in_span = _select_mentions(connection, user_id, list_id, span)
+    rows = list(rows_in_span)
+    if not with_alerted:
+        rows = [row for row in rows if not row.is_reported_by_alert]
+
     if rows and not by_quote:
-        # Whether a name is a common word is judged by all mentions, not just news.
+        # Whether a name is a common word is judged by all mentions, not just by the news.
+        sample = rows_in_span
         if _selects_only_news(span):
-            all_rows = _select_mentions(connection, user_id, list_id, EventFilter())
+            sample = _select_mentions(connection, user_id, list_id, EventFilter())
         client_names = {row.word for row in rows}
-        common_words = {name for name in client_names if _is_common_word(name, all_rows)}
+        common_words = {name for name in client_names if _is_common_word(name, sample)}
         rows = [row for row in rows if row.word not in common_words]
+
     if not rows:
         return []
-    # Group by client and rival, keeping only the rival's own ads that still have the phrase.
-    rival_accounts = read_own_accounts(
-        connection, {(row.rival, row.advertiser_id) for row in rows}, user_id
-    )
+    return _group_into_mentions(connection, rows, user_id, by_quote=by_quote)
+
+
+def _group_into_mentions(
+    connection: Connection, rows: Sequence[Row[Any]], user_id: int, *, by_quote: bool
+) -> list[Mention]:
+    """Group the rivals' own ads by client and rival, and with `by_quote` also by text."""
+    account_keys = {(row.rival, row.advertiser_id) for row in rows}
+    rival_accounts = read_own_accounts(connection, account_keys, user_id)
     groups = defaultdict(list)
     for row in _without_allowed(connection, rows, user_id):
-        is_rivals_own = (row.rival, row.advertiser_id) in rival_accounts
-        if is_rivals_own and (ad_text := _current_text(row)):
-            groups[row.client, row.rival, ad_text if by_quote else ""].append(row)
-    names = read_brand_names(connection, {DomainName(rival) for _client, rival, _text in groups})
-    return [_build_mention(group, names[group[0].rival]) for _key, group in sorted(groups.items())]
+        if (row.rival, row.advertiser_id) not in rival_accounts:
+            continue
+        ad_text = _current_text(row)
+        if not ad_text:
+            continue
+        if by_quote:
+            groups[row.client, row.rival, ad_text].append(row)
+        else:
+            groups[row.client, row.rival, ""].append(row)
+
+    rivals = {DomainName(rival) for _client, rival, _text in groups}
+    rival_names = read_brand_names(connection, rivals)
+    mentions = []
+    for (_client, rival, _text), group in sorted(groups.items()):
+        mentions.append(_build_mention(group, rival_names[rival]))
+    return mentions
 
 
 def _select_mentions(
     connection: Connection, user_id: int, list_id: int | None, span: EventFilter
 ) -> Sequence[Row[Any]]:
-    # One row per stored mention (client, ad and phrase), with the ad's days and texts; `OFFSET 0`
-    # makes Postgres look up both by key. Exact texts come before OCR texts, and then the newest ads
-    # first.
-    query = t"""
+    """Return one row per stored mention (client, ad and phrase), with the ad's days and texts."""
+    # If the advertiser's mentions were news before the client's brand alert found its first ad
+    # (at `said_at`), they remain the news, and the alert reports only new ads.
+    precedes_alert = t"""EXISTS (
+        SELECT FROM brand_findings
+        JOIN mentions earlier ON earlier.advertiser_id = brand_findings.target
+        WHERE brand_findings.alert_id = alert.id AND brand_findings.target = mention.advertiser_id
+            AND earlier.client = mention.client AND earlier.rival = mention.rival
+            AND earlier.is_news AND earlier.found_at < brand_findings.said_at
+    )"""
+    is_reported_by_alert = t"""EXISTS (
+        SELECT FROM brand_ads
+        WHERE brand_ads.alert_id = alert.id AND brand_ads.advertiser_id = mention.advertiser_id
+            AND brand_ads.creative_id = mention.creative_id
+            AND (brand_ads.is_new OR NOT precedes_alert)
+    )"""
+    is_cleared_in_alert = t"""EXISTS (
+        SELECT FROM brand_findings
+        WHERE alert_id = alert.id AND target IN (mention.rival, mention.advertiser_id)
+            AND review <> 'other'
+    )"""
+    is_mentioning_ad = t"""
+        (domain, advertiser_id, creative_id)
+            = (mention.rival, mention.advertiser_id, mention.creative_id)
+    """
+    mentions_query = t"""
         SELECT client, rival, advertiser_id, creative_id, checksum, word, found_at, position,
-            content.*, shown.*, precedes_alert, EXISTS (
-            SELECT FROM brand_ads
-            WHERE (alert_id, advertiser_id, creative_id)
-                = (alert.id, mention.advertiser_id, mention.creative_id)
-                AND (is_new OR NOT precedes_alert)
-        ) AS is_in_alert
+            content.*, shown.*, precedes_alert, {is_reported_by_alert} AS is_reported_by_alert
         FROM ({visible_mentions(user_id, list_id)}) mention
-        LEFT JOIN brand_alerts alert ON alert.domain = client
-            AND alert.id IN ({user_alerts_sql(user_id)})
-        -- Whether the advertiser's mentions were news before the alert found its first ad. If so,
-        -- they remain the news, and the alert reports only new ads.
-        CROSS JOIN LATERAL (
-            SELECT EXISTS (
-                SELECT FROM brand_findings JOIN mentions earlier ON earlier.advertiser_id = target
-                WHERE alert_id = alert.id AND target = mention.advertiser_id
-                    AND (earlier.client, earlier.rival) = (mention.client, mention.rival)
-                    AND earlier.is_news AND earlier.found_at < said_at
-            ) AS precedes_alert
-        ) order_of_finding
+        LEFT JOIN brand_alerts alert
+            ON alert.domain = mention.client AND alert.id IN ({user_alerts_sql(user_id)})
+        CROSS JOIN LATERAL (SELECT {precedes_alert} AS precedes_alert) order_of_finding
         CROSS JOIN LATERAL (
             SELECT {archive_day_sql(t"first_shown")} AS first_day,
                 {archive_day_sql(t"last_shown")} AS last_day
-            FROM ads
-            WHERE (domain, advertiser_id, creative_id)
-                = (rival, mention.advertiser_id, mention.creative_id)
-            OFFSET 0
+            FROM ads WHERE {is_mentioning_ad}
+            OFFSET 0  -- Forces a look-up by key, here and below.
         ) shown
         CROSS JOIN LATERAL (
-            SELECT source, picture_text, array_remove(
-                ARRAY[headline, description, call_to_action] || sitelinks || picture_text, NULL
-            ) AS texts, {archive_day_sql(EDITED_BEFORE_FOUND_SQL)} AS edited_on
-            FROM ad_content
-            WHERE (domain, advertiser_id, creative_id)
-                = (rival, mention.advertiser_id, mention.creative_id)
+            SELECT source, picture_text, {AD_TEXTS_SQL} AS texts,
+                {archive_day_sql(EDITED_BEFORE_FOUND_SQL)} AS edited_on
+            FROM ad_content WHERE {is_mentioning_ad}
             OFFSET 0
         ) content
-        WHERE (is_news OR NOT CAST({_selects_only_news(span)} AS boolean))
-            -- The limits of an EventFilter. IS NOT false lets a row pass a limit that is NULL.
-            AND (
-                position > CAST({span.after} AS bigint) AND position <= CAST({span.until} AS bigint)
-                AND found_at > CAST({span.known_after} AS timestamptz)
-            ) IS NOT false
-            AND (last_day >= CAST({span.first_day} AS date)
-                AND first_day <= CAST({span.last_day} AS date)) IS NOT false
-            -- Omit rivals that the user has reviewed as harmless in the brand alert of the client.
-            AND NOT EXISTS (
-                SELECT FROM brand_findings
-                WHERE alert_id = alert.id AND target IN (rival, mention.advertiser_id)
-                    AND review <> 'other'
-            )
+        WHERE {_is_in_span_sql(span)} AND NOT {is_cleared_in_alert}
+        -- Exact texts come before OCR, and then the newest ads first.
         ORDER BY source = 'picture', first_day DESC NULLS LAST, mention.creative_id, checksum
     """
-    return run_sql(connection, query, plan_once=True).all()
+    return run_sql(connection, mentions_query, plan_once=True).all()
+
+
+def _is_in_span_sql(span: EventFilter) -> Template:
+    # A limit that is not set makes its comparison NULL, which `IS NOT false` lets pass.
+    return t"""
+        (mention.is_news OR NOT CAST({_selects_only_news(span)} AS boolean))
+        AND (
+            mention.position > CAST({span.after} AS bigint)
+            AND mention.position <= CAST({span.until} AS bigint)
+            AND mention.found_at > CAST({span.known_after} AS timestamptz)
+        ) IS NOT false
+        AND (
+            shown.last_day >= CAST({span.first_day} AS date)
+            AND shown.first_day <= CAST({span.last_day} AS date)
+        ) IS NOT false
+    """
 
 
 def _selects_only_news(span: EventFilter) -> bool:
@@ -172,33 +204,43 @@ def read_ads_with_quote(
     `pair` is (client, rival). The result maps each creative ID to the time when corrected OCR
     removed the phrase, or else to None. Ads that the user has since dismissed are omitted.
     """
-    found = _select_mentions(connection, user_id, list_id, EventFilter())
-    of_pair = [row for row in found if (row.client, row.rival) == pair]
-    rows = [row for row in of_pair if row.checksum in phrases_with(row.word, [quote])]
-    if not rows and "…" in quote:  # The excerpt of a long text may have only a part of the phrase.
-        rows = [row for row in of_pair if not _current_text(row)] or of_pair
+    all_rows = _select_mentions(connection, user_id, list_id, EventFilter())
+    pair_rows = [row for row in all_rows if (row.client, row.rival) == pair]
+    rows = [row for row in pair_rows if row.checksum in phrases_with(row.word, [quote])]
+    if not rows and "…" in quote:
+        # The excerpt of a long text may have only a part of the phrase, so no checksum matches.
+        # Take the ads that have lost their phrase, or else all ads of the pair.
+        rows = [row for row in pair_rows if not _current_text(row)]
+        if not rows:
+            rows = pair_rows
+
     account_keys = {(row.rival, row.advertiser_id) for row in rows}
     verdicts, _owners = read_verdicts_and_owners(connection, account_keys, user_id)
-    return {
-        row.creative_id: _read_correction_time(connection, row)
-        for row in _without_allowed(connection, rows, user_id)
-        if verdicts.get((row.rival, row.advertiser_id)) in {None, Verdict.OWN}
-    }
+    correction_times = {}
+    for row in _without_allowed(connection, rows, user_id):
+        verdict = verdicts.get((row.rival, row.advertiser_id))
+        if verdict is None or verdict == Verdict.OWN:
+            correction_times[row.creative_id] = _read_correction_time(connection, row)
+    return correction_times
 
 
 def _read_correction_time(connection: Connection, mention: Row[Any]) -> datetime | None:
     """Return when corrected OCR removed the phrase; None if any version of the ad still has it."""
-    # Selects when our reading of an ad was corrected, and all strings of the ad's earlier versions.
-    ad_revision_query = t"""
+    # `revised_claims` has a row for an ad only if our reading of the ad was corrected.
+    correction_query = t"""
         SELECT revised_at,
-            jsonb_path_query_array(earlier, '$[*].* ? (@.type() == "string")') AS earlier
-        FROM ad_content JOIN revised_claims USING (domain)
+            -- Every string in the earlier versions of the ad, which are an array of objects.
+            jsonb_path_query_array(earlier, '$[*].* ? (@.type() == "string")') AS earlier_texts
+        FROM ad_content
+        JOIN revised_claims USING (domain)
         WHERE (domain, advertiser_id, creative_id)
-            = ({mention.rival}, {mention.advertiser_id}, {mention.creative_id})
+                = ({mention.rival}, {mention.advertiser_id}, {mention.creative_id})
             AND claim = 'ad:' || creative_id
     """
-    ad = run_sql(connection, ad_revision_query).one_or_none()
-    if ad is None or mention.checksum in phrases_with(mention.word, [*mention.texts, *ad.earlier]):
+    ad = run_sql(connection, correction_query).one_or_none()
+    if ad is None:
+        return None
+    if mention.checksum in phrases_with(mention.word, [*mention.texts, *ad.earlier_texts]):
         return None
     revised_at: datetime = ad.revised_at
     return revised_at
@@ -220,8 +262,11 @@ def read_own_accounts(
     """Return the (domain, advertiser ID) pairs whose advertiser is the domain's own account."""
     verdicts, owners = read_verdicts_and_owners(connection, keys, user_id)
     # An advertiser that is followed directly has its ID in place of a domain.
-    followed = {(domain, advertiser) for domain, advertiser in keys if domain == advertiser}
-    return followed | {key for key in owners if verdicts[key] is not Verdict.PARTNER}
+    followed_advertisers = {
+        (domain, advertiser) for domain, advertiser in keys if domain == advertiser
+    }
+    own_accounts = {key for key in owners if verdicts[key] is not Verdict.PARTNER}
+    return followed_advertisers | own_accounts
 
 
 def _is_common_word(name: str, rows: Sequence[Row[Any]]) -> bool:
@@ -231,16 +276,27 @@ def _is_common_word(name: str, rows: Sequence[Row[Any]]) -> bool:
     half of all, must have the name in lower case within a sentence. For a short name, one text is
     enough as long as no text capitalises the name.
     """
+    lower_name = name.lower()
     any_case = re.compile(rf"\b{re.escape(name)}\b", re.IGNORECASE)
-    lower_case = re.compile(rf"\s{re.escape(name.lower())}\s")
-    texts = {
-        line for row in rows if row.word == name for line in row.texts if any_case.search(line)
-    }
-    lower_count = sum(bool(lower_case.search(line)) and not line.islower() for line in texts)
-    spellings = {match for line in texts for match in any_case.findall(line)}
-    if len(name) <= _MAX_SHORT_NAME_LENGTH and spellings == {name.lower()}:
+    texts: set[str] = set()
+    for row in rows:
+        if row.word == name:
+            texts.update(ad_text for ad_text in row.texts if any_case.search(ad_text))
+
+    within_sentence = re.compile(rf"\s{re.escape(lower_name)}\s")
+    spellings = set()
+    lower_case_texts = 0
+    for ad_text in texts:
+        spellings.update(any_case.findall(ad_text))
+        # A text without any capitals would write a name in lower case too.
+        if within_sentence.search(ad_text) and not ad_text.islower():
+            lower_case_texts += 1
+
+    if len(name) <= _MAX_SHORT_NAME_LENGTH and spellings == {lower_name}:
         return True
-    return name != name.lower() and lower_count > 1 and 2 * lower_count >= len(texts)
+    if name == lower_name:
+        return False
+    return lower_case_texts >= _MIN_LOWER_CASE_TEXTS and lower_case_texts >= len(texts) / 2
 
 
 def _excerpt(ad_text: str, name: str) -> str:
@@ -248,7 +304,8 @@ def _excerpt(ad_text: str, name: str) -> str:
     match = re.search(rf"\b{re.escape(name)}\b", ad_text, re.IGNORECASE)
     if match and len(ad_text) > _MAX_QUOTE_LENGTH and match.start() > _CONTEXT_LENGTH:
         before = ad_text[match.start() - _CONTEXT_LENGTH : match.start()]
-        ad_text = f"… {before.partition(' ')[2]}{ad_text[match.start() :]}"
+        _cut_word, _space, whole_words = before.partition(" ")
+        ad_text = f"… {whole_words}{ad_text[match.start() :]}"
     return sanitise_text(ad_text, _MAX_QUOTE_LENGTH)
 
 
@@ -258,7 +315,15 @@ def _current_text(row: Row[Any]) -> str:
 
 
 def _build_mention(rows: Sequence[Row[Any]], rival_name: str) -> Mention:
-    ad, ad_text = rows[0], _current_text(rows[0])
+    """Sum up the rows of one client and rival, and quote the first row."""
+    start_days = []
+    for row in rows:
+        if start_day := row.edited_on or row.first_day:
+            start_days.append(start_day)
+    positions = [row.position for row in rows if row.position]
+
+    ad = rows[0]
+    ad_text = _current_text(ad)
     from_picture = ad.source == "picture" or ad_text == ad.picture_text
     excerpt = _excerpt(" ".join(ad_text.split()), ad.word)
     return Mention(
@@ -268,8 +333,8 @@ def _build_mention(rows: Sequence[Row[Any]], rival_name: str) -> Mention:
         advertiser_id=ad.advertiser_id,
         quote=AdExcerpt(ad.creative_id, ad.word, excerpt, from_picture),
         ads=len({row.creative_id for row in rows}),
-        since=min(filter(None, (row.edited_on or row.first_day for row in rows)), default=None),
+        since=min(start_days, default=None),
         found_at=max(row.found_at for row in rows),
-        position=max(filter(None, (row.position for row in rows)), default=None),
+        position=max(positions, default=None),
         known_before_alert={row.creative_id for row in rows if row.precedes_alert},
     )

@@ -1,15 +1,15 @@
-"""Find a brand alert's suspects by name, and choose which suspects are checked regularly.
+"""Find advertisers and domains that are named like a brand, and choose which to check regularly.
 
-The names come from the suggestions that the ad archive returns for a search text. A user can clear
-a suspect, or confirm it as somebody else (the review 'other'). Workers call this module through
-`update_alerts`.
+Ada has an alert for "Oak". We search the ad archive's names for "oak", and it suggests the
+advertiser Oak Deals Ltd and the domain `oak-outlet.example`. Both become *suspects*, whose ads are
+then checked. Ada can *clear* a suspect as harmless, or *confirm* it as somebody else, which is
+stored as the review 'other'. Workers call this module through `update_alerts`.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
-from typing import Any
+from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, Engine, Row, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.brand_alerts.findings import FINDINGS, UNCLEARED_SQL
 from ppcfetch.brand_alerts.matching import brand_word_parts, domain_has_word, has_brand_word
@@ -19,7 +19,7 @@ from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.errors import InvalidDomain
 from ppcfetch.guests import may_browse_sql
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.infrastructure.database.sql import run_for_each_row, run_sql
 from ppcfetch.lists.cancelling import cancel_orphans
 from ppcfetch.name_search.request import count_waiting, request_suggestions
 from ppcfetch.name_search.results import (
@@ -42,6 +42,15 @@ LARGE_SUSPECT_ADS = 10_000
 from a marketplace would keep the workers busy for days."""
 
 
+class _NameMatch(NamedTuple):
+    """An advertiser or a domain with a brand word in its name."""
+
+    target: str
+    """The advertiser's ID, or the domain."""
+    advertiser_name: str | None
+    word: str
+
+
 def searches_for(words: Sequence[str]) -> list[str]:
     """Return the name searches for brand words: each word as typed, and as domains spell it."""
     spellings = []
@@ -53,51 +62,53 @@ def searches_for(words: Sequence[str]) -> list[str]:
 
 def _spelled_out(word: str) -> str:
     """Join a word's parts and write out umlauts and "&": "Bär & Co" becomes "baerandco"."""
-    return "".join(brand_word_parts(normalised_forms(word.replace("&", " and "))[-1]))
+    forms = normalised_forms(word.replace("&", " and "))
+    with_umlauts_written_out = forms[-1]
+    return "".join(brand_word_parts(with_umlauts_written_out))
 
 
 def plan_checks(connection: Connection, alert_id: int) -> None:
     """Choose which of an alert's suspects are checked, and how often. Needs the alert's lock."""
-    # Sets `check_every` for an alert's most important suspects (`chosen`), and unsets it for the
-    # rest.
-    statement = t"""
-        WITH chosen AS MATERIALIZED (
-            SELECT target,
-                -- A suspect is checked daily, or weekly if it had no ads or is cleared.
-                CASE WHEN is_empty OR is_cleared
-                    THEN interval '7 days' ELSE interval '1 day' END AS every
-            FROM ({FINDINGS}) finding, LATERAL (
-                SELECT (
-                    SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target
-                ) IS true AS is_empty, review NOT IN {UNCLEARED_SQL} AS is_cleared
-            ) checked
-            -- A cleared suspect is not checked, except a domain that is cleared only through its
-            -- advertisers, because a new advertiser would make it a suspect again.
-            WHERE alert_id = {alert_id} AND (NOT is_cleared OR target IN (
-                SELECT target FROM brand_findings
-                WHERE alert_id = {alert_id} AND review IS NULL AND {is_domain_sql(t"target")}
-            )) AND (
-                -- A large suspect must be confirmed. total_lower is the lower estimate that the
-                -- archive gives of its number of ads, and IS NOT true lets a suspect of unknown
-                -- size pass.
-                review = 'other'
-                OR (
-                    SELECT total_lower >= {LARGE_SUSPECT_ADS:literal} FROM domains
-                    WHERE domain = target
-                ) IS NOT true
-            )
-            -- Confirmed suspects rank first, and cleared or empty ones last. Among equals, a brand
-            -- word in the name wins, and then the newer finding.
-            ORDER BY review = 'other' DESC, is_cleared, is_empty, named IS NULL, found_at DESC,
-                target
-            LIMIT {MAX_CHECKED_SUSPECTS:literal}
-        )
-        UPDATE brand_findings found
-        SET check_every = (SELECT every FROM chosen WHERE target = found.target)
+    # A cleared domain without a review of its own was cleared only through its advertisers. It is
+    # still checked, because a new advertiser would make it a suspect again.
+    is_cleared_by_advertisers = t"""target IN (
+        SELECT target FROM brand_findings
+        WHERE alert_id = {alert_id} AND review IS NULL AND {is_domain_sql(t"target")}
+    )"""
+    # `total_lower` is the archive's lower estimate of the number of ads.
+    is_known_to_be_large = t"""(
+        SELECT total_lower >= {LARGE_SUSPECT_ADS:literal} FROM domains WHERE domain = target
+    )"""
+    is_known_to_be_empty = t"""(
+        SELECT ads = 0 AND checked_at IS NOT NULL FROM domains WHERE domain = target
+    )"""
+    suspects_to_check = t"""
+        SELECT target,
+            CASE WHEN is_empty OR is_cleared THEN interval '7 days' ELSE interval '1 day' END
+                AS every
+        FROM ({FINDINGS}) finding, LATERAL (
+            SELECT {is_known_to_be_empty} IS true AS is_empty,
+                review NOT IN {UNCLEARED_SQL} AS is_cleared,
+                review = 'other' AS is_confirmed
+        ) status
         WHERE alert_id = {alert_id}
-            AND check_every IS DISTINCT FROM (SELECT every FROM chosen WHERE target = found.target)
+            AND (NOT is_cleared OR {is_cleared_by_advertisers})
+            AND (is_confirmed OR {is_known_to_be_large} IS NOT true)
+        ORDER BY
+            is_confirmed DESC,  -- Confirmed suspects come first,
+            is_cleared, is_empty,  -- and cleared or empty ones last.
+            named IS NULL,  -- Among equals, a brand word in the name wins,
+            found_at DESC, target  -- and then the newer finding.
+        LIMIT {MAX_CHECKED_SUSPECTS:literal}
     """
-    run_sql(connection, statement)
+    # This is NULL for a suspect that was not chosen, which ends its checks.
+    new_interval = t"(SELECT every FROM chosen WHERE chosen.target = brand_findings.target)"
+    set_intervals = t"""
+        WITH chosen AS MATERIALIZED ({suspects_to_check})
+        UPDATE brand_findings SET check_every = {new_interval}
+        WHERE alert_id = {alert_id} AND check_every IS DISTINCT FROM {new_interval}
+    """
+    run_sql(connection, set_intervals)
 
 
 def cancel_oversized_checks(engine: Engine) -> None:
@@ -132,75 +143,93 @@ def update_suspects(
     Return 1, or 0 if no alert is due. Requests are made only with `searches_names`, and within
     `pages_per_day`, the user's daily allowance.
     """
-    # An alert is due when it has new words or suggestions, and also hourly, which picks up
-    # advertisers that were reviewed on other pages and suggestions that were committed late.
-    lock_due_alert = t"""
-        SELECT alert.* FROM brand_alerts alert JOIN users ON users.id = user_id
-        WHERE disabled_at IS NULL AND {may_browse_sql(t"alert.user_id")} AND (
-            planned_at IS NULL OR planned_at < now() - interval '1 hour' OR EXISTS (
-                SELECT FROM suggestions WHERE text = ANY(searches) AND read_at > planned_at
-            )
-        )
-        ORDER BY planned_at NULLS FIRST, alert.id LIMIT 1
-        FOR NO KEY UPDATE OF alert SKIP LOCKED
-    """
-    alert = run_sql(connection, lock_due_alert).one_or_none()
+    alert = _lock_due_alert(connection)
     if alert is None:
         return 0
+
     now = read_now(connection)
     suggestions = read_cached_suggestions(connection, alert.searches).values()
-    matches = [
-        {"alert": alert.id, "now": now} | match
-        for match in _matching_suggestions(alert, suggestions)
-    ]
-    if matches:
-        upsert_name_match = """
+    upserts = []
+    for match in _matching_suggestions(alert, suggestions):
+        # The column `named` holds the brand word that was found in the name.
+        upserts.append(t"""
             INSERT INTO brand_findings (alert_id, target, name, named, found_at)
-            VALUES (:alert, :target, :name, :word, :now)
+            VALUES ({alert.id}, {match.target}, {match.advertiser_name}, {match.word}, {now})
             ON CONFLICT (alert_id, target) DO UPDATE
             SET name = excluded.name, named = excluded.named
             WHERE brand_findings.named IS NULL
-        """
-        connection.execute(text(upsert_name_match), matches)
+        """)
+    run_for_each_row(connection, upserts)
     plan_checks(connection, alert.id)
-    # `planned_at` is when `update_suspects` last processed the alert.
-    set_planned_at = t"""
-        UPDATE brand_alerts SET planned_at = {now}, news_at = greatest(
-            news_at, (SELECT max(found_at) FROM brand_findings WHERE alert_id = {alert.id})
-        )
+
+    mark_as_processed = t"""
+        UPDATE brand_alerts
+        SET planned_at = {now},
+            news_at = greatest(  -- When the alert last found something.
+                news_at, (SELECT max(found_at) FROM brand_findings WHERE alert_id = {alert.id})
+            )
         WHERE id = {alert.id}
     """
-    run_sql(connection, set_planned_at)
+    run_sql(connection, mark_as_processed)
     if searches_names:
         _request_searches(connection, alert, pages_per_day)
     return 1
+
+
+def _lock_due_alert(connection: Connection) -> Row[Any] | None:
+    """Lock the alert that is most overdue. `planned_at` is when it was last processed."""
+    lock_due_alert = t"""
+        SELECT alert.*
+        FROM brand_alerts alert
+        JOIN users ON users.id = user_id
+        WHERE disabled_at IS NULL AND {may_browse_sql(t"alert.user_id")} AND (
+            -- The alert has new words.
+            planned_at IS NULL
+            -- An hourly run picks up reviews from other pages, and suggestions committed late.
+            OR planned_at < now() - interval '1 hour'
+            -- The archive has answered one of its searches.
+            OR EXISTS (SELECT FROM suggestions WHERE text = ANY(searches) AND read_at > planned_at)
+        )
+        ORDER BY planned_at NULLS FIRST, alert.id
+        LIMIT 1
+        FOR NO KEY UPDATE OF alert SKIP LOCKED
+    """
+    return run_sql(connection, lock_due_alert).one_or_none()
 
 
 def _request_searches(connection: Connection, alert: Row[Any], pages_per_day: int | None) -> None:
     """Queue the alert's name searches whose cached results are too old."""
     free_slots = MAX_WAITING_BULK_SEARCHES - count_waiting(connection, alert.user_id, Pool.BULK)
     # If the user's budget of paid searches is too small, a factor above 1 spaces out the repeats.
-    max_age = FRESH_SECONDS * read_billed_stretch(connection, alert.user_id)
+    slowdown_factor = read_billed_stretch(connection, alert.user_id)
+    max_age = FRESH_SECONDS * slowdown_factor
     for search in sorted(alert.searches):
-        if free_slots > 0 and checks_left(connection, alert.user_id, pages_per_day) != 0:
-            was_queued = request_suggestions(
-                connection, search, user_id=alert.user_id, pool=Pool.BULK, max_age_s=max_age
-            )
-            if was_queued:
-                free_slots -= 1
+        if free_slots <= 0:
+            return
+        is_allowance_used_up = checks_left(connection, alert.user_id, pages_per_day) == 0
+        if is_allowance_used_up:
+            continue
+        was_queued = request_suggestions(
+            connection, search, user_id=alert.user_id, pool=Pool.BULK, max_age_s=max_age
+        )
+        if was_queued:
+            free_slots -= 1
 
 
 def _matching_suggestions(
     alert: Row[Any], results: Iterable[CachedSuggestions]
-) -> Iterator[dict[str, str | None]]:
+) -> Iterator[_NameMatch]:
     """Yield the suggestions that contain a brand word; the archive also returns partial matches."""
     for result in results:
         for account in result.advertisers:
-            if words := [word for word in alert.words if has_brand_word(account.name or "", word)]:
-                yield {"target": account.advertiser_id, "name": account.name, "word": words[0]}
+            words = [word for word in alert.words if has_brand_word(account.name or "", word)]
+            if words:
+                yield _NameMatch(account.advertiser_id, account.name, words[0])
         for suggested in result.domains:
-            with suppress(InvalidDomain):
+            try:
                 domain = DomainName.parse(suggested)
-                words = [word for word in alert.words if domain_has_word(domain, word)]
-                if words and domain.name != alert.domain:
-                    yield {"target": domain.name, "name": None, "word": words[0]}
+            except InvalidDomain:
+                continue
+            words = [word for word in alert.words if domain_has_word(domain, word)]
+            if words and domain.name != alert.domain:
+                yield _NameMatch(domain.name, None, words[0])
