@@ -21,6 +21,9 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.infrastructure.database.sql import run_sql
 
+_BATCH_SIZE = MAX_DETAILS_ADS
+"""The number of ads that one request asks for, whether it is for content or for countries."""
+
 
 @dataclass(frozen=True, slots=True)
 class EvidenceGaps:
@@ -51,33 +54,36 @@ def read_gaps(
     connection: Connection, advertiser_id: str, ads: Sequence[str] | None = None
 ) -> EvidenceGaps:
     """Return the gaps in all of an advertiser's ads, or only in the creative IDs `ads`."""
-    chosen = None if ads is None else list(ads)
+    chosen = None
+    if ads is not None:
+        chosen = list(ads)
+    # Pruning deletes a picture but keeps its `look`, a perceptual hash.
+    is_picture_pruned = t"(state = 'read' AND picture IS NULL AND look IS NOT NULL)"
+    # One row per ad, merged over the domains that it is stored under.
+    gaps_per_ad = t"""
+        SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
+            bool_and(coalesce(content.is_unread, true)) AS is_unread,
+            bool_or(content.asked_at IS NOT NULL) AS content_requested,
+            creative_id NOT IN (
+                SELECT creative_id FROM ad_details WHERE advertiser_id = {advertiser_id}
+            ) AS lacks_countries,
+            creative_id IN ({pending_details_sql(advertiser_id)}) AS countries_requested,
+            creative_id IN ({failed_details_sql(advertiser_id)}) AS countries_failed
+        FROM ads
+        LEFT JOIN LATERAL (
+            SELECT asked_at, (state = 'waiting' OR {is_picture_pruned}) AS is_unread
+            FROM ad_content
+            WHERE domain = ads.domain AND advertiser_id = {advertiser_id}
+                AND creative_id = ads.creative_id
+            OFFSET 0  -- Forces one lookup per ad.
+        ) content ON true
+        WHERE advertiser_id = {advertiser_id}
+            AND (CAST({chosen} AS text[]) IS NULL OR creative_id = ANY(CAST({chosen} AS text[])))
+        GROUP BY creative_id
+    """
     # One row, whose columns are fields of `EvidenceGaps`.
-    query = t"""
-        WITH per_ad AS MATERIALIZED (
-            -- One row per ad, merged over the domains that it is stored under.
-            SELECT creative_id, min(domain) AS domain, max(last_shown) AS last_shown,
-                bool_and(coalesce(is_unread, true)) AS is_unread,
-                bool_or(asked_at IS NOT NULL) AS content_requested,
-                creative_id NOT IN (
-                    SELECT creative_id FROM ad_details WHERE advertiser_id = {advertiser_id}
-                ) AS lacks_countries,
-                creative_id IN ({pending_details_sql(advertiser_id)}) AS countries_requested,
-                creative_id IN ({failed_details_sql(advertiser_id)}) AS countries_failed
-            FROM ads LEFT JOIN LATERAL (
-                -- A look (perceptual hash) without a picture means that the picture was pruned.
-                SELECT asked_at, state = 'waiting'
-                    OR state = 'read' AND picture IS NULL AND look IS NOT NULL AS is_unread
-                FROM ad_content
-                WHERE domain = ads.domain AND advertiser_id = {advertiser_id}
-                    AND creative_id = ads.creative_id
-                OFFSET 0 -- Forces one lookup per ad.
-            ) content ON true
-            WHERE advertiser_id = {advertiser_id}
-                AND (CAST({chosen} AS text[]) IS NULL
-                    OR creative_id = ANY(CAST({chosen} AS text[])))
-            GROUP BY creative_id
-        )
+    gaps_query = t"""
+        WITH per_ad AS MATERIALIZED ({gaps_per_ad})
         SELECT count(*) FILTER (WHERE is_unread) AS unread,
             count(*) FILTER (WHERE lacks_countries) AS without_countries,
             count(*) FILTER (WHERE content_requested OR (countries_requested AND lacks_countries))
@@ -85,17 +91,17 @@ def read_gaps(
             ARRAY(
                 SELECT ARRAY[domain, creative_id] FROM per_ad
                 WHERE is_unread AND NOT content_requested
-                ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS:literal}
+                ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {_BATCH_SIZE:literal}
             ) AS next_unread,
             ARRAY(
                 SELECT creative_id FROM per_ad
                 WHERE lacks_countries AND NOT countries_requested AND NOT countries_failed
-                ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {MAX_DETAILS_ADS:literal}
+                ORDER BY last_shown DESC NULLS LAST, creative_id LIMIT {_BATCH_SIZE:literal}
             ) AS next_countries,
             count(*) FILTER (WHERE lacks_countries AND countries_failed) AS failed
         FROM per_ad
     """
-    row = run_sql(connection, query).one()
+    row = run_sql(connection, gaps_query).one()
     return EvidenceGaps(advertiser_id, **row._asdict())
 
 
@@ -107,15 +113,18 @@ def request_unread(gaps: EvidenceGaps, content: ContentRequests, user_id: int) -
     ads_by_target = defaultdict(list)
     for target, creative_id in gaps.next_unread:
         ads_by_target[target].append((gaps.advertiser_id, creative_id))
-    for targets_done, (target, ads) in enumerate(ads_by_target.items()):
+
+    is_first_target = True
+    for target, ads in ads_by_target.items():
         try:
             for start in range(0, len(ads), MAX_OPENED_ADS):
                 batch = ads[start : start + MAX_OPENED_ADS]
                 content.request_ads(DomainName(target), batch, user_id)
         except NotAllowedNow:
-            if targets_done:
-                return
-            raise
+            if is_first_target:
+                raise
+            return
+        is_first_target = False
 
 
 def request_countries(

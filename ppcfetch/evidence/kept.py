@@ -35,9 +35,25 @@ SELECT coalesce(saved_ads.user_id, owners.user_id) AS set_by, saved_at, domain, 
 FROM saved_ads JOIN ({LIST_OWNERS}) owners USING (list_id)
 """
 
-_REPORT_PICTURES_SQL = (
-    t"SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures"
-)
+_REPORT_PICTURES_SQL = t"""
+SELECT DISTINCT user_id AS set_by, advertiser_id, picture FROM report_pictures
+"""
+
+# The current and the replaced pictures of the advertisers in the table `marks` of `_pins_sql`.
+_MARKED_PICTURES_SQL = t"""
+SELECT advertiser_id, picture
+FROM domain_advertisers
+CROSS JOIN LATERAL (
+    SELECT picture FROM ad_content
+    WHERE domain = domain_advertisers.domain AND advertiser_id = domain_advertisers.advertiser_id
+        AND picture IS NOT NULL
+    OFFSET 0  -- Forces a lookup per advertiser and domain.
+) current_pictures
+WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+UNION
+SELECT advertiser_id, picture FROM earlier_pictures
+WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
+"""
 
 
 def _pins_sql(user_filter: Template) -> Template:
@@ -45,51 +61,50 @@ def _pins_sql(user_filter: Template) -> Template:
 
     `user_filter` is a SQL condition on `set_by`, the ID of the user who pinned the picture.
     """
-    return t"""
-    WITH marks AS (
-        -- The advertisers that each user has marked.
+    marked_advertisers = t"""
         SELECT set_by, advertiser_id, min(set_at) AS set_at, bool_or(by_operator) AS by_operator
-        FROM ({MARKS_SQL}) marked WHERE {user_filter} GROUP BY set_by, advertiser_id
-    ), marked_pictures AS (
-        -- Their current and replaced pictures. OFFSET 0 forces a lookup per advertiser and domain.
-        SELECT advertiser_id, picture FROM domain_advertisers advertised
-        CROSS JOIN LATERAL (
-            SELECT picture FROM ad_content
-            WHERE domain = advertised.domain AND advertiser_id = advertised.advertiser_id
-                AND picture IS NOT NULL
-            OFFSET 0
-        ) own
-        WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
-        UNION SELECT advertiser_id, picture FROM earlier_pictures
-        WHERE advertiser_id IN (SELECT advertiser_id FROM marks)
-    ), pins AS (
-        -- Pins by a mark, for which saved_id is NULL.
-        SELECT set_by, by_operator, set_at, advertiser_id, NULL AS saved_id, picture
+        FROM ({MARKS_SQL}) marked
+        WHERE {user_filter}
+        GROUP BY set_by, advertiser_id
+    """
+    pins_by_marks = t"""
+        SELECT set_by, by_operator, set_at, advertiser_id, picture,
+            true AS is_by_mark, NULL AS saved_ad_id
         FROM marks JOIN marked_pictures USING (advertiser_id)
-        UNION ALL
-        -- Pins by a saved ad, for which saved_id is the ID of the ad.
-        SELECT set_by, false, saved_at, advertiser_id, creative_id, picture
+    """
+    pins_by_saved_ads = t"""
+        SELECT set_by, false AS by_operator, saved_at AS set_at, advertiser_id, picture,
+            false AS is_by_mark, creative_id AS saved_ad_id
         FROM ({_SAVED_ADS_SQL}) saved
         CROSS JOIN LATERAL (
             SELECT picture FROM ad_content
             WHERE domain = saved.domain AND advertiser_id = saved.advertiser_id
                 AND creative_id = saved.creative_id
-            UNION SELECT picture FROM earlier_pictures
+            UNION
+            SELECT picture FROM earlier_pictures
             WHERE advertiser_id = saved.advertiser_id AND creative_id = saved.creative_id
-        ) own
+        ) ad_pictures
         WHERE {user_filter}
-        UNION ALL
-        -- Pins by a report link, for which saved_id is empty. Their infinite time sorts them last.
-        SELECT set_by, false, 'infinity', advertiser_id, '', picture
-        FROM ({_REPORT_PICTURES_SQL}) linked WHERE {user_filter}
-    )
-    SELECT set_by, by_operator, advertiser_id, saved_id, picture,
-        by_operator OR row_number() OVER quota_order <= {MAX_KEPT_PICTURES:literal} AS is_kept
-    FROM pins JOIN pictures ON hash = picture
-    WINDOW quota_order AS (  -- Marks come first, then the earliest pin, then the oldest picture.
-        PARTITION BY set_by, by_operator
-        ORDER BY saved_id IS NOT NULL, set_at, advertiser_id, stored_at, picture
-    )
+    """
+    # Their infinite time puts these pins last in the quota.
+    pins_by_report_links = t"""
+        SELECT set_by, false AS by_operator, 'infinity' AS set_at, advertiser_id, picture,
+            false AS is_by_mark, NULL AS saved_ad_id
+        FROM ({_REPORT_PICTURES_SQL}) linked
+        WHERE {user_filter}
+    """
+    return t"""
+        WITH marks AS ({marked_advertisers}),
+            marked_pictures AS ({_MARKED_PICTURES_SQL}),
+            pins AS ({pins_by_marks} UNION ALL {pins_by_saved_ads} UNION ALL {pins_by_report_links})
+        SELECT set_by, by_operator, advertiser_id, is_by_mark, saved_ad_id, picture,
+            (by_operator OR row_number() OVER quota_order <= {MAX_KEPT_PICTURES:literal}) AS is_kept
+        FROM pins JOIN pictures ON pictures.hash = pins.picture
+        WINDOW quota_order AS (
+            PARTITION BY set_by, by_operator
+            -- Marks come first, then the earliest pin, then the oldest picture.
+            ORDER BY is_by_mark DESC, set_at, advertiser_id, stored_at, picture
+        )
     """
 
 
@@ -118,36 +133,46 @@ class KeptSpace:
 
 def read_kept_space(connection: Connection) -> KeptSpace | None:
     """Return the storage used by kept pictures, or None if there are none."""
-    # One row: the total size of all kept pictures, and the advertiser with the largest part of it.
-    query = t"""
-        SELECT CAST(sum(sum(bytes)) OVER () AS bigint) AS bytes, advertiser_id FROM (
+    space_query = t"""
+        SELECT advertiser_id,
+            -- The inner sum is the space of one advertiser. The outer sum adds up all of them.
+            CAST(sum(sum(bytes)) OVER () AS bigint) AS total_bytes
+        FROM (
+            -- One row per picture. If advertisers share it, it counts for only one of them.
             SELECT min(advertiser_id) AS advertiser_id, min(octet_length(body)) AS bytes
-            FROM ({KEPT_PICTURES}) kept JOIN pictures ON hash = picture GROUP BY hash
-        ) sized
-        GROUP BY advertiser_id ORDER BY sum(bytes) DESC LIMIT 1
+            FROM ({KEPT_PICTURES}) kept JOIN pictures ON pictures.hash = kept.picture
+            GROUP BY pictures.hash
+        ) picture_sizes
+        GROUP BY advertiser_id
+        ORDER BY sum(bytes) DESC
+        LIMIT 1
     """
-    row = run_sql(connection, query).one_or_none()
-    return None if row is None else KeptSpace(*row)
+    largest = run_sql(connection, space_query).one_or_none()
+    if largest is None:
+        return None
+    return KeptSpace(bytes=largest.total_bytes, largest=largest.advertiser_id)
 
 
 def read_picture_retention(
     connection: Connection, advertiser_id: str, user_id: int
 ) -> PictureRetention:
     """Return whether the user's or an operator's mark protects an advertiser's pictures."""
-    # Returns no row unless the user or an operator has marked the advertiser.
-    query = t"""
-        SELECT NOT bool_or(by_operator) AND EXISTS (
-            SELECT FROM ({_pins_sql(t"set_by = {user_id}")}) pinned
-            WHERE advertiser_id = {advertiser_id} AND saved_id IS NULL AND NOT is_kept
-        ) AS is_over_limit
+    exceeds_quota = t"""EXISTS (
+        SELECT FROM ({_pins_sql(t"set_by = {user_id}")}) pinned
+        WHERE advertiser_id = {advertiser_id} AND is_by_mark AND NOT is_kept
+    )"""
+    marks_query = t"""
+        SELECT NOT bool_or(by_operator) AND {exceeds_quota} AS is_over_limit
         FROM ({MARKS_SQL}) marked
         WHERE advertiser_id = {advertiser_id} AND (set_by = {user_id} OR by_operator)
-        HAVING count(*) > 0
+        HAVING count(*) > 0  -- Without a mark, there is no row.
     """
-    row = run_sql(connection, query).first()
-    if row is None:
+    marks = run_sql(connection, marks_query).first()
+    if marks is None:
         return PictureRetention.UNMARKED
-    return PictureRetention.OVER_LIMIT if row.is_over_limit else PictureRetention.KEPT
+    if marks.is_over_limit:
+        return PictureRetention.OVER_LIMIT
+    return PictureRetention.KEPT
 
 
 def is_over_limit(
@@ -156,7 +181,7 @@ def is_over_limit(
     """Return whether a picture of the user's saved ad falls outside the user's quota."""
     query = t"""
         SELECT bool_or(NOT is_kept) FROM ({_pins_sql(t"set_by = {user_id}")}) pinned
-        WHERE advertiser_id = {advertiser_id} AND saved_id = {creative_id}
+        WHERE advertiser_id = {advertiser_id} AND saved_ad_id = {creative_id}
     """
     return bool(run_sql(connection, query).scalar())
 

@@ -189,4 +189,6 @@ def _landing_domains(
     if listed := [row.domain for row in rows if not DomainName(row.domain).advertiser_id]:
         return listed, DomainAttribution.ARCHIVE
     domain_in_ad = content.words.domain
-    return ([domain_in_ad.name], DomainAttribution.AD) if domain_in_ad else ([], None)
+    if domain_in_ad:
+        return [domain_in_ad.name], DomainAttribution.AD
+    return [], None

@@ -43,6 +43,7 @@ class EvidenceSubject:
     """Whether the advertiser's name is withheld on this site."""
     read_at: datetime
     ads: int
+    """The number of ads in the export."""
     checked_at: datetime | None
     """When all the advertiser's ads were last checked; None if only some domains' ads were."""
     legal_name: str | None = None
@@ -51,6 +52,7 @@ class EvidenceSubject:
     profile_at: datetime | None = None
     """When `legal_name`, `is_verified` and `is_political` were last requested from the archive."""
     choice: BrandAds | None = None
+    """Set if the export has only the ads of a brand alert's case."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
     """Whether the checks of the advertiser itself have found all its ads."""
 
@@ -71,10 +73,13 @@ def read_subject(
         FROM advertisers WHERE advertiser_id = {advertiser_id}
     """
     # The IDs are user input, and PostgreSQL rejects characters such as NUL.
-    is_storable = f"{advertiser_id}{creative_id}".isprintable()
-    row = run_sql(connection, query).one_or_none() if is_storable else None
+    row = None
+    if advertiser_id.isprintable() and (creative_id is None or creative_id.isprintable()):
+        row = run_sql(connection, query).one_or_none()
     if row is None or not row.ads:
-        what = "no ad" if creative_id is None else f"no ad {creative_id!r}"
+        what = "no ad"
+        if creative_id is not None:
+            what = f"no ad {creative_id!r}"
         raise NotFound(
             f"{what} of {advertiser_id} is stored; `ppcfetch fetch {advertiser_id}` reads its ads"
         )
@@ -137,15 +142,17 @@ def _ad_filter_sql(
 def _read_batch(
     connection: Connection, subject: EvidenceSubject, creatives: Sequence[str]
 ) -> list[AdRecord]:
-    rows, replaced = defaultdict(list), defaultdict(list)
+    rows = defaultdict(list)
     for row in _read_ad_rows(connection, subject.advertiser_id, creatives):
         rows[row.creative_id].append(row)
-    query = t"""
+
+    replaced_pictures_query = t"""
         SELECT * FROM earlier_pictures
         WHERE advertiser_id = {subject.advertiser_id}
             AND creative_id = ANY(CAST({list(creatives)} AS text[]))
     """
-    for row in run_sql(connection, query):
+    replaced = defaultdict(list)
+    for row in run_sql(connection, replaced_pictures_query):
         version = AdSnapshot(
             picture=row.picture, captured_at=row.captured_at, until=row.replaced_at
         )
@@ -159,7 +166,10 @@ def _read_ad_rows(
     """Return one row per ad and domain, with the ad's content and details."""
     # OFFSET 0 forces a lookup per ad, even if the planner has no statistics for this advertiser.
     query = t"""
-        SELECT ad.*, content.*, extra.*, {_check_time_sql(t"first_fetch_id")} AS first_found_at,
+        SELECT ad.*,  -- All columns of the table ads.
+            content.*,  -- NULL if the ad has no stored content.
+            extra.details, extra.details_at,  -- NULL if no details are stored.
+            {_check_time_sql(t"first_fetch_id")} AS first_found_at,
             {_check_time_sql(t"last_fetch_id")} AS last_found_at
         FROM unnest(CAST({list(creatives)} AS text[])) AS wanted (id)
         CROSS JOIN LATERAL (

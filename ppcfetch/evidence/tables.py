@@ -39,6 +39,12 @@ def ad_row(
 ) -> dict[str, object]:
     """Return a row of ads.csv. `name` is the advertiser's, `page` the ad's HTML file in the ZIP."""
     summary = record.summary
+    preview: str = record.state
+    if preview == "waiting":
+        preview = "unread"
+    verified_text = None
+    if is_verified is not None:
+        verified_text = str(is_verified).lower()
     return {
         "advertiser_id": record.advertiser_id,
         "advertiser": name,
@@ -53,7 +59,7 @@ def ad_row(
         "countries": " ".join(record.countries),
         "countries_asked_at": record.countries_at,
         **_content_columns(record.content),
-        "preview": "unread" if record.state == "waiting" else record.state,
+        "preview": preview,
         "preview_tried_at": record.tried_at,
         "first_found_at": record.first_found_at,
         "last_found_at": record.last_found_at,
@@ -65,7 +71,7 @@ def ad_row(
         "audience_excluded": " ".join(summary.audience_excluded or ()),
         "topic": summary.topic,
         "legal_name": legal_name,
-        "is_verified": None if is_verified is None else str(is_verified).lower(),
+        "is_verified": verified_text,
     }
 
 
@@ -102,7 +108,9 @@ def _content_columns(version: AdSnapshot) -> dict[str, object]:
 def _picture_state(version: AdSnapshot) -> str:
     if version.picture:
         return "re-encoded"
-    return "pruned" if version.is_pruned else ""
+    if version.is_pruned:
+        return "pruned"
+    return ""
 
 
 def _format_cell(value: object) -> object:

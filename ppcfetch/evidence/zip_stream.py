@@ -43,7 +43,9 @@ class Member:
         self.name, self.scratch = name, scratch
         self.size = self.crc = 0
         self.digest = sha256()
-        self.deflate = zlib.compressobj(wbits=-zlib.MAX_WBITS) if compress else None
+        self.deflate = None
+        if compress:
+            self.deflate = zlib.compressobj(wbits=-zlib.MAX_WBITS)
 
     def write(self, content: str | bytes) -> None:
         """Append bytes, or text as UTF-8. Raises: PpcFetchError beyond 4 GiB."""
@@ -53,7 +55,9 @@ class Member:
             raise PpcFetchError(f"{self.name} would be larger than 4 GiB")
         self.crc = zlib.crc32(data, self.crc)
         self.digest.update(data)
-        self.scratch.write(self.deflate.compress(data) if self.deflate else data)
+        if self.deflate:
+            data = self.deflate.compress(data)
+        self.scratch.write(data)
 
 
 class ZipStream:
@@ -94,13 +98,14 @@ class ZipStream:
 
     def _write(self, member: Member) -> Iterator[bytes]:
         """Yield a member's local header and data, and buffer its central directory entry."""
+        method = ZIP_STORED
         if member.deflate:
+            method = ZIP_DEFLATED
             member.scratch.write(member.deflate.flush())
         name, stored_size = member.name.encode("ascii"), member.scratch.tell()
         version, extra = _VERSION, b""
         if self._offset >= _MAX_32:  # The offset needs 8 bytes, so it goes into an extra field.
             version, extra = _VERSION_64, pack("<2HQ", _ZIP64_EXTRA_TAG, 8, self._offset)
-        method = ZIP_DEFLATED if member.deflate else ZIP_STORED
         # These fields are the same in the local header and the directory entry. No flags are set.
         common = pack("<5H", version, 0, method, self._time, self._date)
         common += pack("<3LH", member.crc, stored_size, member.size, len(name))

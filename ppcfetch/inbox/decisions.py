@@ -1,8 +1,12 @@
 """Build the rows in which a user classifies companies, for the inbox and the review pages.
 
-A company needs a review if it advertises one of the user's domains, or if a brand alert found it
-using the user's brand (a *suspect*; its entry in the alert is a *finding*). A row, `Decision`, has
-one question per domain: is this company the owner, a partner, somebody else, or unrelated?
+Tents Ltd pays for ads that lead to Ada's domain `oak.example`, and her brand alert has also found
+it using the name of `fern.example`. Ada gets one row, a `Decision`, with a question for each of the
+two domains: is Tents Ltd the owner, a partner, somebody else, or unrelated?
+
+- A *payer* is an advertiser that pays for ads which lead to the user's domain.
+- A *suspect* uses the user's brand, and its entry in the brand alert is a *finding*.
+- A `Review` is an answer. A `Verdict` is the same, without the answers "unrelated" and "unknown".
 """
 
 from collections import defaultdict
@@ -18,7 +22,7 @@ from ppcfetch.catalogue.payers import PayingAdvertiser, other_domains_sql
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.verdicts.rule import Verdict, suggest_verdict
+from ppcfetch.verdicts.rule import suggest_verdict
 
 REVIEW_PAGE_SIZE = 25
 MAX_QUESTIONS = 30
@@ -43,18 +47,23 @@ class ReviewQuestion:
     def suggested(self) -> Review | None:
         """The most likely answer, or None if there is no basis for a suggestion."""
         if self.payer:
-            return Review(self.payer.suggested) if self.payer.suggested else None
-        if self.findings[0].review is not Review.UNKNOWN:
+            if self.payer.suggested:
+                return Review(self.payer.suggested)
             return None
-        account = self.findings[0].account
+
+        main_finding = self.findings[0]
+        if main_finding.review is not Review.UNKNOWN:
+            return None  # The user has already answered.
+        account = main_finding.account
         if account.verdict:
             return Review(account.verdict)
         if account.record.share:  # The company has run some of the domain's own ads.
             return Review(suggest_verdict(account.record, other_domains=0))
         if self.is_namesake:
             return Review.UNRELATED
-        has_ads = any(finding.ads or finding.stored_ads for finding in self.findings)
-        return Review.OTHER if has_ads else None
+        if any(finding.ads or finding.stored_ads for finding in self.findings):
+            return Review.OTHER
+        return None
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,10 +82,11 @@ class Decision:
     @property
     def name(self) -> str:
         """The company's display name."""
-        first = self.questions[0]
-        if first.payer:
-            return first.payer.label
-        return first.findings[0].twin_name or first.findings[0].name
+        question = self.questions[0]
+        if question.payer:
+            return question.payer.label
+        main_finding = question.findings[0]
+        return main_finding.twin_name or main_finding.name
 
     @property
     def findings(self) -> Sequence[Finding]:
@@ -87,7 +97,19 @@ class Decision:
     def suggested(self) -> Review | None:
         """The suggested answer if all questions agree on it, otherwise None."""
         suggestions = {question.suggested for question in self.questions}
-        return suggestions.pop() if len(suggestions) == 1 else None
+        if len(suggestions) == 1:
+            return suggestions.pop()
+        return None
+
+
+@dataclass(frozen=True, slots=True)
+class _WantedAd:
+    """Where to look for a row's example ad."""
+
+    domain: str
+    advertiser_id: str
+    creative_id: str | None = None
+    """The ad to prefer, because it uses the brand."""
 
 
 def group_by_advertiser(
@@ -97,26 +119,25 @@ def group_by_advertiser(
     by_advertiser = defaultdict(list)
     for domain, advertiser in payers:
         by_advertiser[advertiser.advertiser_id].append(ReviewQuestion(domain, advertiser))
-    rows = (
-        Decision(DomainName(key), questions[:MAX_QUESTIONS], more=len(questions[MAX_QUESTIONS:]))
-        for key, questions in by_advertiser.items()
-    )
-    return sorted(rows, key=lambda row: min(map(_urgency_rank, row.questions)))
+    rows = []
+    for advertiser_id, questions in by_advertiser.items():
+        left_out = max(0, len(questions) - MAX_QUESTIONS)
+        rows.append(Decision(DomainName(advertiser_id), questions[:MAX_QUESTIONS], more=left_out))
+    return sorted(rows, key=_urgency_rank)
 
 
 def read_suspects(
     connection: Connection, companies: Sequence[Sequence[Suspect]]
 ) -> Sequence[Decision]:
-    """Load the findings of the companies from `read_companies`, and return a row per company."""
+    """Return a row per company. A company is given as its suspects, as by `read_companies`."""
     targets_by_alert = defaultdict(list)
     for company in companies:
         for suspect in company[:MAX_QUESTIONS]:
             targets_by_alert[suspect.alert_id].append(suspect.target)
-    findings = {
-        (alert_id, finding.target.name): finding
-        for alert_id, targets in targets_by_alert.items()
-        for finding in read_findings_by_target(connection, alert_id, targets)
-    }
+    findings = {}
+    for alert_id, targets in targets_by_alert.items():
+        for finding in read_findings_by_target(connection, alert_id, targets):
+            findings[alert_id, finding.target.name] = finding
     return [_suspect_row(company[:MAX_QUESTIONS], findings) for company in companies]
 
 
@@ -124,11 +145,14 @@ def merge_decisions(suspects: Sequence[Decision], payers: Sequence[Decision]) ->
     """Return the suspects' rows, then the advertisers'. A company in both gets one combined row."""
     rows = {row.company: row for row in suspects}
     for row in payers:
-        existing = rows.get(row.company, row)
-        questions = {question.domain: question for question in existing.questions}
+        questions = {}
+        if suspect_row := rows.get(row.company):
+            questions = {question.domain: question for question in suspect_row.questions}
         for question in row.questions:
-            combined = questions.get(question.domain, question)
-            questions[question.domain] = replace(combined, payer=question.payer)
+            if brand_question := questions.get(question.domain):
+                questions[question.domain] = replace(brand_question, payer=question.payer)
+            else:
+                questions[question.domain] = question
         rows[row.company] = replace(row, questions=list(questions.values()))
     return list(rows.values())
 
@@ -137,99 +161,121 @@ def with_example_ads(connection: Connection, rows: Sequence[Decision]) -> Sequen
     """Return the rows with an example ad and the company's other domains filled in."""
     if not rows:
         return rows
-    domains, advertiser_ids, creatives = map(list, zip(*map(_example_ad_key, rows), strict=True))
-    ads = _read_example_ads(connection, domains, advertiser_ids, creatives)
-    query = t"""
+    wanted_ads = [_wanted_ad(row) for row in rows]
+    ads = _read_example_ads(connection, wanted_ads)
+
+    advertiser_ids = [wanted.advertiser_id for wanted in wanted_ads]
+    advertised_domains_query = t"""
         SELECT advertiser_id, {other_domains_sql(t"wanted")} AS domains
         FROM (SELECT unnest(CAST({advertiser_ids} AS text[])) AS advertiser_id, '' AS domain) wanted
     """
-    advertised = {
-        row.advertiser_id: row.domains for row in run_sql(connection, query, plan_once=True)
-    }
-    return [
-        replace(row, ad=ads.get(index), elsewhere=_other_domains(row, advertised[advertiser]))
-        for index, (row, advertiser) in enumerate(zip(rows, advertiser_ids, strict=True), 1)
-    ]
+    domains_by_advertiser = {}
+    for advertiser_id, domains in run_sql(connection, advertised_domains_query, plan_once=True):
+        domains_by_advertiser[advertiser_id] = domains
+
+    completed = []
+    for row, advertiser_id, ad in zip(rows, advertiser_ids, ads, strict=True):
+        elsewhere = _other_domains(row, domains_by_advertiser[advertiser_id])
+        completed.append(replace(row, ad=ad, elsewhere=elsewhere))
+    return completed
 
 
 def _read_example_ads(
-    connection: Connection,
-    domains: list[str],
-    advertiser_ids: list[str],
-    creatives: list[str | None],
-) -> dict[int, StoredAd]:
-    """Return one example ad per requested (domain, advertiser, creative ID), numbered from 1."""
-    query = t"""
-        SELECT wanted.row_index, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
-        FROM unnest(CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]),
-            CAST({creatives} AS text[]))
-            WITH ORDINALITY AS wanted (domain, id, creative, row_index)
+    connection: Connection, wanted_ads: Sequence[_WantedAd]
+) -> list[StoredAd | None]:
+    """Return the best example for each wanted ad, or None where no ad is stored."""
+    domains = [wanted.domain for wanted in wanted_ads]
+    advertiser_ids = [wanted.advertiser_id for wanted in wanted_ads]
+    creative_ids = [wanted.creative_id for wanted in wanted_ads]
+    # The candidates for one row `wanted`. The lowest priority number wins.
+    candidates = t"""
+        (  -- The best example is the requested creative.
+            SELECT domain, creative_id, 0 AS priority FROM ad_content
+            WHERE advertiser_id = wanted.id AND creative_id = wanted.creative
+            LIMIT {AD_CANDIDATES:literal}
+        ) UNION ALL (  -- Next is an ad for the domain with text, then one with a picture.
+            SELECT domain, creative_id, CASE WHEN wording IS NULL THEN 2 ELSE 1 END FROM ad_content
+            WHERE domain = wanted.domain AND advertiser_id = wanted.id
+                AND (wording IS NOT NULL OR picture IS NOT NULL)
+            LIMIT {AD_CANDIDATES:literal}
+        ) UNION ALL (  -- Failing that, any ad for the domain.
+            SELECT domain, creative_id, 3 FROM ads
+            WHERE domain = wanted.domain AND advertiser_id = wanted.id
+            LIMIT 1
+        )
+    """
+    best_candidate = t"""
+        SELECT ad.*
+        FROM ({candidates}) candidate
         CROSS JOIN LATERAL (
-            SELECT candidate.* FROM (
-                (  -- The best example is the requested creative.
-                    SELECT domain, creative_id, 0 AS priority FROM ad_content
-                    WHERE advertiser_id = wanted.id AND creative_id = wanted.creative
-                    LIMIT {AD_CANDIDATES:literal}
-                ) UNION ALL (  -- Next is an ad for the domain with text, then one with a picture.
-                    SELECT domain, creative_id, CASE WHEN wording IS NULL THEN 2 ELSE 1 END
-                    FROM ad_content
-                    WHERE domain = wanted.domain AND advertiser_id = wanted.id
-                        AND (wording IS NOT NULL OR picture IS NOT NULL)
-                    LIMIT {AD_CANDIDATES:literal}
-                ) UNION ALL (  -- Failing that, any ad for the domain.
-                    SELECT domain, creative_id, 3 FROM ads
-                    WHERE domain = wanted.domain AND advertiser_id = wanted.id LIMIT 1
-                )
-            ) ranked
-            CROSS JOIN LATERAL (
-                SELECT * FROM ads
-                WHERE domain = ranked.domain AND advertiser_id = wanted.id
-                    AND creative_id = ranked.creative_id
-                OFFSET 0  -- Forces one lookup per candidate.
-            ) candidate
-            ORDER BY priority, last_shown DESC NULLS LAST, candidate.creative_id LIMIT 1
-        ) kept
+            SELECT * FROM ads
+            WHERE domain = candidate.domain AND advertiser_id = wanted.id
+                AND creative_id = candidate.creative_id
+            OFFSET 0  -- Forces one lookup per candidate.
+        ) ad
+        ORDER BY candidate.priority, ad.last_shown DESC NULLS LAST, ad.creative_id
+        LIMIT 1
+    """
+    examples_query = t"""
+        SELECT wanted.row_number, {STORED_AD_COLUMNS}, advertisers.name, {CONTENT_COLUMNS}
+        FROM unnest(
+            CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]),
+            CAST({creative_ids} AS text[])
+        ) WITH ORDINALITY AS wanted (domain, id, creative, row_number)
+        CROSS JOIN LATERAL ({best_candidate}) kept
         LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
         {JOIN_CONTENT_SQL}
     """
-    return {row.row_index: stored_ad(row) for row in run_sql(connection, query, plan_once=True)}
+    examples: list[StoredAd | None] = [None] * len(wanted_ads)
+    for row in run_sql(connection, examples_query, plan_once=True):
+        examples[row.row_number - 1] = stored_ad(row)  # SQL counts from 1.
+    return examples
 
 
-def _urgency_rank(question: ReviewQuestion) -> int:
+def _urgency_rank(row: Decision) -> int:
     """Rank disputed verdicts first, then advertisers that are probably somebody else."""
-    if question.payer and question.payer.verdict:
+    if any(question.payer and question.payer.verdict for question in row.questions):
         return 0
-    return 1 if question.suggested == Verdict.OTHER.value else 2
+    if any(question.suggested is Review.OTHER for question in row.questions):
+        return 1
+    return 2
 
 
 def _suspect_row(
-    company: Sequence[Suspect], findings: Mapping[tuple[int, str], Finding]
+    suspects: Sequence[Suspect], findings: Mapping[tuple[int, str], Finding]
 ) -> Decision:
-    by_brand = defaultdict(list)
+    """Return the row for one company's suspects. `findings` is keyed by alert ID and target."""
+    suspects_by_brand = defaultdict(list)
     # The company's own finding sorts before those about its look-alike domains.
-    for suspect in sorted(company, key=lambda suspect: suspect.target != suspect.company):
-        by_brand[suspect.brand].append(suspect)
-    questions = [
-        ReviewQuestion(
-            DomainName(brand),
-            findings=[findings[suspect.alert_id, suspect.target] for suspect in suspects],
-            is_namesake=suspects[0].is_namesake,
+    for suspect in sorted(suspects, key=lambda suspect: suspect.target != suspect.company):
+        suspects_by_brand[suspect.brand].append(suspect)
+
+    questions = []
+    for brand, brand_suspects in suspects_by_brand.items():
+        brand_findings = [findings[suspect.alert_id, suspect.target] for suspect in brand_suspects]
+        is_namesake = brand_suspects[0].is_namesake
+        questions.append(
+            ReviewQuestion(DomainName(brand), findings=brand_findings, is_namesake=is_namesake)
         )
-        for brand, suspects in by_brand.items()
-    ]
-    return Decision(DomainName(company[0].company), questions)
+    return Decision(DomainName(suspects[0].company), questions)
 
 
-def _example_ad_key(row: Decision) -> tuple[str, str, str | None]:
-    """Return (domain, advertiser ID, creative ID or None), preferring an ad that uses the brand."""
-    first, company = row.questions[0], row.company
-    quotes = [quote for finding in row.findings for quote in finding.quotes]
-    quoted_ad = quotes[0].creative_id if quotes else None
-    if not company.advertiser_id:  # A look-alike domain: use its first advertiser.
-        return company.name, next(iter(first.findings[0].payers), ""), None
-    # The last finding is about a look-alike domain, if the advertiser has one.
-    target = first.domain if first.payer else first.findings[-1].target
-    return target.name, company.name, quoted_ad
+def _wanted_ad(row: Decision) -> _WantedAd:
+    question = row.questions[0]
+    is_look_alike = not row.company.advertiser_id
+    if is_look_alike:
+        largest_advertiser = next(iter(question.findings[0].payers), "")
+        return _WantedAd(row.company.name, largest_advertiser)
+
+    if question.payer:
+        domain = question.domain
+    else:
+        # The last finding is about a look-alike domain, if the advertiser has one.
+        domain = question.findings[-1].target
+    for finding in row.findings:
+        if finding.quotes:
+            return _WantedAd(domain.name, row.company.name, finding.quotes[0].creative_id)
+    return _WantedAd(domain.name, row.company.name)
 
 
 def _other_domains(row: Decision, domains: Iterable[str]) -> Sequence[DomainName]:

@@ -21,6 +21,7 @@ MAX_FAILED_NAMES = 10
 MAX_UNCHECKED_NAMES = 20
 """The maximum number of outdated domains that the inbox lists by name."""
 _MAX_NEXT_DUE = 100
+"""The number of stalest domains from which the time of the next check is worked out."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,7 +47,9 @@ class FollowedDomains:
     next_due: Sequence[str]
     """The domains being checked or checked longest ago. They determine when the next check is."""
     failed: int
+    """The number of domains with an incomplete check since their last complete one."""
     failures: Sequence[Failure]
+    """The most recent of those incomplete checks, up to `MAX_FAILED_NAMES`."""
     longest_unchecked: timedelta = timedelta(0)
     """The age of the stalest domain's last check; decades if a domain was never checked."""
     partly_read: Sequence[str] = ()
@@ -59,13 +62,22 @@ class FollowedDomains:
 
 
 def read_followed_domains(
-    connection: Connection, user_id: int, since: datetime, outdated: datetime | None = None
+    connection: Connection, user_id: int, since: datetime, fresh_after: datetime | None = None
 ) -> FollowedDomains:
     """Return the user's followed domains, and count how many were checked after `since`.
 
-    A domain checked after `outdated` is too fresh to check again, so it never counts as unchecked.
+    A domain checked after `fresh_after` needs no new check, so it never counts as unchecked.
     """
-    row = _read_check_status(connection, user_id, since, min(since, outdated or since))
+    stale_before = since
+    if fresh_after is not None:
+        stale_before = min(since, fresh_after)
+    row = _read_check_status(connection, user_id, since, stale_before)
+
+    failures = []
+    for domain, check_id, ended_at, error in row.failures:
+        failures.append(
+            Failure(DomainName(domain), check_id, datetime.fromisoformat(ended_at), error)
+        )
     return FollowedDomains(
         domains=row.domains.split(),
         checked=row.checked,
@@ -75,10 +87,7 @@ def read_followed_domains(
         failed=row.failed,
         longest_unchecked=row.longest_unchecked or timedelta(0),
         partly_read=row.partly_read or (),
-        failures=[
-            Failure(DomainName(domain), check_id, datetime.fromisoformat(at), error)
-            for domain, check_id, at, error in row.failures
-        ],
+        failures=failures,
     )
 
 
@@ -93,52 +102,61 @@ def read_domains(connection: Connection, user_id: int, list_id: int | None = Non
 
 
 def _read_check_status(
-    connection: Connection, user_id: int, since: datetime, outdated: datetime
+    connection: Connection, user_id: int, since: datetime, stale_before: datetime
 ) -> Row[Any]:
     """Return one row with the fields of `FollowedDomains`."""
-    query = t"""
-        WITH followed AS MATERIALIZED (
-            -- One row per domain, with the time of its last complete or else partial check.
-            SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at,
-                early_count, {MAY_BE_FAILING} AS may_be_failing
-            FROM ({followed_domains_sql(user_id)}) own LEFT JOIN domains USING (domain)
-        ), totals AS MATERIALIZED (
-            SELECT coalesce(string_agg(domain, ' '), '') AS domains,
-                min(coalesce(checked_at, 'epoch')) AS oldest,
-                count(*) FILTER (WHERE checked_at > {since}) AS checked,
-                array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= {outdated})
-                    AS unchecked,
-                -- Narrows down `failed`.
-                array_agg(domain) FILTER (WHERE may_be_failing) AS suspected,
-                -- Most running ads first.
-                array_agg(domain ORDER BY early_count DESC NULLS LAST, domain)
-                    FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
-            FROM followed
-        ), failed AS MATERIALIZED (
-            -- The latest incomplete check of each domain, if no complete check came after it.
-            SELECT domains.domain, id, finished_at, error
-            FROM (SELECT unnest(suspected) AS domain FROM totals) domains CROSS JOIN LATERAL (
-                SELECT * FROM incomplete_checks
-                WHERE domain = domains.domain AND id > (
-                    SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = domains.domain
-                )
-                ORDER BY id DESC LIMIT 1
-            ) latest
-        )
-        SELECT domains, checked, partly_read, now() - oldest AS longest_unchecked,
-            ARRAY(
-                (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST
-                    LIMIT {_MAX_NEXT_DUE:literal})
-                UNION SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
-            ) AS next_due,
-            coalesce(cardinality(unchecked), 0) AS unchecked,
-            ARRAY(SELECT unnest(unchecked) ORDER BY 1 LIMIT {MAX_UNCHECKED_NAMES:literal})
+    # One row per domain, with the time of its last complete or else partial check.
+    followed = t"""
+        SELECT domain, coalesce(checked_at, partly_read_at) AS checked_at, partly_read_at,
+            early_count AS running_ads_so_far, {MAY_BE_FAILING} AS may_be_failing
+        FROM ({followed_domains_sql(user_id)}) own
+        LEFT JOIN domains USING (domain)
+    """
+    # One row that sums up all followed domains.
+    totals = t"""
+        SELECT coalesce(string_agg(domain, ' '), '') AS domains,
+            min(coalesce(checked_at, 'epoch')) AS oldest_check,
+            count(*) FILTER (WHERE checked_at > {since}) AS checked,
+            array_agg(domain) FILTER (WHERE checked_at IS NULL OR checked_at <= {stale_before})
+                AS stale_domains,
+            array_agg(domain) FILTER (WHERE may_be_failing) AS possibly_failing,
+            array_agg(domain ORDER BY running_ads_so_far DESC NULLS LAST, domain)
+                FILTER (WHERE partly_read_at IS NOT NULL) AS partly_read
+        FROM followed
+    """
+    # The latest incomplete check of each domain, if no complete check came after it.
+    failed_checks = t"""
+        SELECT candidate.domain, id, finished_at, error
+        FROM (SELECT unnest(possibly_failing) AS domain FROM totals) candidate
+        CROSS JOIN LATERAL (
+            SELECT * FROM incomplete_checks
+            WHERE domain = candidate.domain AND id > (
+                SELECT coalesce(max(id), 0) FROM complete_checks WHERE domain = candidate.domain
+            )
+            ORDER BY id DESC
+            LIMIT 1
+        ) latest
+    """
+    next_due = t"""
+        (SELECT domain FROM followed ORDER BY checked_at NULLS FIRST LIMIT {_MAX_NEXT_DUE:literal})
+        UNION
+        SELECT domain FROM followed JOIN fetches USING (domain) WHERE state = 'active'
+    """
+    status_query = t"""
+        WITH followed AS MATERIALIZED ({followed}),
+            totals AS MATERIALIZED ({totals}),
+            failed_checks AS MATERIALIZED ({failed_checks})
+        SELECT domains, checked, partly_read,
+            now() - oldest_check AS longest_unchecked,
+            ARRAY({next_due}) AS next_due,
+            coalesce(cardinality(stale_domains), 0) AS unchecked,
+            ARRAY(SELECT unnest(stale_domains) ORDER BY 1 LIMIT {MAX_UNCHECKED_NAMES:literal})
                 AS unchecked_names,
-            (SELECT count(*) FROM failed) AS failed,
+            (SELECT count(*) FROM failed_checks) AS failed,
             ARRAY(
-                SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed
+                SELECT jsonb_build_array(domain, id, finished_at, error) FROM failed_checks
                 ORDER BY finished_at DESC, domain LIMIT {MAX_FAILED_NAMES:literal}
             ) AS failures
         FROM totals
     """
-    return run_sql(connection, query, plan_once=True).one()
+    return run_sql(connection, status_query, plan_once=True).one()

@@ -5,7 +5,6 @@ An *event* is one change in a domain's ads, and its *position* is its serial num
 events are ranked before pagination, so the most important appear on the first page.
 """
 
-from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
@@ -102,63 +101,107 @@ def limit_unread(
 ) -> NewsSelection:
     """Narrow a selection of unread news if it would be slow to load after a long absence.
 
-    `since` is when the user last read the news. If that is over `_LONG_ABSENCE` ago, they get only
-    the last week's new ads, provided that this skips more than `_MAX_OLD_EVENTS` events.
+    `since` is when the user last read the news. Somebody who returns after more than 30 days may
+    have thousands of old events about new ads waiting. If there are more than `_MAX_OLD_EVENTS`,
+    only the last week's new ads are counted.
     """
     now = datetime.now(UTC)
     if now - since <= _LONG_ABSENCE:
         return selection
-    list_id = selection.list_id
-    domains = read_domains(connection, user_id, list_id) if list_id else followed
-    span = replace(selection.span, counted_from=archive_day(now) - RECENT_PERIOD)
-    is_slow = skips_more_than(connection, domains, span, user_id, limit=_MAX_OLD_EVENTS)
-    return replace(selection, span=span) if is_slow else selection
+    domains = _selected_domains(connection, user_id, followed, selection)
+    last_week = replace(selection.span, counted_from=archive_day(now) - RECENT_PERIOD)
+    if skips_more_than(connection, domains, last_week, user_id, limit=_MAX_OLD_EVENTS):
+        return replace(selection, span=last_week)
+    return selection
 
 
 def read_inbox_news(
     connection: Connection, user_id: int, followed: Sequence[str], selection: NewsSelection
 ) -> InboxNews:
     """Return a page of news about the `followed` domains and the user's brand alerts."""
-    span, list_id = selection.span, selection.list_id
-    domains = read_domains(connection, user_id, list_id) if list_id else followed
-
-    def read_lists_of(events: Sequence[Event]) -> Mapping[str, tuple[int, str]]:
-        """Map each event's domain to the (ID, name) of the list under which it appears."""
-        if list_id:
-            return defaultdict(lambda: _UNLISTED, dict.fromkeys(domains, (list_id, "")))
-        event_domains = {event.domain.name for event in events}
-        first_lists = read_first_list_by_domain(connection, user_id, event_domains)
-        return defaultdict(lambda: _UNLISTED, first_lists)
+    span = selection.span
+    domains = _selected_domains(connection, user_id, followed, selection)
+    sorter = _ListSorter(connection, user_id, selection.list_id, domains)
 
     def filter_and_add_roles(events: Sequence[Event]) -> Sequence[Event]:
-        if list_id is not None:
-            list_of = read_lists_of(events)
-            events = [event for event in events if list_of[event.domain.name][0] == list_id]
-        return with_roles(connection, user_id, events)  # Client or rival: that affects the ranking.
+        # Whether a domain is a client or a rival affects the ranking.
+        return with_roles(connection, user_id, sorter.keep_selected(events))
 
-    query = AllEvents(domains, span, summed=True)  # New ads are counted, but not loaded.
-    findings = read_brand_events(connection, user_id, span)
-    news = read_ranked_news(connection, query, user_id, beside=findings, adapt=filter_and_add_roles)
-    list_of = read_lists_of(news.rows)
-    rows_by_list = group_events(news.rows, lambda event: list_of[event.domain.name])
-    lists = [_build_list_news(*key, rows) for key, rows in rows_by_list.items()]
-    shown, later, pages = _paginate(lists, selection.page)
-    detailed = news.detailed(*(section.events for section in shown))
-    last_position = read_last_position(connection)
-    return InboxNews(
-        position=last_position if span.until is None else min(last_position, span.until),
-        events=news.rows,
-        lists=[
+    domain_events = AllEvents(domains, span, summed=True)  # New ads are counted, but not loaded.
+    brand_events = read_brand_events(connection, user_id, span)
+    news = read_ranked_news(
+        connection, domain_events, user_id, beside=brand_events, adapt=filter_and_add_roles
+    )
+
+    list_by_domain = sorter.read_lists(news.rows)
+    rows_by_list = group_events(
+        news.rows, lambda row: list_by_domain.get(row.domain.name, _UNLISTED)
+    )
+    lists = []
+    for (list_id, name), rows in rows_by_list.items():
+        lists.append(_build_list_news(list_id, name, rows))
+    page_lists, later_events, page_count = _paginate(lists, selection.page)
+
+    # Only the rows on this page get their details.
+    detailed_rows = news.detailed(*(section.events for section in page_lists))
+    detailed_lists = []
+    for section, details in zip(page_lists, detailed_rows, strict=True):
+        detailed_lists.append(
             ListNews(
-                section.list_id, section.name, rows, section.more, section.biggest, section.minor
+                section.list_id, section.name, details, section.more, section.biggest, section.minor
             )
-            for section, rows in zip(shown, detailed, strict=True)
-        ],
-        pages=pages,
-        later=later,
+        )
+
+    position = read_last_position(connection)
+    if span.until is not None:
+        position = min(position, span.until)
+    return InboxNews(
+        position=position,
+        events=news.rows,
+        lists=detailed_lists,
+        pages=page_count,
+        later=later_events,
         opening=news.opening(news.rows),
         began=sorted(news.began, key=lambda event: (-event.day.toordinal(), event.domain.name)),
     )
+
+
+def _selected_domains(
+    connection: Connection, user_id: int, followed: Sequence[str], selection: NewsSelection
+) -> Sequence[str]:
+    if selection.list_id:
+        return read_domains(connection, user_id, selection.list_id)
+    return followed
+
+
+@dataclass(frozen=True, slots=True)
+class _ListSorter:
+    """Finds the list under which the inbox shows each event."""
+
+    connection: Connection
+    user_id: int
+    selected_id: int | None
+    """The list that the user has selected: 0 for the domains in no list, and None for all news."""
+    selected_domains: Sequence[str]
+
+    def read_lists(self, events: Sequence[Event | NewsRow]) -> Mapping[str, tuple[int, str]]:
+        """Map the events' domains to the (ID, name) of their list, omitting unlisted domains."""
+        if self.selected_id:
+            return dict.fromkeys(self.selected_domains, (self.selected_id, ""))
+        event_domains = {event.domain.name for event in events}
+        return read_first_list_by_domain(self.connection, self.user_id, event_domains)
+
+    def keep_selected(self, events: Sequence[Event]) -> Sequence[Event]:
+        """Return the events that appear under the selected list."""
+        if self.selected_id is None:
+            return events
+        list_by_domain = self.read_lists(events)
+        selected_events = []
+        for event in events:
+            list_id, _name = list_by_domain.get(event.domain.name, _UNLISTED)
+            if list_id == self.selected_id:
+                selected_events.append(event)
+        return selected_events
 
 
 def _build_list_news(list_id: int, name: str, ranked: Sequence[NewsRow]) -> ListNews[NewsRow]:
@@ -190,12 +233,14 @@ def _paginate(
 
 
 def _truncate(news: ListNews[NewsRow]) -> ListNews[NewsRow]:
-    """Put a list's excess events into `more`. The row limit is raised to fit warnings."""
+    """Put a list's excess events into `more`. The row limit is raised to reach the last warning."""
     routine = [event for event in news.events if is_routine(event)]
     rows = [event for event in news.events if not is_routine(event)]
-    warning_rows = [number for number, event in enumerate(rows, 1) if is_warning(event)]
-    rows_for_warnings = min(max(warning_rows, default=0), _MAX_ROWS_WITH_WARNINGS)
-    limit = max(_ROWS_PER_LIST, rows_for_warnings)
+    limit = _ROWS_PER_LIST
+    for number, row in enumerate(rows, start=1):
+        if is_warning(row):
+            limit = max(limit, number)
+    limit = min(limit, _MAX_ROWS_WITH_WARNINGS)
     return replace(
         news,
         biggest=min(limit, news.biggest),

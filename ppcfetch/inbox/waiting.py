@@ -1,16 +1,23 @@
 """Count and list the companies that a user has yet to review, for the inbox and the site's menu.
 
-*Suspects*, which brand alerts found using the user's brand, come first. Unreviewed third-party
-advertisers of the user's client domains ("strangers" in the database) follow.
+Ada looks after `oak.example`, and her inbox asks her to classify two kinds of company, in this
+order:
+
+1. *Suspects*, which her brand alert found using the word "Oak".
+2. *Third parties*, which advertise `oak.example` but are not its owner. They are listed in the
+   column `strangers` of each domain's stored *summary*; see `lists.summary`.
+
+A company of both kinds is counted once, as a suspect.
 """
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.brand_alerts.companies import Suspect, read_companies, without_listed_rivals
+from ppcfetch.brand_alerts.companies import read_companies, without_listed_rivals
 from ppcfetch.domains.targets import is_domain_sql
 from ppcfetch.followed import client_domains_sql
 from ppcfetch.inbox.decisions import (
@@ -43,97 +50,124 @@ class PendingDecisions:
     """The review rows of the most urgent companies."""
 
 
-def read_pending_decisions(connection: Connection, user_id: int, rows: int = 0) -> PendingDecisions:
-    """Count the companies that await the user's review, and load up to `rows` of them."""
+def read_pending_decisions(
+    connection: Connection, user_id: int, max_rows: int = 0
+) -> PendingDecisions:
+    """Count the companies that await the user's review, and load up to `max_rows` of them."""
     suspects = without_listed_rivals(connection, user_id, read_companies(connection, user_id))
-    unreviewed = _read_unreviewed(connection, user_id, suspects, limit=rows)
-    domains_by_advertiser = dict(unreviewed.companies)
-    keys = [
-        (domain, advertiser_id)
-        for advertiser_id, domains in domains_by_advertiser.items()
-        for domain in sorted(domains)[:MAX_QUESTIONS]
-    ]
-    advertiser_rows = [
-        replace(row, more=len(domains_by_advertiser[row.company.name][MAX_QUESTIONS:]))
-        for row in group_by_advertiser(read_advertisers_by_key(connection, keys, user_id))
-    ]
-    suspect_rows = read_suspects(connection, suspects[:rows])
-    shown = merge_decisions(suspect_rows, advertiser_rows)[:rows]
-    count = len(suspects) + unreviewed.non_suspects
-    return PendingDecisions(count, len(suspects), with_example_ads(connection, shown))
+    # Each item of `suspects` is the findings about one company, which all have that company's ID.
+    suspect_ids = [findings[0].company for findings in suspects]
 
+    third_parties = _select_third_parties(connection, user_id, suspect_ids, max_rows)
+    if third_parties.domains_without_summary:
+        # The result is incomplete. Compute the missing summaries, and ask again with their help.
+        computed = []
+        for summary in summarise(connection, third_parties.domains_without_summary):
+            for advertiser_id in summary.strangers:
+                computed.append((summary.domain, advertiser_id))
+        third_parties = _select_third_parties(
+            connection, user_id, suspect_ids, max_rows, computed=computed
+        )
 
-def _read_unreviewed(
-    connection: Connection, user_id: int, companies: Sequence[Sequence[Suspect]], limit: int
-) -> Row[Any]:
-    """Read unreviewed advertisers from stored domain summaries, computing missing summaries."""
-    suspects = [company[0].company for company in companies]
-    result = _query_unreviewed(connection, user_id, suspects, limit, domains=[], advertiser_ids=[])
-    if not result.missing:
-        return result
-    domains, advertiser_ids = [], []
-    for summary in summarise(connection, result.missing):
-        for advertiser_id in summary.strangers:
-            domains.append(summary.domain)
-            advertiser_ids.append(advertiser_id)
-    return _query_unreviewed(
-        connection, user_id, suspects, limit, domains=domains, advertiser_ids=advertiser_ids
+    third_party_rows = _read_third_party_rows(connection, user_id, dict(third_parties.most_urgent))
+    suspect_rows = read_suspects(connection, suspects[:max_rows])
+    rows = merge_decisions(suspect_rows, third_party_rows)[:max_rows]
+    return PendingDecisions(
+        count=len(suspects) + third_parties.non_suspect_count,
+        suspects=len(suspects),
+        rows=with_example_ads(connection, rows),
     )
 
 
-def _query_unreviewed(
+def _read_third_party_rows(
+    connection: Connection, user_id: int, domains_by_advertiser: dict[str, list[str]]
+) -> list[Decision]:
+    """Return a review row per advertiser, which asks about its first `MAX_QUESTIONS` domains."""
+    keys = []
+    for advertiser_id, domains in domains_by_advertiser.items():
+        for domain in sorted(domains)[:MAX_QUESTIONS]:
+            keys.append((domain, advertiser_id))
+
+    rows = []
+    for row in group_by_advertiser(read_advertisers_by_key(connection, keys, user_id)):
+        domain_count = len(domains_by_advertiser[row.company.name])
+        rows.append(replace(row, more=max(0, domain_count - MAX_QUESTIONS)))
+    return rows
+
+
+def _select_third_parties(
     connection: Connection,
     user_id: int,
-    suspects: list[str],
-    limit: int,
+    suspect_ids: list[str],
+    max_rows: int,
     *,
-    domains: list[str],
-    advertiser_ids: list[str],
+    computed: Sequence[tuple[str, str]] = (),
 ) -> Row[Any]:
-    """Return one row about the third-party advertisers that the user has not classified.
+    """Return one row about the third parties that the user has not classified.
 
-    They are read from each client domain's summary (`lists.summary`), which is computed on demand
-    and may be missing. `domains` and `advertiser_ids` hold the pairs from such missing summaries.
+    `computed` has the (domain, advertiser ID) pairs of summaries that were missing. The row has:
+
+    - `most_urgent`: up to `max_rows` pairs of an advertiser's ID and its unreviewed domains.
+    - `non_suspect_count`: the number of all third parties, except those in `suspect_ids`.
+    - `domains_without_summary`: the next domains for which the caller must compute a summary.
     """
-    shown = suspects[:limit]
-    query = t"""
-        -- Each domain, with the third parties in its stored summary.
-        WITH clients AS MATERIALIZED (
-            -- Duplicates are removed last, because after grouping the planner always expects 200
-            -- domains.
-            SELECT DISTINCT domains.domain, domains.ads, strangers, partly_read_at,
-                {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL AS is_missing
-            FROM ({client_domains_sql(user_id)}) own JOIN domains USING (domain) {JOIN_SUMMARY_SQL}
-            WHERE {is_domain_sql(t"domains.domain")}
-                AND (strangers <> '{{}}' OR {LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL)
-        ), unreviewed AS (  -- One row per domain and advertiser.
-            SELECT domain, ads, unnest(strangers) AS advertiser_id FROM clients WHERE NOT is_missing
-            -- Where a summary is missing, the caller computes the pairs for a second run.
+    computed_domains = [domain for domain, _advertiser in computed]
+    computed_advertisers = [advertiser for _domain, advertiser in computed]
+    shown_suspects = suspect_ids[:max_rows]
+    third_parties_query = t"""
+        WITH clients AS MATERIALIZED ({_client_summaries_sql(user_id)}),
+        pairs AS (  -- One row per domain and third party.
+            SELECT domain, ads AS domain_ads, unnest(strangers) AS advertiser_id
+            FROM clients
+            WHERE NOT lacks_summary
             UNION ALL
             SELECT domain, ads, advertiser_id
-            FROM unnest(CAST({domains} AS text[]), CAST({advertiser_ids} AS text[]))
-                AS fresh (domain, advertiser_id)
+            FROM unnest(CAST({computed_domains} AS text[]), CAST({computed_advertisers} AS text[]))
+                AS computed (domain, advertiser_id)
             JOIN clients USING (domain)
-        ), companies AS MATERIALIZED (
-            SELECT advertiser_id, array_agg(domain) AS domains, max(account.first_shown) AS newest,
-                bool_or(account.ads * 2 <= unreviewed.ads) AS is_minor,  -- At most half of the ads.
-                advertiser_id = ANY(CAST({suspects} AS text[])) AS is_suspect
-            FROM unreviewed JOIN domain_advertisers account USING (domain, advertiser_id)
+        ),
+        third_parties AS MATERIALIZED (  -- One row per advertiser that still needs a verdict.
+            SELECT advertiser_id, array_agg(domain) AS domains,
+                max(account.first_shown) AS latest_start,
+                bool_or(account.ads * 2 <= pairs.domain_ads) AS has_at_most_half_of_ads,
+                advertiser_id = ANY(CAST({suspect_ids} AS text[])) AS is_suspect
+            FROM pairs
+            JOIN domain_advertisers account USING (domain, advertiser_id)
             WHERE NOT {has_verdict_sql(t"account.domain", t"account.advertiser_id", user_id)}
             GROUP BY advertiser_id
         )
-        SELECT ARRAY(  -- The domains that the caller must summarise.
-                (SELECT domain FROM clients WHERE is_missing ORDER BY 1
-                    LIMIT {SUMMARY_BATCH_SIZE:literal})
+        SELECT
+            ARRAY(
+                (
+                    SELECT domain FROM clients WHERE lacks_summary
+                    ORDER BY domain LIMIT {SUMMARY_BATCH_SIZE:literal}
+                )
                 -- Partly checked domains never get a stored summary, so the limit exempts them.
                 UNION SELECT domain FROM clients WHERE partly_read_at IS NOT NULL
-            ) AS missing,
-            (SELECT count(*) FROM companies WHERE NOT is_suspect) AS non_suspects,
-            ARRAY(  -- The most urgent advertisers, as (advertiser ID, domains).
-                SELECT jsonb_build_array(advertiser_id, domains) FROM companies
-                WHERE NOT is_suspect OR advertiser_id = ANY(CAST({shown} AS text[]))
-                ORDER BY is_suspect DESC, is_minor DESC, newest DESC NULLS LAST, advertiser_id
-                LIMIT {limit}
-            ) AS companies
+            ) AS domains_without_summary,
+            (SELECT count(*) FROM third_parties WHERE NOT is_suspect) AS non_suspect_count,
+            ARRAY(
+                SELECT jsonb_build_array(advertiser_id, domains)
+                FROM third_parties
+                WHERE NOT is_suspect OR advertiser_id = ANY(CAST({shown_suspects} AS text[]))
+                ORDER BY is_suspect DESC, has_at_most_half_of_ads DESC,
+                    latest_start DESC NULLS LAST, advertiser_id
+                LIMIT {max_rows}
+            ) AS most_urgent
     """
-    return run_sql(connection, query, plan_once=True).one()
+    return run_sql(connection, third_parties_query, plan_once=True).one()
+
+
+def _client_summaries_sql(user_id: int) -> Template:
+    """Return a query of the user's client domains that have third parties, or lack a summary."""
+    lacks_summary = t"({LACKS_SUMMARY_SQL} OR partly_read_at IS NOT NULL)"
+    # DISTINCT comes after the joins. If it came first, PostgreSQL would plan the joins for its
+    # default guess of 200 distinct domains, however many the user has.
+    return t"""
+        SELECT DISTINCT domains.domain, domains.ads, strangers, partly_read_at,
+            {lacks_summary} AS lacks_summary
+        FROM ({client_domains_sql(user_id)}) own
+        JOIN domains USING (domain)
+        {JOIN_SUMMARY_SQL}
+        WHERE {is_domain_sql(t"domains.domain")} AND (strangers <> '{{}}' OR {lacks_summary})
+    """

@@ -1,5 +1,8 @@
 """Read the news of a user's followed domains for the CSV download, the feeds and the API.
 
+A program asks for Ada's news since Monday. It gets a page of events, and an overview of every
+domain that she watches, with that domain's most important events.
+
 An *event* is one change in a domain's ads, such as a price cut. News events have a *position* (a
 serial number); events that were backfilled from a domain's past have none.
 """
@@ -16,7 +19,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.inbox.followed import read_domains
 from ppcfetch.inbox.news import NewsSelection
 from ppcfetch.lists.roles import with_roles
-from ppcfetch.news.event import DetailedRow, Event
+from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import group_events, merge, rank
 from ppcfetch.news.queries.selection import (
     EventFilter,
@@ -86,29 +89,40 @@ def read_news_page(
     `since` is the baseline for changes in ad counts. `also_since` adds the backfilled events from
     that day on, unless the selection starts at a position.
     """
-    span, list_id = selection.span, selection.list_id
-    page_end = selection.page * _PAGE_SIZE
-    domains = read_domains(connection, user_id, list_id)
+    span = selection.span
+    domains = read_domains(connection, user_id, selection.list_id)
     events = read_events(connection, domains, span, user_id)
-    if also_since and span.after is None:
+
+    starts_at_position = span.after is not None
+    if also_since and not starts_at_position:
         dated_events = read_events(connection, domains, EventFilter(first_day=also_since), user_id)
-        events += [event for event in dated_events if event.position is None]
-    listed = frozenset(domains)
-    findings = read_brand_events(connection, user_id, span)
-    events += [event for event in findings if not list_id or event.domain.name in listed]
-    events = rank(with_roles(connection, user_id, events))
-    if span.after is not None and span.known_after is None:
-        # The selection starts at a position, not a time, so start just before its earliest event.
-        since = min(
-            (event.known_at - _MICROSECOND for event in events), default=read_now(connection)
-        )
-    last_position = read_last_position(connection)
+        backfilled = [event for event in dated_events if event.position is None]
+        events += backfilled
+
+    brand_events = read_brand_events(connection, user_id, span)
+    if selection.list_id:
+        listed = frozenset(domains)
+        brand_events = [event for event in brand_events if event.domain.name in listed]
+    events = rank(with_roles(connection, user_id, [*events, *brand_events]))
+
+    baseline = since
+    if starts_at_position and span.known_after is None:
+        # The selection has no start time, so the baseline is just before its earliest event.
+        baseline = read_now(connection)
+        if events:
+            baseline = min(event.known_at for event in events) - _MICROSECOND
+
+    position = read_last_position(connection)
+    if span.until is not None:
+        position = min(position, span.until)
+    page_end = selection.page * _PAGE_SIZE
+    page_events = events[page_end - _PAGE_SIZE : page_end]
     return NewsPage(
         now=read_now(connection),
-        since=since,
-        position=last_position if span.until is None else min(last_position, span.until),
-        domains=_read_by_domain(connection, domains, events, since),
-        events=with_details(connection, events[page_end - _PAGE_SIZE : page_end]),
+        since=baseline,
+        position=position,
+        domains=_read_by_domain(connection, domains, events, baseline),
+        events=with_details(connection, page_events),
         count=len(events),
         has_more=len(events) > page_end,
     )
@@ -117,22 +131,22 @@ def read_news_page(
 def read_feed_events(connection: Connection, user_id: int, age: timedelta) -> Sequence[Event]:
     """Return the user's news no older than `age`. A brand finding repeats each time it is found."""
     span = EventFilter(known_after=read_now(connection) - age)
-    findings = [
-        Event(
-            Kind.BRAND,
-            news.domain,
-            archive_day(news.found_at),
-            news.found_at,
-            ads=news.ads,
-            verdict=news.review.verdict,
-            finding=news,
-        )
-        for batch in read_brand_feed(connection, user_id, age, most=None)
-        for news in batch
-    ]
-    findings += read_mention_events(connection, user_id, span)
+    brand_events = []
+    for entry in read_brand_feed(connection, user_id, age, most=None):
+        for news in entry:
+            event = Event(
+                Kind.BRAND,
+                news.domain,
+                archive_day(news.found_at),
+                news.found_at,
+                ads=news.ads,
+                verdict=news.review.verdict,
+                finding=news,
+            )
+            brand_events.append(event)
+    brand_events += read_mention_events(connection, user_id, span)
     events = read_events(connection, read_domains(connection, user_id), span, user_id)
-    return with_roles(connection, user_id, [*events, *findings])
+    return with_roles(connection, user_id, [*events, *brand_events])
 
 
 def _read_by_domain(
@@ -140,35 +154,44 @@ def _read_by_domain(
 ) -> Sequence[WatchedDomainNews]:
     """Group events by domain, most important first; then failing domains, then quiet ones."""
     statuses = read_domain_statuses(connection, list(map(DomainName, domains)), since)
-    began = read_tracking_began(connection, domains)
+    first_check_days = read_tracking_began(connection, domains)
+
     # `folds_changes=False` keeps changed offers as separate rows, not grouped under a launch.
-    merged = group_events(merge(events, folds_changes=False), lambda event: event.domain)
-    top_rows = [row for rows in merged.values() for row in rows[:_MAX_DOMAIN_EVENTS]]
-    shown = group_events(with_details(connection, top_rows), lambda event: event.domain)
-    ranks = {domain: index for index, domain in enumerate(merged)}
-    known = read_known_days(connection, domains, since.date(), date.max)
-    warnings = {
-        name: warning
-        for warning in known.warnings
-        if warning.has_unknown_days
-        for name, known_until in warning.domains.items()
-        if known_until
-    }
+    merged_rows = merge(events, folds_changes=False)
+    rows_by_domain = group_events(merged_rows, lambda row: row.domain)
+    rows_to_show: list[NewsRow] = []
+    for rows in rows_by_domain.values():
+        rows_to_show += rows[:_MAX_DOMAIN_EVENTS]
+    shown_by_domain = group_events(with_details(connection, rows_to_show), lambda row: row.domain)
+
+    warning_by_domain = {}
+    for warning in read_known_days(connection, domains, since.date(), date.max).warnings:
+        if not warning.has_unknown_days:
+            continue
+        for name, known_until in warning.domains.items():
+            if known_until:
+                warning_by_domain[name] = warning
+
+    ranks = {domain: index for index, domain in enumerate(rows_by_domain)}
+    last_rank = len(ranks)
 
     def sort_key(status: DomainStatus) -> tuple[int, bool, str]:
-        return ranks.get(status.domain, len(ranks)), not status.failing_since, status.title
+        return ranks.get(status.domain, last_rank), not status.failing_since, status.title
 
     news = []
     for status in sorted(statuses, key=sort_key):
-        rows = merged.get(status.domain, [])
-        warning = warnings.get(status.domain.name)
+        name = status.domain.name
+        rows = rows_by_domain.get(status.domain, [])
+        warning_text = ""
+        if name in warning_by_domain:
+            warning_text = warning_by_domain[name].describe(name, status.title)
         news.append(
             WatchedDomainNews(
                 status=replace(status, new=sum(row.new_ads for row in rows)),
-                events=shown.get(status.domain, ()),
+                events=shown_by_domain.get(status.domain, ()),
                 more=sum(row.count for row in rows[_MAX_DOMAIN_EVENTS:]),
-                began=began.get(status.domain.name),
-                warning=warning.describe(status.domain.name, status.title) if warning else "",
+                began=first_check_days.get(name),
+                warning=warning_text,
             )
         )
     return news
