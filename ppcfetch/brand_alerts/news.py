@@ -7,7 +7,7 @@ for each ad that is new, reworded, or resumed after 30 days. Old ads only appear
 page; `brand_alerts.hits` decides which ads are news.
 
 A domain list gives similar news without an alert: a *mention* is a rival's ads that name a client.
-The same ads are not reported both ways.
+A rival that was reported for a mention is not reported again by an alert for the same old ads.
 
 A *span* is an `EventFilter`, which selects news by time or by position (its serial number).
 """
