@@ -1,9 +1,8 @@
-"""Store what a user last entered in the report form for each client, to prefill the form.
+"""Remember what a user last entered in the report form for each client, to prefill the form.
 
-`web.reports` uses `ReportChoices`, which mostly wraps `saved_form` in transactions. Choices (title,
-sender) apply to all of a user's reports to a client, and a draft to one period. The list's editors
-share the rivals that each client's reports name, and the presets (rivals' display names and pinned
-offers).
+When Ada prepares August's report to Oak, the form already has the title, sender and rivals that she
+chose in July. `web.reports` gets all this from `ReportChoices`. Several of its methods only open a
+connection for the function of the same name; `saved_form` explains what is stored where.
 """
 
 from collections.abc import Collection, Sequence
@@ -29,6 +28,9 @@ from ppcfetch.reports.saved_form import (
 )
 from ppcfetch.verdicts.names import Likeness, brand_name, likeness
 
+_NAME_SAMPLE_SIZE = 200
+"""This many of a client's ads are read to suggest its name."""
+
 
 @dataclass(frozen=True, slots=True)
 class Choices:
@@ -51,26 +53,27 @@ class ReportChoices:
 
     def of_list(self, list_id: int, user_id: int) -> Sequence[Choices]:
         """Return a user's choices for each client of a list, the latest first."""
-        # One row per client: the user's choices and most recently edited draft.
         query = t"""
             SELECT client, client_name, title, sender, unticked, (
                 SELECT draft FROM report_drafts
-                WHERE user_id = {user_id} AND list_id = {list_id} AND client = chosen.client
-                ORDER BY edited_at DESC LIMIT 1
-            ) AS draft
-            FROM report_choices chosen WHERE user_id = {user_id} AND list_id = {list_id}
+                WHERE user_id = {user_id} AND list_id = {list_id} AND client = report_choices.client
+                ORDER BY edited_at DESC
+                LIMIT 1
+            ) AS latest_draft
+            FROM report_choices
+            WHERE user_id = {user_id} AND list_id = {list_id}
             ORDER BY chosen_at DESC
         """
         with translate_db_errors(), self._engine.connect() as connection:
             rows = run_sql(connection, query).all()
         return [
             Choices(
-                DomainName(row.client),
-                row.title,
-                row.sender,
-                frozenset(row.unticked),
-                row.client_name,
-                row.draft and msgspec.convert(row.draft, ReportDraft),
+                client=DomainName(row.client),
+                title=row.title,
+                sender=row.sender,
+                unticked=frozenset(row.unticked),
+                client_name=row.client_name,
+                draft=msgspec.convert(row.latest_draft, ReportDraft | None),
             )
             for row in rows
         ]
@@ -83,7 +86,9 @@ class ReportChoices:
     def latest_sender(self, user_id: int) -> str:
         """Return the sender of a user's latest report to any client."""
         query = t"""
-            SELECT sender FROM report_choices WHERE user_id = {user_id} ORDER BY chosen_at DESC
+            SELECT sender FROM report_choices
+            WHERE user_id = {user_id}
+            ORDER BY chosen_at DESC
             LIMIT 1
         """
         with translate_db_errors(), self._engine.connect() as connection:
@@ -94,16 +99,20 @@ class ReportChoices:
         query = t"""
             SELECT business FROM (
                 SELECT business FROM ad_content
-                WHERE domain = {client.name} AND business IS NOT NULL LIMIT 200
+                WHERE domain = {client.name} AND business IS NOT NULL
+                LIMIT {_NAME_SAMPLE_SIZE:literal}
             ) some_ads
-            GROUP BY business ORDER BY count(*) DESC, business
+            GROUP BY business
+            ORDER BY count(*) DESC, business
         """
         with translate_db_errors(), self._engine.connect() as connection:
             names = run_sql(connection, query).scalars().all()
         for business in names:
             if likeness(business, client) is Likeness.SAME:
                 name = sanitise_text(business)
-                return (brand_name(name, client) or name) if name else ""
+                if not name:
+                    return ""
+                return brand_name(name, client) or name
         return ""
 
     def read_form(self, key: FormKey) -> SavedForm:

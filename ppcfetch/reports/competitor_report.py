@@ -1,8 +1,13 @@
 """Build the report that an agency sends to a client: rivals' news, brand use, figures and ads.
 
-`web.reports` calls `read_competitor_report` with the report options. Each piece of news is a row,
-which the author can untick by its key. A legacy link (`options.listed_by` is set) has no stored
-page and is rebuilt on each visit, so content that its author never saw must be filtered out.
+Ada prepares July's report to Oak. Each piece of news, such as "Elm cut a price", is a *row* with a
+checkbox. A rival has a few main rows (`listed`) and more collapsed rows (`further`). If Ada unticks
+a row, it is *left out*, and no other section may show that news either. An unconfirmed row is left
+out until she ticks it.
+
+A new link stores its page, so a report is built for a sent link (`options.is_sent`) only if that is
+a *legacy link*, which has no stored page. Such a report must not gain anything that its author
+never saw: neither news that was found later, nor sections that later releases have added.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -10,7 +15,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.views import StoredAd
@@ -19,6 +24,7 @@ from ppcfetch.checks.lifecycle.postgres.early_counts import read_early_counts
 from ppcfetch.days import ARCHIVE_LAG, archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS
 from ppcfetch.news.queries.history import is_unfinished
@@ -56,17 +62,6 @@ from ppcfetch.reports.report import (
 from ppcfetch.reports.saved_ads import SavedAd
 from ppcfetch.reports.unticked import Unticked, read_repeats
 from ppcfetch.watches.known_days import read_known_days
-
-# The events found after a link was created (:listed_by). An event does not count if it replaces an
-# older one about the same ads (`earlier`), because the author has already read that news.
-_SELECT_LATER_EVENTS = text("""
-SELECT id FROM events later
-WHERE id = ANY(CAST(:ids AS bigint[])) AND known_at > :listed_by AND NOT EXISTS (
-    SELECT FROM events earlier
-    WHERE domain = later.domain AND day BETWEEN :first AND :last AND known_at <= :listed_by
-        AND is_superseded AND creative_ids && later.creative_ids
-)
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,8 +114,10 @@ class CompetitorReport:
     @property
     def offered_rows(self) -> Sequence[RivalChange]:
         """The rows that the author can tick and reword."""
-        changes = (row for rival in self.choices for row in (*rival.listed, *rival.further))
-        return [*(row for rival in self.mentions for row in rival.rows), *changes]
+        rows: list[RivalChange] = []
+        for mentions in self.mentions:
+            rows += mentions.rows
+        return rows + _all_rows(self.choices)
 
 
 def read_competitor_report(
@@ -130,18 +127,87 @@ def read_competitor_report(
 
     `is_over` says whether the period has ended in the reader's time zone (default: the archive's).
     """
-    # Count the ads. `standings` has an entry per checked domain, the largest first.
     base = read_base_report(connection, options)
     if is_over is None:
         is_over = options.period.last < archive_day(base.made_at)
     domains = [entry.domain for entry in base.standings]
-    rivals = [domain for domain in domains if domain != options.client]
     early_counts = _read_early_counts(connection, base)
     brand_names = read_brand_names(connection, {*domains, *base.unchecked_names, *early_counts})
     names = {domain: options.edits.names.get(domain, name) for domain, name in brand_names.items()}
-    # Read all news. Each rival has main rows (`listed`) and collapsed rows (`further`).
-    mentions = read_mention_rows(connection, options, names)
     hidden = HiddenDomains(connection, options)
+
+    # The author's form offers all news, but the client gets only the ticked rows.
+    mentions = read_mention_rows(connection, options, names)
+    all_changes = _read_all_changes(connection, base, names, hidden, is_over=is_over)
+    form_choices = [with_unticked_keys(rival, options.unticked) for rival in all_changes]
+    left_out_rows = _read_left_out_keys(connection, options, all_changes)
+    ticked_changes = _select_ticked(options, all_changes, mentions, left_out_rows)
+
+    brand_uses = read_brand_uses(connection, options, options.findings)
+    saved_ads = read_ticked_ads(connection, options)
+    if options.is_sent:  # In the form, the author decides on those that reveal a hidden domain.
+        brand_uses = redact_brand_uses(hidden, brand_uses)
+        saved_ads = redact_saved_ads(hidden, saved_ads)
+
+    # The news that was left out must not reappear in charts, sample ads or the table of offers.
+    left_out = left_out_rows | keys_of_offers(all_changes, options.unticked)
+    unticked_quotes = {}
+    if not options.is_sent:
+        unticked_quotes = {rival.domain: rival.unticked for rival in mentions}
+    unticked = Unticked(left_out, form_choices, quotes=unticked_quotes)
+
+    featured: Sequence[StoredAd] = ()
+    if options.is_concise:
+        featured = _read_ads_of_rows(connection, ticked_changes)
+    facts = _read_facts(connection, base, unticked, featured=featured, is_over=is_over)
+    facts = redact_facts(hidden, facts)
+    sample_ads = [ad for entry in facts.values() for ad in entry.ads]
+
+    # A legacy link that records no ticks is older than the table of offers. Its author never saw
+    # that table, and could not untick its entries.
+    shops: Sequence[Shop] = ()
+    if options.ticked is not None:
+        shops = read_shops_of_report(connection, base)
+
+    return CompetitorReport(
+        options=options,
+        made_at=base.made_at,
+        changes=ticked_changes,
+        brand_uses=brand_uses,
+        compared=_read_comparison(connection, base),
+        unchecked=base.unchecked,
+        unchecked_names=base.unchecked_names,
+        examples=_read_examples(connection, options, saved_ads),
+        is_unfinished=is_unfinished(connection, domains),
+        choices=form_choices,
+        names=names,
+        mentions=mentions,
+        left_out=left_out,
+        facts=facts,
+        repeats=read_repeats(connection, sample_ads, options.unticked),
+        shops=unticked.shorten_quotes(connection, redact_shops(hidden, shops)),
+        more_shops=base.listed - len(shops),
+        early_counts=early_counts,
+        news_warnings=_describe_missing_news(connection, options, names),
+    )
+
+
+def _read_all_changes(
+    connection: Connection,
+    base: Report,
+    names: Mapping[str, str],
+    hidden: HiddenDomains,
+    *,
+    is_over: bool,
+) -> list[RivalChanges]:
+    """Return each rival's rows, whether ticked or not."""
+    options = base.options
+    rivals = [entry.domain for entry in base.standings if entry.domain != options.client]
+    main_rows = MAX_RIVAL_ROWS if options.is_concise else 2 * MAX_RIVAL_ROWS
+    rule = PeriodRule.HAPPENED_OR_FOUND
+    if options.is_sent:
+        rule = PeriodRule.HAPPENED  # The link must gain no row that its author has not seen.
+
     all_changes = read_changes(
         connection,
         rivals,
@@ -151,57 +217,36 @@ def read_competitor_report(
         in_detail=rivals[:MAX_DETAILED_RIVALS],
         with_volume_changes=options.with_volume_changes,
         unticked=options.unticked,
-        listed=MAX_RIVAL_ROWS if options.is_concise else 2 * MAX_RIVAL_ROWS,
+        listed=main_rows,
         with_feeds=options.is_concise,
-        with_payers=options.listed_by is None,
+        with_payers=not options.is_sent,
         is_over=is_over,
-        # A link without a stored page must gain no row that its author has not seen.
-        rule=PeriodRule.HAPPENED if options.listed_by else PeriodRule.HAPPENED_OR_FOUND,
+        rule=rule,
         filter_events=partial(redact_events, hidden),
     )
-    all_changes = [options.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]
-    left_out = _read_left_out_keys(connection, options, all_changes)
-    ticked = (without_unticked(rival, left_out) for rival in all_changes)
-    reported = [rival for rival in ticked if rival.listed or rival.more]
-    changes = with_mentions(reported, mentions, options.ticked or ())
-    # Read the other sections, in which the news that was left out must not reappear.
-    uses = read_brand_uses(connection, options, options.findings)
-    saved = read_ticked_ads(connection, options)
-    if options.listed_by:  # In the form, the author decides on those that reveal a hidden domain.
-        uses, saved = redact_brand_uses(hidden, uses), redact_saved_ads(hidden, saved)
-    choices = [with_unticked_keys(rival, options.unticked) for rival in all_changes]
-    left_out |= keys_of_offers(all_changes, options.unticked)
-    featured = _read_ads_of_rows(connection, changes) if options.is_concise else ()
-    quotes = {} if options.listed_by else {rival.domain: rival.unticked for rival in mentions}
-    unticked = Unticked(left_out, choices, quotes=quotes)
-    facts = redact_facts(
-        hidden, _read_facts(connection, base, unticked, featured=featured, is_over=is_over)
-    )
-    # The author of a legacy link never saw the offer table, and could not untick its entries.
-    shops = () if options.ticked is None else read_shops_of_report(connection, base)
-    return CompetitorReport(
-        options=options,
-        made_at=base.made_at,
-        changes=changes,
-        brand_uses=uses,
-        compared=_read_comparison(connection, base),
-        unchecked=base.unchecked,
-        unchecked_names=base.unchecked_names,
-        examples=_read_examples(connection, options, saved),
-        is_unfinished=is_unfinished(connection, domains),
-        choices=choices,
-        names=names,
-        mentions=mentions,
-        left_out=left_out,
-        facts=facts,
-        repeats=read_repeats(
-            connection, [ad for entry in facts.values() for ad in entry.ads], options.unticked
-        ),
-        shops=unticked.shorten_quotes(connection, redact_shops(hidden, shops)),
-        more_shops=base.listed - len(shops),
-        early_counts=early_counts,
-        news_warnings=_describe_missing_news(connection, options, names),
-    )
+    return [options.edits.promote(_split_off_unconfirmed(rival)) for rival in all_changes]
+
+
+def _select_ticked(
+    options: ReportOptions,
+    all_changes: Sequence[RivalChanges],
+    mentions: Sequence[MentionRows],
+    left_out: Collection[str],
+) -> Sequence[RivalChanges]:
+    """Return the rows that the client gets, for each rival that has any."""
+    ticked_changes = []
+    for rival in all_changes:
+        ticked = without_unticked(rival, left_out)
+        if ticked.listed or ticked.more:
+            ticked_changes.append(ticked)
+    return with_mentions(ticked_changes, mentions, options.ticked or ())
+
+
+def _all_rows(changes: Sequence[RivalChanges]) -> list[RivalChange]:
+    rows: list[RivalChange] = []
+    for rival in changes:
+        rows += [*rival.listed, *rival.further]
+    return rows
 
 
 def _read_examples(
@@ -209,7 +254,7 @@ def _read_examples(
 ) -> list[Example]:
     ads = read_ads_by_key(connection, {ad.key for ad in saved})
     rivals = [rival.name for rival in options.rivals or ()]
-    revealed = HiddenDomains(connection, options).revealed_by(saved, rivals)
+    revealed = HiddenDomains(connection, options).domains_revealed_by_ads(saved, rivals)
     return [
         Example(ads[ad.key], ad.note, revealed_rivals=revealed.get(ad.id, ()))
         for ad in saved
@@ -224,7 +269,7 @@ def _describe_missing_news(
 
     A legacy link gets none, since its author never saw them.
     """
-    if options.listed_by:
+    if options.is_sent:
         return {}
     known = read_known_days(connection, names, options.period.first, options.period.last)
     sentences = {}
@@ -243,11 +288,10 @@ def _read_early_counts(connection: Connection, base: Report) -> Mapping[DomainNa
     A legacy link gets none, since its author never saw them.
     """
     options = base.options
-    if options.listed_by or not base.unchecked:
+    if options.is_sent or not base.unchecked:
         return {}
-    counts = read_early_counts(
-        connection, [options.client, *(options.rivals or base.unchecked_names)]
-    )
+    rivals = options.rivals or base.unchecked_names
+    counts = read_early_counts(connection, [options.client, *rivals])
     latest = options.period.last + ARCHIVE_LAG
     return {domain: count for domain, count in counts.items() if count.day <= latest}
 
@@ -269,32 +313,45 @@ def _read_unseen_keys(
     connection: Connection, options: ReportOptions, changes: Sequence[RivalChanges]
 ) -> set[str]:
     """Return the keys of the rows that were found only after a link had been created."""
-    if options.listed_by is None:
+    if not options.is_sent:
         return set()
-    rows = [row for rival in changes for row in (*rival.listed, *rival.further)]
-    parameters = {
-        "ids": [event_id for row in rows for event_id in row.event_ids],
-        "listed_by": options.listed_by,
-    }
-    days = {"first": options.period.first, "last": options.period.last}
-    later_ids = set(connection.scalars(_SELECT_LATER_EVENTS, parameters | days))
-    return {row.key for row in rows if later_ids.issuperset(row.event_ids)}
+    rows = _all_rows(changes)
+    event_ids = [event_id for row in rows for event_id in row.event_ids]
+    sent_at = options.listed_by
+    query = t"""
+        SELECT id
+        FROM events later
+        WHERE id = ANY(CAST({event_ids} AS bigint[])) AND known_at > {sent_at}
+            -- If it replaces an older event about the same ads, the author has read that news.
+            AND NOT EXISTS (
+                SELECT FROM events earlier
+                WHERE earlier.domain = later.domain
+                    AND earlier.day BETWEEN {options.period.first} AND {options.period.last}
+                    AND earlier.known_at <= {sent_at}
+                    AND earlier.is_superseded AND earlier.creative_ids && later.creative_ids
+            )
+    """
+    unseen_ids = set(run_sql(connection, query).scalars())
+    return {row.key for row in rows if unseen_ids.issuperset(row.event_ids)}
 
 
 def _split_off_unconfirmed(changes: RivalChanges) -> RivalChanges:
     """Give each unconfirmed offer nested under a volume change its own row, to be ticked."""
-    rows = (*changes.listed, *changes.further)
-    added = [
-        replace(child, place=row.place) for row in rows for child in row.under if child.is_doubted
-    ]
+    added = []
+    for row in (*changes.listed, *changes.further):
+        for nested in row.under:
+            if nested.is_doubted:
+                added.append(replace(nested, place=row.place))
     return replace(changes, further=[*changes.further, *added], more=changes.more + len(added))
 
 
 def _read_ads_of_rows(
     connection: Connection, changes: Sequence[RivalChanges]
 ) -> Sequence[StoredAd]:
-    """Return the example ad of each listed launch, offer change and mention that has one."""
-    keys = [row.ad_key for rival in changes for row in rival.listed if row.sentence and row.ad_key]
+    """Return the example ad of each main row that has one: a launch, offer change or mention."""
+    keys = []
+    for rival in changes:
+        keys += [row.ad_key for row in rival.listed if row.sentence and row.ad_key]
     ads = read_ads_by_key(connection, set(keys))
     return [ads[key] for key in keys if key in ads]
 
@@ -311,32 +368,32 @@ def _read_facts(
     options = base.options
     domains = [*(entry.domain for entry in base.standings), *base.unchecked_names]
     by_domain = read_facts(connection, domains, options.period, options.user_id, is_over=is_over)
-    ranked = sorted(
-        by_domain,
-        key=lambda domain: (domain != options.client, -(by_domain[domain].numbers.ads or 0)),
-    )
+
+    def client_then_largest(domain: DomainName) -> tuple[bool, float]:
+        running_ads = by_domain[domain].numbers.ads or 0
+        return domain != options.client, -running_ads
+
+    facts = {domain: by_domain[domain] for domain in sorted(by_domain, key=client_then_largest)}
     if not options.with_volume_changes:
         # The author of this legacy link saw no chart markers or ads.
-        return {domain: replace(by_domain[domain], volume_changes=()) for domain in ranked}
-    if options.listed_by:  # No legacy link showed the volume changes of third parties.
-        by_domain = {
-            domain: replace(entry, volume_changes=without_third_parties(entry.volume_changes))
-            for domain, entry in by_domain.items()
-        }
-    volume_changes = [event for entry in by_domain.values() for event in entry.volume_changes]
-    unticked = replace(unticked, volume_changes=volume_changes)
+        return {domain: replace(entry, volume_changes=()) for domain, entry in facts.items()}
 
-    def has_marker(event: Event) -> bool:
-        is_unseen = options.listed_by is not None and event.known_at > options.listed_by
-        return not (is_unseen or unticked.hides_event(event))
+    # Each volume change gets a marker in its domain's chart, unless its row is left out.
+    all_volume_changes: list[Event] = []
+    for domain, entry in by_domain.items():
+        volume_changes = entry.volume_changes
+        if options.is_sent:  # No legacy link showed the volume changes of third parties.
+            volume_changes = without_third_parties(volume_changes)
+        all_volume_changes += volume_changes
 
-    facts = {
-        domain: replace(
-            by_domain[domain],
-            volume_changes=list(filter(has_marker, by_domain[domain].volume_changes)),
-        )
-        for domain in ranked
-    }
+        marked = []
+        for event in volume_changes:
+            is_unseen = options.listed_by is not None and event.known_at > options.listed_by
+            if not (is_unseen or unticked.hides_event(event)):
+                marked.append(event)
+        facts[domain] = replace(entry, volume_changes=marked)
+
+    unticked = replace(unticked, volume_changes=all_volume_changes)
     rivals = [domain for domain in domains if domain != options.client]
     return with_newest_ads(
         connection,

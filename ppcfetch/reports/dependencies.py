@@ -15,13 +15,14 @@ A *dependency* is the key of one such fact, stored as text in the report's HTML:
 such as `Clause.dependencies` hold these keys.
 """
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.ad_copy.copy_changes import CONFIRMED_KINDS, CopyChange
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.reports.brand_use import read_brand_uses
 from ppcfetch.reports.changes import RivalChange
@@ -30,58 +31,25 @@ from ppcfetch.reports.mention_rows import is_mention, read_mention_rows
 from ppcfetch.reports.redaction import redact_brand_uses
 from ppcfetch.reports.report import ReportOptions, read_report_domains
 
-FALL, IDLE = "fall", "idle"
-"""The prefixes of the dependencies for "ads have dropped" and "no ads since"."""
+FALL = "fall"
+"""The prefix of the dependency of a remark that ads have dropped, such as "down from 40"."""
+IDLE = "idle"
+"""The prefix of the dependency of a remark that no ads run, such as "none since May"."""
 
+_UNREMOVABLE_PREFIXES = ("event:", f"{FALL}:", f"{IDLE}:")
+"""We may withdraw these dependencies, but no user can remove them."""
 _NEW_TEXT_KINDS = frozenset(
     {CopyChangeKind.NEW_OFFER, CopyChangeKind.NEW_AMOUNT, CopyChangeKind.NEW_PHRASE}
 )
 
-_SELECT_EVENTS = text("""
-SELECT id, is_withdrawn, is_doubted, move ->> 'kind' AS move FROM events
-WHERE id = ANY(CAST(:ids AS bigint[]))
-""")
-
 
 def row_dependencies(domain: DomainName, row: RivalChange) -> list[str]:
     """Return the dependencies of a row about a rival."""
-    mentions = [f"mention:{row.key}"] if is_mention(row) else []
-    return [domain.name, *mentions, *(f"event:{event_id}" for event_id in row.event_ids)]
-
-
-def read_copy_change_kinds(
-    connection: Connection, dependencies: Collection[str]
-) -> Mapping[str, str]:
-    """Return the kind of each confirmed copy change that a new link depends on, by event ID."""
-    rows = _read_events(connection, dependencies)
-    return {str(row.id): row.move for row in rows if row.move and not row.is_doubted}
-
-
-def read_invalid_dependencies(
-    connection: Connection,
-    options: ReportOptions,
-    dependencies: Collection[str],
-    reported_kinds: Mapping[str, str],
-) -> set[str]:
-    """Return a link's invalid dependencies. `reported_kinds` is keyed by event ID."""
-    domains = read_report_domains(connection, options)
-    valid = set(domains)
-    if targets := keys_of_kind("use", dependencies):
-        uses = read_brand_uses(connection, options, targets)
-        hidden = HiddenDomains(connection, options)
-        valid |= {f"use:{use.target}" for use in redact_brand_uses(hidden, uses)}
-    if keys_of_kind("mention", dependencies):
-        mentions = read_mention_rows(connection, options, dict.fromkeys(domains, ""))
-        valid |= {f"mention:{row.key}" for rival in mentions for row in rival.rows}
-    events = _read_events(connection, dependencies)
-    withdrawn = {
-        f"event:{event.id}"
-        for event in events
-        if not supports_claim(event, reported_kinds.get(str(event.id)))
-    }
-    permanent = ("event:", f"{FALL}:", f"{IDLE}:")  # No user can remove these.
-    removable = {dependency for dependency in dependencies if not dependency.startswith(permanent)}
-    return withdrawn | (removable - valid)
+    dependencies = [domain.name]
+    if is_mention(row):
+        dependencies.append(f"mention:{row.key}")
+    dependencies += [f"event:{event_id}" for event_id in row.event_ids]
+    return dependencies
 
 
 def keys_of_kind(kind: str, dependencies: Collection[str]) -> list[str]:
@@ -90,30 +58,86 @@ def keys_of_kind(kind: str, dependencies: Collection[str]) -> list[str]:
     return [key.removeprefix(prefix) for key in dependencies if key.startswith(prefix)]
 
 
-def _read_events(connection: Connection, dependencies: Collection[str]) -> list[Row[Any]]:
-    ids = list(map(int, keys_of_kind("event", dependencies)))
-    return list(connection.execute(_SELECT_EVENTS, {"ids": ids}))
+def event_ids_in(dependencies: Collection[str]) -> list[int]:
+    """Return the IDs of the events among some dependencies."""
+    return [int(key) for key in keys_of_kind("event", dependencies)]
+
+
+def read_copy_change_kinds(
+    connection: Connection, dependencies: Collection[str]
+) -> Mapping[str, str]:
+    """Return the kind of each confirmed copy change that a new link depends on, by event ID."""
+    kinds = {}
+    for event in _read_events(connection, dependencies):
+        if event.copy_change_kind and not event.is_doubted:
+            kinds[str(event.id)] = event.copy_change_kind
+    return kinds
+
+
+def read_invalid_dependencies(
+    connection: Connection,
+    options: ReportOptions,
+    dependencies: Collection[str],
+    reported_kinds: Mapping[str, str],
+) -> set[str]:
+    """Return a link's invalid dependencies. `reported_kinds` is from `read_copy_change_kinds`."""
+    domains = read_report_domains(connection, options)
+    valid = set(domains)
+
+    if targets := keys_of_kind("use", dependencies):
+        uses = read_brand_uses(connection, options, targets)
+        hidden = HiddenDomains(connection, options)
+        valid.update(f"use:{use.target}" for use in redact_brand_uses(hidden, uses))
+
+    if keys_of_kind("mention", dependencies):
+        blank_names = dict.fromkeys(domains, "")  # Only the keys of the rows are needed.
+        for rival in read_mention_rows(connection, options, blank_names):
+            valid.update(f"mention:{row.key}" for row in rival.rows)
+
+    withdrawn = set()
+    for event in _read_events(connection, dependencies):
+        if not supports_claim(event, reported_kinds.get(str(event.id))):
+            withdrawn.add(f"event:{event.id}")
+
+    removable = {key for key in dependencies if not key.startswith(_UNREMOVABLE_PREFIXES)}
+    return withdrawn | (removable - valid)
 
 
 def supports_claim(event: Row[Any], reported_kind: str | None) -> bool:
-    """Return whether an event still supports the kind of copy change that a page reported.
+    """Return whether an event, as it is today, still supports what a page reported.
 
-    A new offer that proves to be a cut, or is merged with another as its variant, was still new.
+    `reported_kind` is None unless the page reported a confirmed copy change.
     """
     if event.is_withdrawn:
         return False
     if reported_kind is None:
         return True
-    # These dummy changes serve only to look up the properties of the two kinds.
-    reported = CopyChange(CopyChangeKind(reported_kind), 0, 0)
-    current = CopyChange(CopyChangeKind(event.move), 0, 0)
-    if reported.is_minor or (
-        reported.kind in _NEW_TEXT_KINDS and current.kind is CopyChangeKind.VARIANT
-    ):
+
+    reported = blank_copy_change(reported_kind)
+    current = blank_copy_change(event.copy_change_kind)
+    if reported.is_minor:
         return True
-    # Level 1 states a direction, so its kind must stay or be confirmed ("lower price" to "cut").
-    keeps_direction = reported.level != 1 or current.kind in {
-        reported.kind,
-        CONFIRMED_KINDS.get(reported.kind),
-    }
-    return keeps_direction and not (event.is_doubted or current.is_minor)
+    if reported.kind in _NEW_TEXT_KINDS and current.kind is CopyChangeKind.VARIANT:
+        return True  # The text was merged with another as its variant, but was still new.
+    if event.is_doubted or current.is_minor:
+        return False
+    if reported.has_proven_direction:
+        # Its kind must stay, or be confirmed, as when "lower price" becomes "price cut".
+        return current.kind in {reported.kind, CONFIRMED_KINDS.get(reported.kind)}
+    # A new offer that proves to be a price cut, say, was still new.
+    return True
+
+
+def blank_copy_change(kind: str) -> CopyChange:
+    """Return a copy change without content, to look up the properties of its kind."""
+    return CopyChange(CopyChangeKind(kind), 0, 0)
+
+
+def _read_events(connection: Connection, dependencies: Collection[str]) -> Sequence[Row[Any]]:
+    event_ids = event_ids_in(dependencies)
+    query = t"""
+        SELECT id, is_withdrawn, is_doubted, move ->> 'kind' AS copy_change_kind
+        FROM events
+        WHERE id = ANY(CAST({event_ids} AS bigint[]))
+    """
+    return run_sql(connection, query).all()

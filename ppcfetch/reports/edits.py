@@ -1,7 +1,8 @@
 """An author's edits to a client report: rivals' names, pinned offers, opening row and rewordings.
 
-Edits refer to news rows and offers by key, and copy none of their data. So a reworded row
-disappears if its event is withdrawn, and follows the event if that is merged or re-evaluated.
+Ada calls elm.example "Elm", and rewords a row of news as "Elm has begun its sale". Her edits refer
+to rows and offers by key, and copy none of their data. So the reworded row disappears if its event
+is withdrawn, and follows the event if that is merged or re-evaluated.
 
 An operator can hide an advertiser's name. This module also redacts such names from authors' texts.
 """
@@ -41,7 +42,10 @@ class Edits:
 
     def key_of(self, row: RivalChange) -> str:
         """Return the key under which a row was reworded, or else its present key."""
-        return next((key for key in (row.key, *row.former_keys) if key in self.wordings), row.key)
+        for key in (row.key, *row.former_keys):
+            if key in self.wordings:
+                return key
+        return row.key
 
     def wording_of(self, row: RivalChange) -> str:
         """Return the author's sentence for a row, if there is one."""
@@ -53,29 +57,32 @@ class Edits:
 
     def of_domains(self, domains: Collection[str]) -> Edits:
         """Return the edits without the names, pins and rewordings of any other domains."""
-        return Edits(
-            {domain: name for domain, name in self.names.items() if domain in domains},
-            frozenset(key for key in self.pins if key_domain(key) in domains),
-            self.lead,
-            {key: words for key, words in self.wordings.items() if key_domain(key) in domains},
-        )
+        names = {domain: name for domain, name in self.names.items() if domain in domains}
+        pins = frozenset(key for key in self.pins if key_domain(key) in domains)
+        wordings = {key: text for key, text in self.wordings.items() if key_domain(key) in domains}
+        return replace(self, names=names, pins=pins, wordings=wordings)
 
     def promote(self, changes: RivalChanges) -> RivalChanges:
-        """Add a rival's collapsed or nested rows to its main rows if reworded or chosen as lead."""
+        """Show each row that is reworded or chosen as the lead among its rival's main rows.
+
+        A collapsed row (in `further`) moves to the main rows (`listed`). A confirmed row that is
+        nested `under` another is copied there, and takes its parent's place in the order.
+        """
         if not (self.lead or self.wordings):
             return changes
-        promoted = list(filter(self._is_edited, changes.further))
-        nested = (
-            replace(child, place=row.place)
-            for row in (*changes.listed, *changes.further)
-            for child in filter(self._is_edited, row.under)
-            if not child.is_doubted
-        )
+
+        moved = [row for row in changes.further if self._is_edited(row)]
+        copied = []
+        for parent in (*changes.listed, *changes.further):
+            for nested in parent.under:
+                if self._is_edited(nested) and not nested.is_doubted:
+                    copied.append(replace(nested, place=parent.place))
+
         return replace(
             changes,
-            listed=[*changes.listed, *promoted, *nested],
-            further=[row for row in changes.further if row not in promoted],
-            more=changes.more - len(promoted),
+            listed=[*changes.listed, *moved, *copied],
+            further=[row for row in changes.further if row not in moved],
+            more=changes.more - len(moved),
         )
 
     def _is_edited(self, row: RivalChange) -> bool:
@@ -89,6 +96,7 @@ def key_domain(key: str) -> str:
 
 def parse_edits(typed: Edits) -> Edits:
     """Return edits with each text on one line, and without empty ones. Raises: NotAllowedNow."""
+    # The domain goes into `{}` first. `parse_line` later puts the length and limit into `{{}}`.
     name_error = _("The name of {} has {{}} characters, but at most {{}} fit.")
     row_error = _("A reworded row about {} has {{}} characters, but at most {{}} fit.")
     wordings = _parse_texts(typed.wordings, MAX_WORDING, row_error)
@@ -123,28 +131,32 @@ def without_hidden_names(connection: Connection, list_id: int, edits: Edits) -> 
 
 def redact_texts(connection: Connection, list_id: int, typed: Collection[str]) -> Mapping[str, str]:
     """Map each text to a copy with the hidden names of the list's advertisers redacted."""
-    # One row per text (`typed`) with its redacted form (`shown`). The subquery builds one regular
-    # expression from the hidden names that occur at the list's domains; without any, there are no
-    # rows.
+    redacted = {text: text for text in typed}
+    if not any(typed):
+        return redacted
+
+    # One row per text, or no rows if no hidden name occurs at the list's domains.
     query = t"""
-        SELECT typed, without_name(typed, pattern) AS shown
-        FROM unnest(CAST({list(typed)} AS text[])) AS typed, (
+        SELECT original, without_name(original, pattern) AS redacted
+        FROM unnest(CAST({list(typed)} AS text[])) AS original, (
+            -- One regular expression that matches all those names.
             SELECT string_agg(hidden_pattern(advertiser_id), '|') AS pattern
-            FROM (SELECT DISTINCT advertiser_id FROM hidden_names) hidden
+            FROM (SELECT DISTINCT advertiser_id FROM hidden_names) hidden_advertisers
             WHERE EXISTS (
-                SELECT FROM unnest(domains_naming(advertiser_id)) naming (domain)
+                SELECT FROM unnest(domains_naming(advertiser_id)) AS naming (domain)
                 WHERE EXISTS ({list_entry_sql(list_id, t"naming.domain")})
             )
-        ) hidden
+        ) names_to_hide
         WHERE pattern IS NOT NULL
     """
-    rows = run_sql(connection, query) if any(typed) else ()
-    return {original: original for original in typed} | {row.typed: row.shown for row in rows}
+    for row in run_sql(connection, query):
+        redacted[row.original] = row.redacted
+    return redacted
 
 
 def _parse_texts(texts: Mapping[str, str], max_length: int, error: str) -> dict[str, str]:
-    lines = {
-        key: parse_line(words, max_length, error.format(key_domain(key)))
-        for key, words in texts.items()
-    }
-    return {key: line for key, line in lines.items() if line}
+    lines = {}
+    for key, text in texts.items():
+        if line := parse_line(text, max_length, error.format(key_domain(key))):
+            lines[key] = line
+    return lines

@@ -34,11 +34,13 @@ class HiddenDomains:
         options = self.options
         if options.rivals is None:
             return []  # The oldest reports do not record their rivals.
-        is_sent = options.listed_by is not None  # This is when its secret link was created.
-        if is_sent:
+
+        if options.is_sent:
             # What the client has received stays, except for rivals that have left the list since.
             still_listed = read_report_domains(self.connection, options)
             return [rival.name for rival in options.rivals if rival.name not in still_listed]
+
+        # A new report hides every domain that was ever in the list, except those that it covers.
         query = t"""
             SELECT domain FROM (
                 SELECT list_id, domain FROM ({listed_domains_sql(options.user_id)}) listed
@@ -58,15 +60,18 @@ class HiddenDomains:
     def revealing_advertisers(self, advertiser_ids: Iterable[str | None]) -> Collection[str]:
         """Return those of the advertisers that advertise a hidden domain."""
         candidates = set(filter(None, advertiser_ids))
-        return self._advertised(candidates, self.domains).keys() if candidates else ()
+        if not candidates:
+            return ()  # This saves reading the hidden domains.
+        return self._read_advertised_domains(candidates, self.domains).keys()
 
-    def revealing_names(self) -> list[str | None]:
+    def names_to_redact(self) -> list[str | None]:
         """Return the names of the revealing advertisers that also have ads to a shown domain."""
         if not self.domains:
             return []
-        shown = list(map(str, self.shown_domains))
+        shown = [str(domain) for domain in self.shown_domains]
         query = t"""
-            SELECT advertiser_id, name FROM advertisers WHERE advertiser_id IN (
+            SELECT advertiser_id, name FROM advertisers
+            WHERE advertiser_id IN (
                 SELECT advertiser_id FROM domain_advertisers
                 WHERE domain = ANY(CAST({self.domains} AS text[]))
                 INTERSECT
@@ -74,30 +79,37 @@ class HiddenDomains:
                 WHERE domain = ANY(CAST({shown} AS text[]))
             )
         """
-        shared = run_sql(self.connection, query).all()
-        revealing = self.revealing_advertisers(row.advertiser_id for row in shared)
-        return [row.name for row in shared if row.advertiser_id in revealing]
+        candidates = run_sql(self.connection, query).all()
+        revealing = self.revealing_advertisers(row.advertiser_id for row in candidates)
+        return [row.name for row in candidates if row.advertiser_id in revealing]
 
-    def revealed_by(self, ads: Sequence[SavedAd], domains: Sequence[str]) -> dict[int, list[str]]:
+    def domains_revealed_by_ads(
+        self, ads: Sequence[SavedAd], domains: Sequence[str]
+    ) -> dict[int, list[str]]:
         """Map the ID of each saved ad that would reveal any of `domains` to those domains.
 
         Ash Ltd's ad to Elm's site reveals Ash, but not if Ash Ltd counts as Elm's own advertiser,
         as an agency of both would.
         """
-        advertised = self._advertised({ad.advertiser_id for ad in ads}, domains)
+        advertised = self._read_advertised_domains({ad.advertiser_id for ad in ads}, domains)
         suspect_ads = [ad for ad in ads if ad.advertiser_id in advertised]
         accounts = {(ad.domain.name, ad.advertiser_id) for ad in suspect_ads}
-        _, own_accounts = read_verdicts_and_owners(self.connection, accounts, self.options.user_id)
-        return {
-            ad.id: advertised[ad.advertiser_id]
-            for ad in suspect_ads
-            if (ad.domain.name, ad.advertiser_id) not in own_accounts
-        }
+        _verdicts, own_accounts = read_verdicts_and_owners(
+            self.connection, accounts, self.options.user_id
+        )
+        revealed = {}
+        for ad in suspect_ads:
+            if (ad.domain.name, ad.advertiser_id) not in own_accounts:
+                revealed[ad.id] = advertised[ad.advertiser_id]
+        return revealed
 
-    def _advertised(self, advertiser_ids: set[str], domains: Sequence[str]) -> dict[str, list[str]]:
+    def _read_advertised_domains(
+        self, advertiser_ids: set[str], domains: Sequence[str]
+    ) -> dict[str, list[str]]:
         """Map each advertiser that advertises any of `domains` to those domains.
 
-        Any ad counts, unless the author sees its payer as a third party there, like a coupon site.
+        A coupon site's ads to Ash's site do not give Ash away. So a domain does not count if the
+        author has marked the advertiser as a third party there.
         """
         if not (advertiser_ids and domains):
             return {}

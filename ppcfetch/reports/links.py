@@ -6,6 +6,9 @@ hold only the report options, which `find` returns so that the report can be reb
 
 PostgreSQL generates each secret, and queries use its hash, so the secret is in no statement that
 could be logged. It is stored unhashed, so that the author can copy the link again.
+
+Some columns have older names: `with_acts` says whether launches and stops are listed, `events.act`
+holds the details of one of those, and `moves` has the kinds of the copy changes on a page.
 """
 
 import json
@@ -79,27 +82,29 @@ class ReportLinks:
         with translate_db_errors(), self._engine.begin() as connection:
             lock_hidden_names(connection)
             lock_user_limits(connection, options.user_id)
-            query = t"""
+            lock_client = t"""
                 SELECT true FROM ({listed_domains_sql(options.user_id)}) listed
-                WHERE list_id = {options.list_id} AND domain = {options.client.name} FOR SHARE
+                WHERE list_id = {options.list_id} AND domain = {options.client.name}
+                FOR SHARE
             """
-            if not run_sql(connection, query).scalar():
+            if not run_sql(connection, lock_client).scalar():
                 raise not_in_list_error(options.client)
             require_rivals(connection, options)
+
             link_id = _insert_link(connection, options)
             if link_id is None:
                 sentence = _("You already have {} links for this list. Revoke one first.")
                 raise NotAllowedNow(sentence.format(MAX_LINKS))
             if page:
                 _add_page(connection, link_id, options, page, css=css)
-            # Erases from the new link every advertiser name that an operator has hidden. The same
-            # SQL function erases a name that is hidden later from existing links, including legacy
-            # links.
-            query = t"""
+
+            # Erase from the new link every advertiser name that an operator has hidden. When a name
+            # is hidden later, the same SQL function erases it from all links, even legacy ones.
+            erase_hidden_names = t"""
                 SELECT hide_in_links(advertiser_id, {link_id})
-                FROM (SELECT DISTINCT advertiser_id FROM hidden_names) ids
+                FROM (SELECT DISTINCT advertiser_id FROM hidden_names) hidden_advertisers
             """
-            run_sql(connection, query)
+            run_sql(connection, erase_hidden_names)
 
     def without_hidden_names(self, options: ReportOptions) -> ReportOptions:
         """Redact hidden advertiser names from the author's texts, as storing a link would."""
@@ -131,29 +136,35 @@ class ReportLinks:
             row = _read_link(connection, secret)
             if row is None:
                 return None
-            saved = read_saved(connection, row.list_id, row.user_id) if row.notes else ()
-            included = [
-                replace(ad, note=row.notes[str(ad.id)]) for ad in saved if str(ad.id) in row.notes
-            ]
-            options = _options_from_row(row, included)
-            return replace(
-                options, edits=without_hidden_names(connection, row.list_id, options.edits)
-            )
+
+            # The link records its saved ads as notes by ID. An ad that is no longer saved is gone.
+            saved_ads = []
+            if row.notes:
+                for ad in read_saved(connection, row.list_id, row.user_id):
+                    if str(ad.id) in row.notes:
+                        saved_ads.append(replace(ad, note=row.notes[str(ad.id)]))
+
+            options = _options_from_row(row, saved_ads)
+            edits = without_hidden_names(connection, row.list_id, options.edits)
+            return replace(options, edits=edits)
 
     def open(self, secret: str) -> _OpenedLink | None:
         """Return a link's corrected page; None for a legacy link, or where `find` returns None."""
         with translate_db_errors(), self._engine.connect() as connection:
             row = _read_link(connection, secret)
-            return _open_link(connection, row) if row else None
+            if row is None:
+                return None
+            return _open_link(connection, row)
 
     def corrections_in(self, list_id: int, user_id: int) -> Mapping[int, Sequence[Correction]]:
         """Return the corrections in a user's links for a list, by link ID, where there are any."""
+        corrections = {}
         with translate_db_errors(), self._engine.connect() as connection:
-            rows = _read_affected_links(connection, list_id, user_id)
-            opened = ((row.id, _open_link(connection, row)) for row in rows)
-            return {
-                link_id: link.corrections for link_id, link in opened if link and link.corrections
-            }
+            for row in _read_affected_links(connection, list_id, user_id):
+                link = _open_link(connection, row)
+                if link and link.corrections:
+                    corrections[row.id] = link.corrections
+        return corrections
 
     def find_style(self, digest: bytes) -> str | None:
         """Return the stylesheet of stored pages that has this hash."""
@@ -174,23 +185,30 @@ class ReportLinks:
 def _insert_link(connection: Connection, options: ReportOptions) -> int | None:
     """Store a link's options and return its ID; None if the author has too many links."""
     notes = json.dumps({ad.id: ad.note for ad in options.saved})
-    # The keys of the rows that the author excluded, and of the opt-in rows they included.
-    unticked = sorted(options.unticked)
-    ticked = None if options.ticked is None else sorted(options.ticked)
-    edits = None  # NULL marks the older, longer layout.
+    # A null in `ticked` or `edits` marks a report in an older layout; see `_options_from_row`.
+    ticked = None
+    if options.ticked is not None:
+        ticked = sorted(options.ticked)
+    edits = None
     if options.is_concise:
         edits = msgspec.json.encode(options.edits, order="sorted").decode()
-    # `with_acts` says whether launches and stops are listed.
+
     query = t"""
         INSERT INTO reports (
-            user_id, list_id, client, first_day, last_day, rivals, sender, comment, with_changes,
-            title, notes, findings, client_name, unticked, ticked, with_acts, edits
+            user_id, list_id, client,
+            first_day, last_day, rivals,
+            title, sender, client_name, comment,
+            with_changes, with_acts,
+            notes, findings,
+            unticked, ticked,
+            edits
         )
-        SELECT {options.user_id}, {options.list_id}, {options.client.name}, {options.period.first},
-            {options.period.last}, CAST({options.rival_names} AS text[]), {options.sender},
-            {options.comment}, {options.with_changes}, {options.title}, CAST({notes} AS jsonb),
-            CAST({sorted(options.findings)} AS text[]), {options.client_name},
-            CAST({unticked} AS text[]), CAST({ticked} AS text[]), {options.with_volume_changes},
+        SELECT {options.user_id}, {options.list_id}, {options.client.name},
+            {options.period.first}, {options.period.last}, CAST({options.rival_names} AS text[]),
+            {options.title}, {options.sender}, {options.client_name}, {options.comment},
+            {options.with_changes}, {options.with_volume_changes},
+            CAST({notes} AS jsonb), CAST({sorted(options.findings)} AS text[]),
+            CAST({sorted(options.unticked)} AS text[]), CAST({ticked} AS text[]),
             CAST({edits} AS jsonb)
         WHERE (
             SELECT count(*) FROM reports
@@ -203,7 +221,9 @@ def _insert_link(connection: Connection, options: ReportOptions) -> int | None:
 
 def _read_link(connection: Connection, secret: str) -> Row[Any] | None:
     query = t"""
-        SELECT reports.* FROM reports JOIN users ON users.id = user_id AND disabled_at IS NULL
+        SELECT reports.*
+        FROM reports
+        JOIN users ON users.id = reports.user_id AND users.disabled_at IS NULL
         WHERE sha256(decode(secret, 'escape')) = {token_hash(secret)}
             AND list_id IN (SELECT id FROM ({visible_lists_sql(t"reports.user_id")}) seen)
     """
@@ -211,36 +231,42 @@ def _read_link(connection: Connection, secret: str) -> Row[Any] | None:
 
 
 def _read_affected_links(connection: Connection, list_id: int, user_id: int) -> Sequence[Row[Any]]:
-    # The user's links that may need a correction, so that the form need not open every link. Stored
-    # HTML names the facts that it depends on by keys, which this query searches for. The key
-    # `idle:oak.example/2026-09-22` means "no ads since that day". A misread ad's claim is
-    # `ad:<ID>`.
+    """Return the user's links that may need a correction, so that not every link must be opened.
+
+    A page's stored HTML (`markup`) names the facts that it relies on by keys such as `event:12`;
+    see `dependencies`. The query searches the HTML for those keys.
+    """
+    # A key that begins `idle:oak.example/2026-09-22` means "Oak has had no ads since that day".
+    last_day_with_ads_has_changed = t"""
+        SELECT FROM regexp_matches(report_pages.markup, 'idle:([^/]+)/([0-9-]+)', 'g') AS idle_key
+        JOIN domain_activity ON domain_activity.domain = idle_key[1]
+        WHERE domain_activity.last_shown_on IS DISTINCT FROM CAST(idle_key[2] AS date)
+    """
+    claim_was_revised = t"""
+        SELECT FROM revised_claims
+        LEFT JOIN events ON events.id = CAST(substring(claim FROM ':([0-9]+)$') AS bigint)
+        WHERE revised_claims.domain = ANY(reports.rivals || reports.client)
+            -- Allow an hour, because the report was read before its link was created.
+            AND revised_claims.revised_at > reports.created_at - interval '1 hour'
+            AND CASE
+                -- A launch, stop or the like by the period's end always counts, because the
+                -- figures depend on it.
+                WHEN events.act IS NOT NULL THEN events.day <= reports.last_day
+                -- A misread ad counts if the page quotes that rival naming the client.
+                WHEN starts_with(claim, 'ad:')
+                    THEN strpos(report_pages.markup, 'mention:' || revised_claims.domain) > 0
+                -- An event found after the link was created cannot be on the page.
+                WHEN events.known_at > reports.created_at THEN false
+                -- Any other claim counts if the page has its key.
+                ELSE strpos(report_pages.markup, coalesce('event:' || events.id, claim)) > 0
+            END
+    """
     query = t"""
-        SELECT reports.* FROM reports JOIN report_pages ON report_id = id
-        WHERE user_id = {user_id} AND list_id = {list_id} AND (EXISTS (
-            -- The page says "no ads since" a day, but the last day with ads has changed.
-            SELECT FROM regexp_matches(markup, 'idle:([^/]+)/([0-9-]+)', 'g') AS idle
-            JOIN domain_activity ON domain = idle[1]
-            WHERE last_shown_on IS DISTINCT FROM CAST(idle[2] AS date)
-        ) OR EXISTS (
-            -- A claim was revised after the link was created, less an hour as the report was read
-            -- earlier.
-            SELECT FROM revised_claims revised
-            LEFT JOIN events ON events.id = CAST(substring(claim FROM ':([0-9]+)$') AS bigint)
-            WHERE revised.domain = ANY(rivals || client)
-                AND revised_at > created_at - interval '1 hour' AND CASE
-                    -- A volume change by the end of the period always counts, since figures depend
-                    -- on it.
-                    WHEN act IS NOT NULL THEN day <= last_day
-                    -- A misread ad counts if the page quotes that rival naming the client.
-                    WHEN starts_with(claim, 'ad:')
-                        THEN strpos(markup, 'mention:' || revised.domain) > 0
-                    -- An event found after the link was created cannot be on the page.
-                    WHEN known_at > created_at THEN false
-                    -- Any other claim counts if the page has its key.
-                    ELSE strpos(markup, coalesce('event:' || events.id, claim)) > 0
-                END
-        ))
+        SELECT reports.*
+        FROM reports
+        JOIN report_pages ON report_pages.report_id = reports.id
+        WHERE reports.user_id = {user_id} AND reports.list_id = {list_id}
+            AND (EXISTS ({last_day_with_ads_has_changed}) OR EXISTS ({claim_was_revised}))
     """
     return run_sql(connection, query).all()
 
@@ -256,12 +282,19 @@ def _open_link(connection: Connection, link: Row[Any]) -> _OpenedLink | None:
     stored = run_sql(connection, query).one_or_none()
     if stored is None:
         return None
-    page, options = StoredPage(stored.markup, stored.texts), _options_from_row(link)
-    invalid = read_invalid_parts(connection, options, page, stored.moves)
-    page = replace(page, texts=redact_stored_page(HiddenDomains(connection, options), page.texts))
-    page, corrections = correct_page(page, invalid)
+
+    options = _options_from_row(link)
+    page = StoredPage(stored.markup, stored.texts)
+    invalid = read_invalid_parts(connection, options, page, reported_kinds=stored.moves)
+    redacted_texts = redact_stored_page(HiddenDomains(connection, options), page.texts)
+    page, corrections = correct_page(replace(page, texts=redacted_texts), invalid)
     return _OpenedLink(
-        link.user_id, page, stored.style, invalid.removed, stored.pictures, corrections
+        author=link.user_id,
+        page=page,
+        style=stored.style,
+        removed=invalid.removed,
+        pictures=stored.pictures,
+        corrections=corrections,
     )
 
 
@@ -270,33 +303,44 @@ def _add_page(
 ) -> None:
     style = sha256(css.encode()).digest()
     # Record what kind of change each event is now ("price_cut"), to detect later revisions.
-    moves = json.dumps(read_copy_change_kinds(connection, page.dependencies))
+    reported_kinds = json.dumps(read_copy_change_kinds(connection, page.dependencies))
     run_sql(connection, t"INSERT INTO report_styles VALUES ({style}, {css}) ON CONFLICT DO NOTHING")
-    query = t"""
+
+    insert_page = t"""
         INSERT INTO report_pages (report_id, style, markup, texts, moves)
         VALUES ({link_id}, {style}, {page.markup}, CAST({list(page.texts)} AS text[]),
-            CAST({moves} AS jsonb))
+            CAST({reported_kinds} AS jsonb))
     """
-    run_sql(connection, query)
-    query = t"""
+    run_sql(connection, insert_page)
+
+    domains = t"CAST({options.rival_names} AS text[]) || CAST({options.client.name} AS text)"
+    insert_pictures = t"""
         INSERT INTO report_pictures (report_id, picture, advertiser_id, user_id)
         SELECT DISTINCT CAST({link_id} AS bigint), picture, advertiser_id,
-            CAST({options.user_id} AS bigint) FROM ad_content
-        WHERE picture = ANY(CAST({list(page.pictures)} AS bytea[]))
-            AND domain
-                = ANY(CAST({options.rival_names} AS text[]) || CAST({options.client.name} AS text))
+            CAST({options.user_id} AS bigint)
+        FROM ad_content
+        WHERE picture = ANY(CAST({list(page.pictures)} AS bytea[])) AND domain = ANY({domains})
     """
-    run_sql(connection, query)
+    run_sql(connection, insert_pictures)
 
 
 def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOptions:
+    # Older links have null in `rivals`, `ticked` or `edits`. That is not the same as empty,
+    # because it makes a rebuilt report keep its old content and layout; see `ReportOptions`.
+    rivals = None
+    if row.rivals is not None:
+        rivals = tuple(DomainName(name) for name in row.rivals)
+    ticked = None
+    if row.ticked is not None:
+        ticked = frozenset(row.ticked)
+
     return ReportOptions(
         user_id=row.user_id,
         list_id=row.list_id,
         client=DomainName(row.client),
         period=ReportPeriod(row.first_day, row.last_day),
         listed_by=row.created_at,
-        rivals=None if row.rivals is None else tuple(map(DomainName, row.rivals)),
+        rivals=rivals,
         sender=row.sender,
         comment=row.comment,
         with_changes=row.with_changes,
@@ -306,7 +350,7 @@ def _options_from_row(row: Row[Any], saved: Sequence[SavedAd] = ()) -> ReportOpt
         findings=frozenset(row.findings),
         client_name=row.client_name,
         unticked=frozenset(row.unticked),
-        ticked=None if row.ticked is None else frozenset(row.ticked),
+        ticked=ticked,
         edits=msgspec.convert(row.edits or {}, Edits),
         is_concise=row.edits is not None,
     )

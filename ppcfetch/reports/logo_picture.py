@@ -61,16 +61,20 @@ def make_logo(file: bytes) -> LogoPicture:
     logo, buffer = shrink_picture(on_white.crop(box)), BytesIO()
     logo.save(buffer, "PNG", compress_level=0)
     body = reencode_picture(buffer.getvalue(), has_text=True).body
+    if not _has_white_lettering(image, ink_mask):
+        return LogoPicture(body)
     advice = _(
         "Parts of your logo are white, and cannot be seen on white paper."
         " If you have a version for light backgrounds, upload that."
     )
-    return LogoPicture(body, advice if _has_white_lettering(image, ink_mask) else "")
+    return LogoPicture(body, advice)
 
 
 def _decode(file: bytes) -> Image.Image:
     """Return the picture upright, in sRGB with transparency, and small enough to work on."""
-    max_pixels = MAX_WEBP_PIXELS if file.startswith(b"RIFF") else MAX_LOGO_PIXELS
+    max_pixels = MAX_LOGO_PIXELS
+    if file.startswith(b"RIFF"):  # WebP files begin like this.
+        max_pixels = MAX_WEBP_PIXELS
     with _DECODE_LOCK, open_picture(file, max_pixels) as opened:
         if max(opened.size) > _MAX_WORKING_SIDE * 10:
             raise Image.DecompressionBombError
@@ -100,11 +104,11 @@ def _downscale(image: Image.Image) -> Image.Image:
 def _to_srgb(image: Image.Image, profile: bytes | None) -> Image.Image:
     """Apply a colour profile. One that is damaged or does not fit is ignored, as in a browser."""
     if profile:
-        mode, srgb = "RGB" if image.mode == "CMYK" else "RGBA", ImageCms.createProfile("sRGB")
+        mode = "RGB" if image.mode == "CMYK" else "RGBA"
+        srgb = ImageCms.createProfile("sRGB")
         with suppress(ImageCms.PyCMSError):
-            image = (
-                ImageCms.profileToProfile(image, BytesIO(profile), srgb, outputMode=mode) or image
-            )
+            converted = ImageCms.profileToProfile(image, BytesIO(profile), srgb, outputMode=mode)
+            image = converted or image
     return image.convert("RGBA")
 
 

@@ -52,7 +52,7 @@ def redact_facts(
 
 
 def redact_shops(hidden: HiddenDomains, shops: Sequence[Shop]) -> list[Shop]:
-    """Remove "paid for by Ash Ltd" from the table of offers."""
+    """Remove "paid for by Ash Ltd" from the table of offers, which has a shop for each domain."""
     offers = (current.offer for shop in shops for current in shop.offers)
     revealing = hidden.revealing_advertisers(offer.advertiser_id for offer in offers if offer.payer)
 
@@ -69,38 +69,50 @@ def redact_stored_page(hidden: HiddenDomains, texts: Sequence[str]) -> Sequence[
     options = hidden.options
     # These stay, because the author may be the very agency that pays for the ads.
     authors_texts = {options.title, options.sender, options.client_name, options.comment}
-    names = {sanitise_text(name) for name in hidden.revealing_names()} - {""}
+    names = {sanitise_text(name) for name in hidden.names_to_redact()} - {""}
+
+    redacted = list(texts)
     for name in sorted(names, key=len, reverse=True):  # "Ash Ltd" must go before "Ash".
+        # "Oak Ltd" begins with the brand of oak.fr. If that is shown, it does not reveal oak.de.
         if any(likeness(name, domain) >= Likeness.BEGINS for domain in hidden.shown_domains):
-            continue  # "Oak Ltd" begins like oak.fr. If that is shown, it does not reveal oak.de.
+            continue
         whole_name = re.compile(rf"(?<!\w){re.escape(name)}(?!\w)")
-        texts = [text if text in authors_texts else whole_name.sub("[…]", text) for text in texts]
-    return texts
+        for index, text in enumerate(redacted):
+            if text not in authors_texts:
+                redacted[index] = whole_name.sub("[…]", text)
+    return redacted
 
 
 def redact_brand_uses(hidden: HiddenDomains, uses: Sequence[BrandUse]) -> list[BrandUse]:
     """Drop the uses of the client's brand by Ash Ltd or ash.example, and mentions of Ash."""
     revealing = set(hidden.revealing_advertisers(use.target for use in uses))
     revealing |= {use.target for use in uses if use.target in hidden.domains}
-    # A mention may be chance, as "next day" is for next.example. In a link that was already sent,
-    # the author could not overrule its removal.
-    if uses and not hidden.options.listed_by:
+
+    # A text may contain a hidden brand by chance, as "next day" does for next.example. The author
+    # can overrule such a removal in the form, but not in a sent link, so sent links skip this step.
+    if uses and not hidden.options.is_sent:
         # If oak.de is hidden and oak.fr is shown, the word "Oak" is no secret.
-        shown = {_brand_of(domain) for domain in hidden.shown_domains}
-        secret = {_brand_of(DomainName(domain)) for domain in hidden.domains} - shown
-        revealing |= {use.target for use in uses if secret & _word_runs(f"{use.name} {use.quote}")}
+        shown_brands = {_brand_of(domain) for domain in hidden.shown_domains}
+        secret_brands = {_brand_of(DomainName(domain)) for domain in hidden.domains} - shown_brands
+        for use in uses:
+            if secret_brands & _word_runs(f"{use.name} {use.quote}"):
+                revealing.add(use.target)
+
     return [use for use in uses if use.target not in revealing]
 
 
 def redact_saved_ads(hidden: HiddenDomains, ads: Sequence[SavedAd]) -> list[SavedAd]:
     """Drop the author's saved ads that Ash Ltd ran as a third party."""
-    revealing = hidden.revealed_by(ads, hidden.domains) if ads else {}
+    if not ads:
+        return []
+    revealing = hidden.domains_revealed_by_ads(ads, hidden.domains)
     return [ad for ad in ads if ad.id not in revealing]
 
 
 def _brand_of(domain: DomainName) -> str:
     """Return the letters of a domain's first label: `fernhill` for fern-hill.example."""
-    return "".join(fold_text(domain.unicode.partition(".")[0]).split())
+    first_label = domain.unicode.partition(".")[0]
+    return "".join(fold_text(first_label).split())
 
 
 def _word_runs(text: str) -> set[str]:

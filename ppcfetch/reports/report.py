@@ -1,17 +1,21 @@
 """A client report's options, and the ad counts of the client and its rivals.
 
-`competitor_report` builds the full report on these counts. The simpler `Report` is shown only by
-legacy links: shared links without a stored page, whose report is rebuilt on each visit. A report's
-size is bounded, however long the user's domain list is.
+Ada chooses "Oak against Elm and Ash, in July" in the report form, which gives `ReportOptions`.
+`read_base_report` counts each of these domains' ads in July and in the period before, and
+`competitor_report` builds the full report on those counts. A report's size is bounded, however long
+the user's domain list is.
+
+A *legacy link* is a shared link without a stored page. Its report is rebuilt on each visit, and
+must keep the layout that its author saw. That is why `with_changes`, `with_volume_changes` and
+`is_concise` exist: they are true in all other reports. The oldest links show just a `Report`.
 """
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 from string.templatelib import Template
-from typing import Any
 
-from sqlalchemy import Connection, Row
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.extent import Extent, read_extents
 from ppcfetch.days import start_of
@@ -77,6 +81,11 @@ class ReportOptions:
     False in older legacy links: six rows, the newest ads, and no summary row for price changes."""
 
     @property
+    def is_sent(self) -> bool:
+        """Whether these are the options of an existing link, which the author cannot change."""
+        return self.listed_by is not None
+
+    @property
     def rival_names(self) -> list[str] | None:
         """The domain names of `rivals`."""
         if self.rivals is None:
@@ -115,9 +124,10 @@ class Report:
     @property
     def client(self) -> DomainInPeriod | None:
         """The client's ad counts, or None if the client is unchecked."""
-        return next(
-            (entry for entry in self.standings if entry.domain == self.options.client), None
-        )
+        for entry in self.standings:
+            if entry.domain == self.options.client:
+                return entry
+        return None
 
 
 def read_report(connection: Connection, options: ReportOptions) -> Report:
@@ -125,108 +135,130 @@ def read_report(connection: Connection, options: ReportOptions) -> Report:
     report = read_base_report(connection, options)
     rivals = [entry.domain for entry in report.standings if entry.domain != options.client]
     detailed = {options.client, *rivals[:MAX_DETAILED_RIVALS]}
-    standings = [
-        replace(
-            entry, chapter=read_chapter(connection, entry.domain, options.period, options.user_id)
-        )
-        if entry.domain in detailed
-        else entry
-        for entry in report.standings
-    ]
+    standings = []
+    for entry in report.standings:
+        chapter = None
+        if entry.domain in detailed:
+            chapter = read_chapter(connection, entry.domain, options.period, options.user_id)
+        standings.append(replace(entry, chapter=chapter))
     return replace(report, standings=standings)
 
 
 def read_base_report(connection: Connection, options: ReportOptions) -> Report:
     """Return a report with only the ad counts, and no chapters. Raises: NotAllowedNow."""
     query = t"""
-        SELECT count(*) AS listed, count(*) FILTER (WHERE NOT is_known) AS unchecked,
-            (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_known))
-                [1 : {MAX_UNCHECKED_SHOWN:literal}] AS names,
-            bool_or(domain = {options.client.name}) AS has_client, now() AS made_at
-        FROM ({_report_domains_sql(options)}) listed
+        SELECT count(*) AS domain_count,
+            count(*) FILTER (WHERE NOT is_checked) AS unchecked_count,
+            (array_agg(domain ORDER BY domain) FILTER (WHERE NOT is_checked))
+                [1 : {MAX_UNCHECKED_SHOWN:literal}] AS unchecked_names,
+            bool_or(domain = {options.client.name}) AS has_client,
+            now() AS made_at
+        FROM ({_report_domains_sql(options)}) report_domains
     """
     summary = run_sql(connection, query).one()
     if not summary.has_client:
         raise not_in_list_error(options.client)
-    if options.listed_by is None:
+    if not options.is_sent:  # A sent link still opens after a rival has left the list.
         require_rivals(connection, options)
-    rows = _count_ads(connection, options)
-    # Compare with the previous period only if the archive still had its ads when tracking began.
-    earlier = options.period.before
-    extents = read_extents(connection, [DomainName(row.domain) for row in rows])
-    comparable = [
-        row.domain
-        for row in rows
-        if row.created_at - ARCHIVE_RETENTION <= start_of(earlier.first)
-        and not extents[DomainName(row.domain)].is_lower_bound
-    ]
+
+    return Report(
+        options=options,
+        made_at=summary.made_at,
+        standings=_read_standings(connection, options),
+        listed=summary.domain_count,
+        unchecked=summary.unchecked_count,
+        unchecked_names=[DomainName(name) for name in summary.unchecked_names or ()],
+    )
+
+
+def _read_standings(connection: Connection, options: ReportOptions) -> list[DomainInPeriod]:
+    """Return the ad counts of the checked domains, the largest first."""
     query = t"""
-        SELECT domain, counted.active
-        FROM unnest(CAST({comparable} AS text[])) AS requested (domain)
-        CROSS JOIN LATERAL (
-            SELECT {earlier.counts_sql} FROM ad_days
-            WHERE domain = requested.domain AND advertiser_id = '' AND day > {earlier.day_before}
-        ) counted
+        SELECT domain, created_at, checked_at, counts.active, counts.new
+        FROM (
+            SELECT * FROM ({_report_domains_sql(options)}) report_domains
+            WHERE is_checked
+            ORDER BY domain = {options.client.name} DESC, ads DESC, domain
+            LIMIT {MAX_COMPARED:literal}
+        ) compared
+        CROSS JOIN LATERAL ({_ad_counts_sql(t"compared.domain", options.period)}) counts
+        ORDER BY counts.active DESC, domain
     """
-    earlier_counts = {row.domain: row.active for row in run_sql(connection, query)}
-    standings = [
+    rows = run_sql(connection, query).all()
+    extents = read_extents(connection, [DomainName(row.domain) for row in rows])
+
+    # Compare with the previous period only if the archive still had its ads when tracking began.
+    previous_period = options.period.before
+    comparable = []
+    for row in rows:
+        archived_since = row.created_at - ARCHIVE_RETENTION
+        may_lack_ads = extents[DomainName(row.domain)].is_lower_bound
+        if archived_since <= start_of(previous_period.first) and not may_lack_ads:
+            comparable.append(row.domain)
+    previous_counts = _count_active_ads(connection, comparable, previous_period)
+
+    return [
         DomainInPeriod(
             domain=DomainName(row.domain),
             checked_at=row.checked_at,
             ads=row.active,
             new=row.new,
             chapter=None,
-            before=earlier_counts.get(row.domain),
+            before=previous_counts.get(row.domain),
             extent=extents[DomainName(row.domain)],
         )
         for row in rows
     ]
-    names = [DomainName(name) for name in summary.names or ()]
-    return Report(options, summary.made_at, standings, summary.listed, summary.unchecked, names)
 
 
-def _count_ads(connection: Connection, options: ReportOptions) -> Sequence[Row[Any]]:
-    period = options.period
-    # In `ad_days`, advertiser '' holds a domain's totals.
+def _count_active_ads(
+    connection: Connection, domains: list[str], period: ReportPeriod
+) -> dict[str, int]:
     query = t"""
-        SELECT domain, created_at, checked_at, counted.active, counted.new FROM (
-            SELECT * FROM ({_report_domains_sql(options)}) listed WHERE is_known
-            ORDER BY domain = {options.client.name} DESC, ads DESC, domain
-            LIMIT {MAX_COMPARED:literal}
-        ) compared
-        CROSS JOIN LATERAL (
-            SELECT {period.counts_sql} FROM ad_days
-            WHERE domain = compared.domain AND advertiser_id = '' AND day > {period.day_before}
-        ) counted
-        ORDER BY counted.active DESC, domain
+        SELECT domain, counts.active
+        FROM unnest(CAST({domains} AS text[])) AS requested (domain)
+        CROSS JOIN LATERAL ({_ad_counts_sql(t"requested.domain", period)}) counts
     """
-    return run_sql(connection, query).all()
+    return {row.domain: row.active for row in run_sql(connection, query)}
+
+
+def _ad_counts_sql(domain: Template, period: ReportPeriod) -> Template:
+    """Select how many of a domain's ads ran (`active`) and began (`new`) in a period."""
+    return t"""
+        SELECT {period.counts_sql}
+        FROM ad_days
+        -- The rows with an empty advertiser hold a domain's totals.
+        WHERE domain = {domain} AND advertiser_id = '' AND day > {period.day_before}
+    """
 
 
 def _report_domains_sql(options: ReportOptions) -> Template:
-    listed = followed_domains_sql(options.user_id, t"CAST({options.list_id} AS bigint)")
-    # The client and the chosen rivals (all if `rivals` is None) that were in the list by
-    # `listed_by`. `is_known` means that the domain has been checked since the period began.
+    """Select the client and rivals; `is_checked` means a check since the period began."""
+    followed = followed_domains_sql(options.user_id, t"CAST({options.list_id} AS bigint)")
     return t"""
         SELECT domain, ads, created_at, checked_at,
-            coalesce(checked_at >= {options.period.start}, false) AS is_known
-        FROM ({listed}) listed
+            coalesce(checked_at >= {options.period.start}, false) AS is_checked
+        FROM ({followed}) followed
         LEFT JOIN domains USING (domain)
+        -- A link does not gain the domains that joined the list after it was created.
         WHERE since <= coalesce(CAST({options.listed_by} AS timestamptz), 'infinity')
             AND (domain = {options.client.name}
+                -- If no rivals are recorded, all domains count.
                 OR coalesce(domain = ANY(CAST({options.rival_names} AS text[])), true))
     """
 
 
 def read_ticked_ads(connection: Connection, options: ReportOptions) -> Sequence[SavedAd]:
     """Return the ticked saved ads, except those of a rival that has left the list."""
-    domains = read_report_domains(connection, options) if options.saved else set()
+    if not options.saved:
+        return []
+    domains = read_report_domains(connection, options)
     return [ad for ad in options.saved if ad.domain.name in domains]
 
 
 def read_report_domains(connection: Connection, options: ReportOptions) -> set[str]:
     """Return the client and those rivals of a report that have not left the list."""
-    query = t"SELECT domain FROM ({_report_domains_sql(options)}) listed"
+    query = t"SELECT domain FROM ({_report_domains_sql(options)}) report_domains"
     return set(run_sql(connection, query).scalars())
 
 

@@ -1,12 +1,20 @@
-"""Load and save a user's report form for one client, inside a transaction of `ReportChoices`.
+"""Load and save what a user has entered in the form of a report to one client.
 
-The form is spread over three tables: `report_choices` per client (title, sender),
-`report_presets` per domain list (rivals' display names, pinned offers), and `report_drafts` per
-period (comment, reworded rows). `named_rivals` stores the ticked rivals, and `drafts` has the merge
-rules. Advertiser names that an operator has hidden are redacted from all texts.
+Ada prepares July's report to Oak. She types a title and a comment, calls elm.example "Elm", and
+unticks a piece of news to leave it out. Her input is stored by how widely it applies:
+
+- *Choices* (`report_choices`) apply to all her reports to Oak: the title, and what she unticked.
+- A *draft* (`report_drafts`) applies only to July: the comment, and rows that she has reworded.
+- *Presets* (`report_presets`) are shared by the list's editors: the name "Elm", and *pins*, the
+  offers that come first in the table of offers.
+
+In memory, a form is one mapping of field names to text, such as `{"title": "Ad news", "rival":
+"ash.example elm.example", "name:elm.example": "Elm"}`. Advertiser names that an operator has hidden
+are redacted from all texts. `ReportChoices` opens the transactions, `drafts` has the merge rules,
+and `named_rivals` shares the ticked rivals among editors.
 """
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from hashlib import sha256
 from string.templatelib import Template
@@ -21,7 +29,6 @@ from ppcfetch.followed import editable_lists_sql, listed_domains_sql
 from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.reports.drafts import (
-    CLIENT_FIELDS,
     MAX_DRAFTS,
     MAX_REPLACED,
     Fields,
@@ -37,7 +44,7 @@ from ppcfetch.reports.drafts import (
     merge_fields,
     without_empty,
 )
-from ppcfetch.reports.edits import Edits, key_domain, lock_hidden_names, without_hidden_names
+from ppcfetch.reports.edits import Edits, key_domain, lock_hidden_names, redact_texts
 from ppcfetch.reports.named_rivals import read_named_rivals, share_named_rivals
 from ppcfetch.reports.period import ReportPeriod
 
@@ -103,109 +110,148 @@ class FormEdit:
 
 def read_form(connection: Connection, key: FormKey) -> SavedForm:
     """Combine the list's presets, the period's draft and the client's choices into one form."""
-    query = t"""
+    select_choices = t"""
         SELECT title, sender, client_name, unticked, replaced
-        FROM report_choices WHERE {_match_form_sql(key)}
+        FROM report_choices
+        WHERE {_match_form_sql(key)}
     """
-    row = run_sql(connection, query).one_or_none()
+    choices = run_sql(connection, select_choices).one_or_none()
     drafts = _read_drafts(connection, key)
-    replaced = msgspec.convert(row.replaced, list[ReplacedText]) if row else []
-    draft = draft_for(key.period, drafts, archive_today()) or key.linked
     fields = edit_fields(read_presets(connection, key.list_id, key.user_id))
-    # List editors share names and pins as presets. Other users keep their own in the draft.
+
+    draft = draft_for(key.period, drafts, archive_today()) or key.linked
     if draft:
-        can_edit = _can_edit(connection, key)
-        fields |= _draft_fields(draft.fields, can_edit=can_edit)
-    if row:
-        fields |= {"title": row.title, "sender": row.sender, "client_name": row.client_name}
+        fields |= _draft_fields(draft, can_edit=_can_edit(connection, key))
+
+    unticked: frozenset[str] = frozenset()
+    replaced = []
+    if choices:
+        fields["title"] = choices.title
+        fields["sender"] = choices.sender
+        fields["client_name"] = choices.client_name
+        unticked = frozenset(choices.unticked)
+        replaced = msgspec.convert(choices.replaced, list[ReplacedText])
+
     rivals = read_named_rivals(connection, key.list_id, key.client, key.user_id)
     fields["rival"] = join_keys(rivals or ())
-    texts = {entry.id: entry.words for entry in replaced}
-    fields, texts, *draft_fields = _hide_names(
-        connection, key.list_id, fields, texts, *(saved.draft.fields for saved in drafts)
-    )
+
+    # Look up the hidden names for all texts at once.
+    replaced_texts = {entry.id: entry.words for entry in replaced}
+    all_forms = [fields, replaced_texts] + [saved.draft.fields for saved in drafts]
+    redactions = _read_redactions(connection, key.list_id, all_forms)
+    replaced_texts = _redact(replaced_texts, redactions)
+    redacted_drafts = []
+    for saved in drafts:
+        redacted = ReportDraft.of_fields(
+            saved.draft.period, _redact(saved.draft.fields, redactions)
+        )
+        redacted_drafts.append(replace(saved, draft=redacted))
+
     return SavedForm(
-        fields=fields,
-        has_choices=row is not None,
+        fields=_redact(fields, redactions),
+        has_choices=choices is not None,
         has_chosen_rivals=rivals is not None,
-        unticked=frozenset(row.unticked if row else ()),
-        drafts=[
-            replace(saved, draft=ReportDraft.of_fields(saved.draft.period, redacted))
-            for saved, redacted in zip(drafts, draft_fields, strict=True)
-        ],
-        replaced=[replace(entry, words=texts[entry.id]) for entry in replaced],
+        unticked=unticked,
+        drafts=redacted_drafts,
+        replaced=[replace(entry, words=replaced_texts[entry.id]) for entry in replaced],
     )
 
 
 def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
     """Merge a submission into the saved form, once. Raises: NotAllowedNow, saving nothing."""
     lock_hidden_names(connection)
-    was, now = _hide_names(connection, key.list_id, edit.was, edit.now)
-    # Editors share their choice of rivals, so they save one after another.
-    lock_list = t"""
-        SELECT FROM ({editable_lists_sql(key.user_id)}) edited WHERE id = {key.list_id}
-        FOR NO KEY UPDATE
-    """
-    run_sql(connection, lock_list)
-    first_choices = dict(was)
-    rivals = read_named_rivals(connection, key.list_id, key.client, key.user_id)
-    if rivals is not None:  # The form may have been opened before another editor chose them.
-        first_choices["rival"] = join_keys(rivals)
-    submissions = _lock_choices(connection, key, first_choices)
-    if submissions is None or edit.submission in submissions:
+    redactions = _read_redactions(connection, key.list_id, [edit.was, edit.now])
+    rendered = _redact(edit.was, redactions)
+    submitted = _redact(edit.now, redactions)
+
+    recent_submissions = _lock_choices(connection, key, rendered)
+    if recent_submissions is None or edit.submission in recent_submissions:
         return
-    # Merge, and keep any text from another tab that this overwrites, so that it can be recovered.
+
     saved = read_form(connection, key)
-    merged, overwritten = merge_fields(saved.fields, was, now)
-    replaced = [entry for entry in saved.replaced if entry.id != edit.discard]
-    for field, words in overwritten.items():
-        text_id = sha256(f"{field} {key.period} {words}".encode()).hexdigest()[:16]
-        replaced = [entry for entry in replaced if entry.id != text_id]
-        replaced.append(ReplacedText(text_id, field, key.period, words))
-    if len(replaced) > MAX_REPLACED:
-        refusal = _("This would replace a newer text, and at most {} are kept. Discard some first.")
-        raise NotAllowedNow(refusal.format(MAX_REPLACED))
+    merged, overwritten = merge_fields(saved.fields, rendered, submitted)
+    replaced = _keep_overwritten_texts(saved, overwritten, key.period, discarded_id=edit.discard)
     unticked = sorted(saved.unticked.difference(edit.retick).union(edit.untick))
+    rivals = merged.get("rival", "")
     replaced_json = msgspec.json.encode(replaced).decode()
     new_submissions = [edit.submission] if edit.submission else []
-    title, sender, client_name, rival = _client_fields(merged)
-    query = t"""
-        UPDATE report_choices SET rivals = string_to_array({rival}, ' '), title = {title},
-            sender = {sender}, client_name = {client_name}, unticked = CAST({unticked} AS text[]),
-            replaced = CAST({replaced_json} AS jsonb), chosen_at = DEFAULT,
+    update_choices = t"""
+        UPDATE report_choices
+        SET rivals = string_to_array({rivals}, ' '),
+            title = {merged.get("title", "")},
+            sender = {merged.get("sender", "")},
+            client_name = {merged.get("client_name", "")},
+            unticked = CAST({unticked} AS text[]),
+            replaced = CAST({replaced_json} AS jsonb),
+            chosen_at = DEFAULT,
             submissions = (CAST({new_submissions} AS text[]) || submissions)
                 [1 : {_MAX_SUBMISSION_IDS:literal}]
         WHERE {_match_form_sql(key)}
     """
-    run_sql(connection, query)
+    run_sql(connection, update_choices)
 
-    before, after = (ReportDraft.of_fields(key.period, fields) for fields in (saved.fields, merged))
-    write_presets(connection, key, before.edits, after.edits)
+    old_draft = ReportDraft.of_fields(key.period, saved.fields)
+    new_draft = ReportDraft.of_fields(key.period, merged)
+    _write_presets(connection, key, old_draft.edits, new_draft.edits)
     can_edit = _can_edit(connection, key)
     if can_edit:
-        share_named_rivals(connection, key.list_id, key.client, rival.split())
-    old, new = (_draft_fields(draft.fields, can_edit=can_edit) for draft in (before, after))
+        share_named_rivals(connection, key.list_id, key.client, rivals.split())
+
+    new_fields = _draft_fields(new_draft, can_edit=can_edit)
+    has_changed = new_fields != _draft_fields(old_draft, can_edit=can_edit)
     # Any edit renews the draft of a rolling period ("last 30 days") for four more days.
-    if new != old or (new and is_rolling(key.period, archive_today())):
-        _write_draft(connection, key, ReportDraft.of_fields(key.period, new))
+    if has_changed or (new_fields and is_rolling(key.period, archive_today())):
+        _write_draft(connection, key, ReportDraft.of_fields(key.period, new_fields))
 
 
-def _lock_choices(connection: Connection, key: FormKey, fields: Fields) -> list[str] | None:
-    """Lock the user's choices for the client, and return the IDs of recent submissions."""
-    title, sender, client_name, rival = _client_fields(fields)
-    # Creates or locks the client's row; the update changes nothing. No row if the client is not
-    # listed.
-    query = t"""
+def _lock_choices(connection: Connection, key: FormKey, rendered: Fields) -> list[str] | None:
+    """Lock the user's choices for the client, creating them from the `rendered` form if need be.
+
+    Return the IDs of recent submissions, or None if the client is not in the list.
+    """
+    # Editors share their choice of rivals, so they save one after another.
+    lock_list = t"""
+        SELECT FROM ({editable_lists_sql(key.user_id)}) edited
+        WHERE id = {key.list_id}
+        FOR NO KEY UPDATE
+    """
+    run_sql(connection, lock_list)
+
+    rivals = rendered.get("rival", "")
+    named_rivals = read_named_rivals(connection, key.list_id, key.client, key.user_id)
+    if named_rivals is not None:  # The form may have been opened before another editor chose them.
+        rivals = join_keys(named_rivals)
+
+    create_or_lock = t"""
         INSERT INTO report_choices AS chosen
             (user_id, list_id, client, rivals, title, sender, client_name)
-        SELECT {key.user_id}, list_id, domain, string_to_array({rival}, ' '), {title}, {sender},
-            {client_name}
+        SELECT {key.user_id}, list_id, domain, string_to_array({rivals}, ' '),
+            {rendered.get("title", "")},
+            {rendered.get("sender", "")},
+            {rendered.get("client_name", "")}
         FROM ({listed_domains_sql(key.user_id)}) listed
-        WHERE list_id = {key.list_id} AND domain = {key.client.name} FOR KEY SHARE
+        WHERE list_id = {key.list_id} AND domain = {key.client.name}
+        FOR KEY SHARE
+        -- This update changes nothing, but locks the row.
         ON CONFLICT (user_id, list_id, client) DO UPDATE SET chosen_at = chosen.chosen_at
         RETURNING submissions
     """
-    return run_sql(connection, query).scalar()
+    return run_sql(connection, create_or_lock).scalar()
+
+
+def _keep_overwritten_texts(
+    saved: SavedForm, overwritten: Fields, period: ReportPeriod, *, discarded_id: str
+) -> list[ReplacedText]:
+    """Return the texts that the author can recover after this save. Raises: NotAllowedNow."""
+    replaced = [entry for entry in saved.replaced if entry.id != discarded_id]
+    for field, words in overwritten.items():
+        text_id = sha256(f"{field} {period} {words}".encode()).hexdigest()[:16]
+        replaced = [entry for entry in replaced if entry.id != text_id]
+        replaced.append(ReplacedText(text_id, field, period, words))
+    if len(replaced) > MAX_REPLACED:
+        refusal = _("This would replace a newer text, and at most {} are kept. Discard some first.")
+        raise NotAllowedNow(refusal.format(MAX_REPLACED))
+    return replaced
 
 
 def _can_edit(connection: Connection, key: FormKey) -> bool:
@@ -219,26 +265,26 @@ def _can_edit(connection: Connection, key: FormKey) -> bool:
 
 def _write_draft(connection: Connection, key: FormKey, draft: ReportDraft) -> None:
     """Store a period's draft, evicting another if needed. The choices row must be locked."""
-    others = [
-        saved for saved in _read_drafts(connection, key) if saved.draft.period != draft.period
-    ]
+    drafts = _read_drafts(connection, key)
+    others = [saved for saved in drafts if saved.draft.period != draft.period]
     if len(others) >= MAX_DRAFTS:
         evicted = draft_to_evict(others).period
-        query = t"""
+        delete_draft = t"""
             DELETE FROM report_drafts
-            WHERE {_match_form_sql(key)} AND first_day = {evicted.first}
-                AND last_day = {evicted.last}
+            WHERE {_match_form_sql(key)}
+                AND first_day = {evicted.first} AND last_day = {evicted.last}
         """
-        run_sql(connection, query)
+        run_sql(connection, delete_draft)
+
     draft_json = msgspec.json.encode(draft, order="sorted").decode()
-    query = t"""
+    upsert_draft = t"""
         INSERT INTO report_drafts (user_id, list_id, client, first_day, last_day, draft)
         VALUES ({key.user_id}, {key.list_id}, {key.client.name}, {draft.period.first},
             {draft.period.last}, CAST({draft_json} AS jsonb))
         ON CONFLICT (user_id, list_id, client, first_day, last_day)
         DO UPDATE SET draft = excluded.draft, edited_at = excluded.edited_at
     """
-    run_sql(connection, query)
+    run_sql(connection, upsert_draft)
 
 
 def read_presets(connection: Connection, list_id: int, user_id: int) -> Edits:
@@ -248,33 +294,43 @@ def read_presets(connection: Connection, list_id: int, user_id: int) -> Edits:
         WHERE list_id = {list_id}
             AND list_id IN (SELECT id FROM ({editable_lists_sql(user_id)}) edited)
     """
-    rows = run_sql(connection, query).all()
-    names = {row.domain: row.name for row in rows if row.name}
-    return Edits(names, frozenset(key for row in rows for key in row.pins))
+    names = {}
+    pins = set()
+    for row in run_sql(connection, query):
+        if row.name:
+            names[row.domain] = row.name
+        pins.update(row.pins)
+    return Edits(names, frozenset(pins))
 
 
-def write_presets(connection: Connection, key: FormKey, before: Edits, now: Edits) -> None:
-    """Store the names and pins that differ from `before`, if the author may edit the list."""
-    renamed = {domain for domain, _name in now.names.items() ^ before.names.items()}
-    added, removed = now.pins - before.pins, before.pins - now.pins
-    for domain in sorted(renamed.union(map(key_domain, added | removed))):
-        name = now.names.get(domain, "") if domain in renamed else None
-        added_pins = [pin for pin in added if key_domain(pin) == domain]
-        removed_pins = [pin for pin in removed if key_domain(pin) == domain]
-        query = t"""
+def _write_presets(connection: Connection, key: FormKey, old: Edits, new: Edits) -> None:
+    """Store the names and pins that have changed, if the author may edit the list."""
+    new_names = {}
+    for domain in {*old.names, *new.names}:
+        if new.names.get(domain) != old.names.get(domain):
+            new_names[domain] = new.names.get(domain, "")
+    repinned_domains = {key_domain(pin) for pin in new.pins.symmetric_difference(old.pins)}
+
+    for domain in sorted(repinned_domains.union(new_names)):
+        new_name = new_names.get(domain)  # None keeps the stored name.
+        added_pins = [pin for pin in new.pins - old.pins if key_domain(pin) == domain]
+        removed_pins = [pin for pin in old.pins - new.pins if key_domain(pin) == domain]
+        upsert_preset = t"""
             INSERT INTO report_presets AS preset (list_id, domain, name, pins)
-            SELECT list_id, domain, coalesce({name}, ''), CAST({added_pins} AS text[])
+            SELECT list_id, domain, coalesce({new_name}, ''), CAST({added_pins} AS text[])
             FROM ({listed_domains_sql(key.user_id)}) listed
             WHERE list_id = {key.list_id} AND domain = {domain}
                 AND list_id IN (SELECT id FROM ({editable_lists_sql(key.user_id)}) edited)
             FOR KEY SHARE
             ON CONFLICT (list_id, domain) DO UPDATE
-            SET name = coalesce({name}, preset.name), pins = ARRAY(
-                SELECT unnest(preset.pins || excluded.pins)
-                EXCEPT SELECT unnest(CAST({removed_pins} AS text[]))
-            )
+            SET name = coalesce({new_name}, preset.name),
+                -- The stored pins and the added pins, without the removed pins.
+                pins = ARRAY(
+                    SELECT unnest(preset.pins || excluded.pins)
+                    EXCEPT SELECT unnest(CAST({removed_pins} AS text[]))
+                )
         """
-        run_sql(connection, query)
+        run_sql(connection, upsert_preset)
 
 
 def _read_drafts(connection: Connection, key: FormKey) -> Sequence[SavedDraft]:
@@ -292,27 +348,34 @@ def _match_form_sql(key: FormKey) -> Template:
     return t"user_id = {key.user_id} AND list_id = {key.list_id} AND client = {key.client.name}"
 
 
-def _client_fields(fields: Fields) -> list[str]:
-    """Return the values of `CLIENT_FIELDS`, in that order."""
-    return [fields.get(field, "") for field in CLIENT_FIELDS]
+def _draft_fields(draft: ReportDraft, *, can_edit: bool) -> Fields:
+    """Return the fields that a user keeps in a draft.
+
+    List editors share names and pins as presets. Other users keep their own in the draft.
+    """
+    if not can_edit:
+        return draft.fields
+    return {field: value for field, value in draft.fields.items() if not is_preset(field)}
 
 
-def _draft_fields(fields: Fields, *, can_edit: bool) -> dict[str, str]:
-    """Return a draft's fields. They include names and pins only if the user is no list editor."""
-    return {field: value for field, value in fields.items() if not (can_edit and is_preset(field))}
+def _read_redactions(
+    connection: Connection, list_id: int, forms: Sequence[Fields]
+) -> Mapping[str, str]:
+    """Map each text in the forms to a copy without hidden names."""
+    texts: set[str] = set()
+    for form in forms:
+        texts.update(value for field, value in form.items() if is_text(field))
+    return redact_texts(connection, list_id, texts)
 
 
-def _hide_names(connection: Connection, list_id: int, *forms: Fields) -> list[dict[str, str]]:
-    """Redact hidden names from forms. A rival's display name that contains one is dropped."""
-    texts = {value: value for form in forms for field, value in form.items() if is_text(field)}
-    redacted = without_hidden_names(connection, list_id, Edits(wordings=texts)).wordings
-    return [
-        without_empty(
-            {
-                field: redacted[value] if is_text(field) else value
-                for field, value in form.items()
-                if not field.startswith("name:") or redacted[value] == value
-            }
-        )
-        for form in forms
-    ]
+def _redact(form: Fields, redactions: Mapping[str, str]) -> dict[str, str]:
+    """Redact hidden names from a form. A rival's display name that contains one is dropped."""
+    redacted = {}
+    for field, value in form.items():
+        if field.startswith("name:") and redactions[value] != value:
+            continue
+        if is_text(field):
+            redacted[field] = redactions[value]
+        else:
+            redacted[field] = value
+    return without_empty(redacted)

@@ -1,33 +1,37 @@
 """Freeze a client report as HTML for a secret link, and render that snapshot on later visits.
 
-A snapshot has its own stylesheet and needs no templates, so later releases cannot alter it. The
-format is stored data, and may only be extended:
+When Ada shares a report, her client must see what she saw, even after an upgrade. So a snapshot has
+its own stylesheet and needs no templates. Its text is stored apart from its markup, so that the
+database can erase a hidden advertiser name without touching a tag:
 
-- All text is in `texts`, where the database can erase a hidden advertiser name without touching a
-  tag. The markup has the slot `{7}` for text 7. A partly bold quotation or a multi-line text is
-  stored in one piece, so that no name is split: `{7:4:9:20}` means `texts[7][4:9]`, provided that
-  the text still has 20 characters.
-- `data-rests-on` lists an element's *dependencies*, the keys of the facts it relies on, such as
-  `event:12`. The element is dropped once a user removes any of them, or we withdraw one. With
-  `data-shared`, it stays until we have withdrawn all its events.
-- The class `quotation` marks text that a correction can quote. The first remaining item of a
-  `series` loses its `joint` (the comma or "and" before it).
-- A page without `data-clauses` has dependencies only for whole rows, which `page_cuts` shortens.
+    markup:  <li data-rests-on="elm.example event:12">{1}</li>
+    texts:   ["Report for Oak", "Elm cut a price"]
+
+`{1}` is a *slot* for `texts[1]`. A partly bold quotation or a multi-line text is stored in one
+piece, so that no name is split. Its slots are slices: `{7:4:9:20}` means `texts[7][4:9]`, provided
+that the text still has 20 characters.
+
+The format is stored data, and may only be extended. This module reads these parts of it:
+
+- `data-rests-on` lists an element's *dependencies*, the keys of the facts that it relies on. The
+  element is dropped once a user removes any of them, or we withdraw one.
 - An element with `data-group` is dropped once it contains no `data-rests-on`.
 - An `img` has `data-picture` with the hash of an ad's picture, or `data-logo`.
 - A URL that begins with a slash is relative to the site's path prefix.
+
+`clause_cuts` describes the markup that serves only to remove withdrawn claims.
 """
 
 import html
 import re
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 
 from lxml.html import HtmlElement, document_fromstring, tostring
 
 from ppcfetch.formatting import _
 
-_SLOT_PATTERN = re.compile(r"\{(\d+)(?::(\d+):(\d+):(\d+))?\}")
+_SLOT_PATTERN = re.compile(r"\{(?P<number>\d+)(?::(?P<start>\d+):(?P<end>\d+):(?P<length>\d+))?\}")
 _DEPENDENCIES_PATTERN = re.compile(r' data-rests-on="([^"]*)"')
 _PICTURE_HASH_PATTERN = re.compile(r' data-picture="(\w+)"')
 _PICTURE_URL_PATTERN = re.compile(r"/pictures/([0-9a-f]{64})\.webp")
@@ -50,9 +54,10 @@ class StoredPage:
     @property
     def dependencies(self) -> set[str]:
         """The dependencies of all elements of the page."""
-        return {
-            key for value in _DEPENDENCIES_PATTERN.findall(self.markup) for key in value.split()
-        }
+        dependencies = set()
+        for attribute in _DEPENDENCIES_PATTERN.findall(self.markup):
+            dependencies.update(attribute.split())
+        return dependencies
 
     @property
     def pictures(self) -> set[bytes]:
@@ -64,14 +69,20 @@ class StoredPage:
         return document_fromstring(_fill_slots(self.markup, self.texts)).body
 
     def with_body(self, body: HtmlElement) -> StoredPage:
-        """Wrap an edited `read_body` for `show_page`. Literal braces are escaped as slot 1."""
-        return StoredPage(_to_html(body).replace("{", "{1}"), [self.texts[0], "{"])
+        """Return a copy with an edited `read_body`, for `show_page`."""
+        # The new markup contains its text, in which a brace could be mistaken for a slot. So each
+        # opening brace becomes the slot of a text that is just that brace.
+        markup = _to_html(body).replace("{", "{1}")
+        title = self.texts[0]
+        return StoredPage(markup, [title, "{"])
 
 
 def store_page(document: str, root: str) -> StoredPage:
     """Convert a rendered HTML document to a snapshot. `root` is the site's path prefix."""
-    tree, texts = document_fromstring(document), _TextTable()
-    texts.slot(" ".join(tree.findtext("head/title").split()))
+    tree = document_fromstring(document)
+    texts = _TextTable()
+    title = " ".join(tree.findtext("head/title").split())
+    texts.number(title)
     _extract_texts(tree.body, texts)
     for element in tree.body.iterfind(".//*[@href]"):
         element.set("href", element.get("href").removeprefix(root))
@@ -80,7 +91,7 @@ def store_page(document: str, root: str) -> StoredPage:
             image.set("data-picture", picture[1])
         else:
             image.set("data-logo", "")
-    return StoredPage(_to_html(tree.body), list(texts))
+    return StoredPage(_to_html(tree.body), list(texts.numbers))
 
 
 def show_page(
@@ -126,24 +137,33 @@ def _fill_slots(markup: str, texts: Sequence[str]) -> str:
     return _SLOT_PATTERN.sub(lambda slot: html.escape(_resolve_slot(slot, texts)), markup)
 
 
-class _TextTable(dict[str, int]):
-    """Assigns a slot number to each distinct text of a page."""
+def _resolve_slot(slot: re.Match[str], texts: Sequence[str]) -> str:
+    text = texts[int(slot["number"])]
+    if slot["start"] is None:
+        return text
+    start = int(slot["start"])
+    if len(text) == int(slot["length"]):
+        return text[start : int(slot["end"])]
+    # A name was erased, so the slices no longer fit. The first slot gets the whole text.
+    if start == 0:
+        return text
+    return ""
 
-    def number(self, words: str) -> int:
-        return self.setdefault(words, len(self))
 
-    def slot(self, words: str) -> str:
-        return f"{{{self.number(words)}}}"
+class _TextTable:
+    """Assigns a slot number to each distinct text of a page, counting from 0."""
 
-    def replace(self, text: str | None) -> str | None:
-        """Return a text node with a slot in place of its words, and without indentation."""
-        if not text:
-            return text
-        words = text.strip(_WHITESPACE)
-        if not words:
-            return "\n" if "\n" in text else text
-        before, _words, after = text.partition(words)
-        return f"{self.replace(before)}{self.slot(words)}{self.replace(after)}"
+    def __init__(self) -> None:
+        self.numbers: dict[str, int] = {}
+
+    def number(self, text: str) -> int:
+        return self.numbers.setdefault(text, len(self.numbers))
+
+    def slot(self, text: str) -> str:
+        return "{" + str(self.number(text)) + "}"
+
+    def slice_slot(self, text: str, start: int, end: int) -> str:
+        return "{" + f"{self.number(text)}:{start}:{end}:{len(text)}" + "}"
 
 
 def _extract_texts(element: HtmlElement, texts: _TextTable) -> None:
@@ -151,41 +171,56 @@ def _extract_texts(element: HtmlElement, texts: _TextTable) -> None:
     for name, value in element.attrib.items():
         if _TEXT_ATTRIBUTE_PATTERN.fullmatch(name):
             element.set(name, texts.slot(value))
-    has_lines = len(element.findall("span[@class='typed-line']")) > 1
-    if has_lines or (element.tag == "bdi" and len(element)):
+
+    is_multi_line = len(element.findall("span[@class='typed-line']")) > 1
+    is_partly_bold = element.tag == "bdi" and len(element) > 0
+    if is_multi_line or is_partly_bold:
         _extract_as_one_text(element, texts)
         return
-    element.text = texts.replace(element.text)
+
+    element.text = _extract_words(element.text, texts)
     for child in element:
         _extract_texts(child, texts)
-        child.tail = texts.replace(child.tail)
+        child.tail = _extract_words(child.tail, texts)
+
+
+def _extract_words(text: str | None, texts: _TextTable) -> str | None:
+    """Return a text node with a slot in place of its words, and without indentation."""
+    if not text:
+        return text
+    words = text.strip(_WHITESPACE)
+    if not words:
+        return _without_indentation(text)
+    space_before, _words, space_after = text.partition(words)
+    return (
+        _without_indentation(space_before) + texts.slot(words) + _without_indentation(space_after)
+    )
+
+
+def _without_indentation(whitespace: str) -> str:
+    return "\n" if "\n" in whitespace else whitespace
 
 
 def _extract_as_one_text(parent: HtmlElement, texts: _TextTable) -> None:
     """Store a subtree's text as one entry, and give each text node a slot for its slice."""
-    text, start = parent.text_content(), 0
-    for element, field in _text_nodes(parent):
-        if piece := getattr(element, field):
-            end = start + len(piece)
-            setattr(element, field, f"{{{texts.number(str(text))}:{start}:{end}:{len(text)}}}")
-            start = end
+    whole_text = str(parent.text_content())
+    position = 0
 
+    def next_slot(piece: str) -> str:
+        nonlocal position
+        start = position
+        position += len(piece)
+        return texts.slice_slot(whole_text, start, position)
 
-def _text_nodes(element: HtmlElement) -> Iterator[tuple[HtmlElement, str]]:
-    yield element, "text"
-    for child in element:
-        yield from _text_nodes(child)
-        yield child, "tail"
+    def replace_text_nodes(element: HtmlElement) -> None:
+        if element.text:
+            element.text = next_slot(element.text)
+        for child in element:
+            replace_text_nodes(child)
+            if child.tail:
+                child.tail = next_slot(child.tail)
 
-
-def _resolve_slot(slot: re.Match[str], texts: Sequence[str]) -> str:
-    text = texts[int(slot[1])]
-    if slot[2] is None:
-        return text
-    start, end, length = map(int, slot.groups()[1:])
-    if len(text) == length:
-        return text[start:end]
-    return "" if start else text  # A name was erased, so the first slot gets the whole text.
+    replace_text_nodes(parent)
 
 
 def _restore_image(image: HtmlElement, pictures: Collection[bytes], root: str, logo: str) -> None:
@@ -194,7 +229,8 @@ def _restore_image(image: HtmlElement, pictures: Collection[bytes], root: str, l
         image.set("src", f"{root}/pictures/{picture}.webp")
     elif picture:
         image.attrib.clear()
-        image.tag, image.text = "small", _("This picture is no longer kept.")
+        image.tag = "small"
+        image.text = _("This picture is no longer kept.")
     elif logo:
         image.set("src", logo)
     else:
