@@ -67,9 +67,12 @@ def get_domain(arguments: OneDomain) -> Answer:
 def _describe_payers(page: DomainPage) -> list[str]:
     """Return the page's box "Who pays"."""
     shares = shares_of(page, is_signed_in=True)
-    lines = ["Who pays:"]
+    heading = "Who pays"
+    if page.as_of:
+        heading += f", as of {day(page.as_of.day)}"
     if page.extent.is_lower_bound:
-        lines = ["Who pays, from the ads found so far:"]
+        heading += ", from the ads found so far"
+    lines = [f"{heading}:"]
 
     for payer, ad_count in shares.rows:
         ads = page.extent.at_least(plural(ad_count, "{} running ad", "{} running ads"))

@@ -11,8 +11,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day, shown_day
 from ppcfetch.watches.known_days import KnownDays
 from web.assistants.answers import quote
-from web.domain_page.freshness import bar_for
-from web.http.visitor import site
+from web.domain_page.user_bar import build_bar
 
 MAX_NAME_LENGTH = 100
 """An advertiser's name is quoted up to this length."""
@@ -34,7 +33,7 @@ def never_checked(domain: DomainName) -> str:
 
 def describe_checks(page: DomainPage) -> str:
     """Return the page's status bar, such as "Checked 3 days ago. The check of 5 May failed."."""
-    return bar_for(page, site().stale_window).spoken
+    return build_bar(page).spoken
 
 
 def describe_offers(main_offers: str | None) -> str:

@@ -168,6 +168,7 @@ def test_an_assistant_neither_continues_nor_starts_a_large_check(start):
     site.worker.work()
 
     assert "Only the user can choose “Read all”" in stopped
+    assert re.search(r"about \d+ searches, at most \d+", stopped)
     assert site.billed - billed_before == 3
 
     readers.checker.retry()
