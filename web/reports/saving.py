@@ -4,9 +4,14 @@ An author who changes the title in an old tab must not undo a comment saved from
 each field has a hidden copy of the value that it was rendered with, its baseline (`was_title`), and
 only differences from the baseline are saved.
 
-Fields such as the title apply to all of a client's reports. Others, such as the comment, form the
-draft of one period, which the hidden field `draft_of` names. `ticks` holds the state of the
-checkboxes, and `ticks.options` the resulting report options.
+There are three kinds of field:
+
+- *Client fields*, such as the title and the rivals, apply to all of one client's reports.
+- *Presets* (see `is_preset`) also apply to every period.
+- The others, such as the comment, form the *draft* of one period. The hidden field `draft_of` names
+  the period that the page showed. A script that posts the form sends no `draft_of`.
+
+`open_form` and `reload_form` write the saved values into the form that they are given.
 """
 
 from collections.abc import Collection, Mapping, Sequence
@@ -39,13 +44,15 @@ from ppcfetch.reports.saved_form import FormEdit, FormKey, SavedForm
 from ppcfetch.reports.user_text import clean_line, clean_lines
 from web.http.unsent import label_of
 from web.http.visitor import require_user, services
+from web.reports.checkboxes import CheckboxState
 from web.reports.edit_fields import ROW_KEY, edits_in
-from web.reports.form import CheckboxState, rivals_in
+from web.reports.form import rivals_in
 
 type Form = MultiDict[str, str]
 """The fields of a submitted form, or of one that is being filled in."""
 
-_WAS_PREFIX, _DRAFT_OF = "was_", "draft_of"
+_WAS_PREFIX = "was_"
+_DRAFT_OF = "draft_of"
 _ONE_LINE_FIELDS = ("title", "sender", "client_name")
 
 
@@ -62,10 +69,13 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
         _set_baseline(form, _fields_for_all_periods(_parse_fields(form)))
         return None
     saved = services().report_choices.read_form(_form_key(list_id, client, period, links))
-    url_fields = {"rival" if field == "rivals" else field for field in request.args}
+    url_fields = set(request.args)
+    if "rivals" in url_fields:  # The text area `rivals` is saved with the checkboxes `rival`.
+        url_fields.add("rival")
     baseline = _with_defaults(saved, form)
     _set_fields(form, baseline, skip=url_fields)
-    url_texts = set(filter(is_text, url_fields))
+    # A text from the URL gets no baseline, so that it will count as a change.
+    url_texts = {field for field in url_fields if is_text(field)}
     _set_baseline(form, {key: value for key, value in baseline.items() if key not in url_texts})
     form[_DRAFT_OF] = f"{period.first}/{period.last}"
     return saved
@@ -74,47 +84,62 @@ def open_form(list_id: int, links: Sequence[ReportLink], form: Form) -> SavedFor
 def save_changes(
     ticks: CheckboxState,
     form: Form,
-    unticked: Collection[str],
+    unticked_earlier: Collection[str],
     links: Sequence[ReportLink],
     *,
     always: bool = False,
 ) -> None:
     """Save the changes in a valid form. Raises: NotAllowedNow.
 
-    `unticked` has the keys that were unticked before. `always` saves even an unchanged form, which
-    makes its client the most recently used one.
+    `always` saves even an unchanged form, which makes its client the most recently used one.
     """
     options = ticks.options
-    period, shown_period = options.period, _shown_period(form)
-    baseline, current = _parse_fields(form, _WAS_PREFIX), _parse_fields(form)
-    # If the author typed first, and then pressed a `period` button or changed the dates (the page's
-    # script sends `typed_before_dates`), the text belongs to the period that was shown.
-    is_leaving_period = "period" in form or "typed_before_dates" in form
-    if shown_period and is_leaving_period:
-        period = shown_period
-    elif shown_period != period:  # Text typed along with new dates belongs to the new period.
-        current = {
-            field: value
-            for field, value in current.items()
-            if _is_for_all_periods(field) or value != baseline.get(field)
-        }
+    shown_period = _shown_period(form)
+    # The author may have typed first, and then pressed a period's button or changed the dates. In
+    # the second case, the page's script sends `typed_before_dates`.
+    typed_before_leaving = "period" in form or "typed_before_dates" in form
+    if shown_period and typed_before_leaving:
+        draft_period = shown_period
+    else:
+        draft_period = options.period
+    key = _form_key(options.list_id, options.client, draft_period, links)
+
+    baseline = _parse_fields(form, _WAS_PREFIX)
+    submitted = _parse_fields(form)
+    if draft_period != shown_period:
+        # Only text that was typed along with the new dates belongs to the new period.
+        submitted = _without_unchanged_draft(submitted, baseline)
         baseline = _fields_for_all_periods(baseline)
-    key = _form_key(options.list_id, options.client, period, links)
-    if _DRAFT_OF not in form:  # A script sent the form, so its values overwrite the saved ones.
-        saved = services().report_choices.read_form(key).fields
-        for field in {*CLIENT_FIELDS, *current} & saved.keys():
-            baseline[field] = saved[field]
-    edit = replace(_changed_ticks(ticks, form, unticked), was=baseline, now=current)
-    edit = replace(edit, discard=form.get("discard", ""), submission=_submission_id())
+    if not _is_from_page(form):  # A script's values overwrite the saved ones.
+        saved_fields = services().report_choices.read_form(key).fields
+        for field in {*CLIENT_FIELDS, *submitted} & saved_fields.keys():
+            baseline[field] = saved_fields[field]
+
+    edit = replace(
+        _changed_ticks(ticks, form, unticked_earlier),
+        was=baseline,
+        now=submitted,
+        discard=form.get("discard", ""),
+        submission=_submission_id(),
+    )
     if always or not edit.is_empty:
         services().report_choices.save_form(key, edit)
     if "copy_draft" in form:
         _copy_draft(key, form["copy_draft"])
 
 
-def save_ticks(ticks: CheckboxState, form: Form, unticked: Collection[str]) -> None:
+def _without_unchanged_draft(submitted: Fields, baseline: Fields) -> dict[str, str]:
+    """Drop the fields that merely repeat the draft of the period that the page showed."""
+    return {
+        field: value
+        for field, value in submitted.items()
+        if _is_for_all_periods(field) or value != baseline.get(field)
+    }
+
+
+def save_ticks(ticks: CheckboxState, form: Form, unticked_earlier: Collection[str]) -> None:
     """Save only the checkboxes of a rejected form, since redisplaying it resets their baseline."""
-    edit = _changed_ticks(ticks, form, unticked)
+    edit = _changed_ticks(ticks, form, unticked_earlier)
     if edit.is_empty:
         return
     options = ticks.options
@@ -139,52 +164,71 @@ def reload_form(
     Another tab may have saved something, or the form may have switched to another period.
     """
     period = ticks.options.period
-    current = _parse_fields(form)
+    submitted = _parse_fields(form)
     saved = read_saved_form(ticks, links)
-    fields = _with_defaults(saved, form) if _DRAFT_OF in form else current
+    fields: Fields = submitted
+    if _is_from_page(form):
+        fields = _with_defaults(saved, form)
     _set_fields(form, fields)
     _set_baseline(form, fields)
     form[_DRAFT_OF] = f"{period.first}/{period.last}"
     ticked = [key for key in form.getlist("ticked") if key not in saved.unticked]
     form.setlist("ticked", ticked)
     form.setlist("was_ticked", ticked)
-    return saved, fields != current or saved.unticked != set(ticks.unticked)
+    has_changed = fields != submitted or saved.unticked != set(ticks.unticked)
+    return saved, has_changed
 
 
 def leads_to_saved_form(sent: Form) -> bool:
     """Return whether the pressed button should redirect to the saved form's reloadable URL."""
-    return _DRAFT_OF in sent and any(name in sent for name in ("period", "discard", "copy_draft"))
+    buttons = ("period", "discard", "copy_draft")
+    return _is_from_page(sent) and any(button in sent for button in buttons)
 
 
 def drafts_context(form: Form, saved: SavedForm | None) -> Mapping[str, object]:
     """Return the template context of `reports/drafts.html`."""
     period = _shown_period(form)
     drafts = saved.drafts if saved else ()
-    texts = _period_texts(ReportDraft.of_fields(period, saved.fields)) if saved and period else {}
-    is_full = len(drafts) >= MAX_DRAFTS and all(entry.draft.period != period for entry in drafts)
+    shown_texts: Fields = {}
+    if saved and period:
+        shown_texts = _period_texts(ReportDraft.of_fields(period, saved.fields))
+
+    # The author may copy another period's texts. Its first text stands for each such draft.
     other_drafts = []
     for entry in drafts:
-        other_texts = _period_texts(entry.draft)
-        if other_texts and other_texts != texts and entry.draft.period != period:
-            first_text = next(iter(other_texts.values()))
+        texts = _period_texts(entry.draft)
+        if texts and texts != shown_texts and entry.draft.period != period:
+            first_text = next(iter(texts.values()))
             other_drafts.append((entry.draft.period, first_text))
+
+    # If there is no room for a draft of this period, saving one will delete another.
+    draft_to_go = None
+    if len(drafts) >= MAX_DRAFTS and all(entry.draft.period != period for entry in drafts):
+        draft_to_go = draft_to_evict(drafts)
+
+    replaced_texts = []
+    if saved:
+        replaced_texts = [(label_of(text.field), text) for text in saved.replaced]
+    hidden_fields = []
+    for field, value in form.items(multi=True):
+        if field == _DRAFT_OF or _is_baseline(field):
+            hidden_fields.append((field, value))
     baseline = sorted(_parse_fields(form, _WAS_PREFIX).items())
     return {
-        "as_shown": [
-            (field, value)
-            for field, value in form.items(multi=True)
-            if field == _DRAFT_OF or _is_baseline(field)
-        ],
+        "as_shown": hidden_fields,
         # Goes into a field's name, so that Chromium does not restore outdated text after Back.
         "revision": sha256(repr(baseline).encode()).hexdigest()[:12],
-        "replaced_texts": [
-            (label_of(entry.field), entry) for entry in (saved.replaced if saved else ())
-        ],
+        "replaced_texts": replaced_texts,
         "other_drafts": other_drafts,
-        "has_draft": bool(texts),
-        "draft_to_go": draft_to_evict(drafts) if is_full else None,
+        "has_draft": bool(shown_texts),
+        "draft_to_go": draft_to_go,
         "max_drafts": MAX_DRAFTS,
     }
+
+
+def _is_from_page(form: Form) -> bool:
+    """Return whether the site's own page sent a form, rather than somebody's script."""
+    return _DRAFT_OF in form
 
 
 def _form_key(
@@ -233,11 +277,10 @@ def _period_texts(draft: ReportDraft) -> Fields:
 
 def _parse_fields(full_form: Form, prefix: str = "") -> dict[str, str]:
     """Return the normalised fields to save or, with `_WAS_PREFIX`, their baseline."""
-    form = MultiDict(
-        (key.removeprefix(prefix), value)
-        for key, value in full_form.items(multi=True)
-        if key.startswith(prefix)
-    )
+    form: Form = MultiDict()
+    for name, value in full_form.items(multi=True):
+        if name.startswith(prefix):
+            form.add(name.removeprefix(prefix), value)
     rivals = set()
     for typed in set(rivals_in(form)) - {full_form["client"]}:
         with suppress(InvalidDomain):
@@ -252,10 +295,12 @@ def _parse_fields(full_form: Form, prefix: str = "") -> dict[str, str]:
 
 def _with_defaults(saved: SavedForm, form: Form) -> Fields:
     """Return the saved fields, plus the form's defaults if the client has no saved choices."""
+    if saved.has_choices:
+        return saved.fields
     defaults = _client_fields(_parse_fields(form))
     if saved.has_chosen_rivals:
         defaults.pop("rival", None)
-    return saved.fields if saved.has_choices else {**defaults, **saved.fields}
+    return {**defaults, **saved.fields}
 
 
 def _set_fields(form: Form, fields: Fields, skip: Collection[str] = ()) -> None:
@@ -264,7 +309,7 @@ def _set_fields(form: Form, fields: Fields, skip: Collection[str] = ()) -> None:
     for field in {*current, *fields}.difference(skip):
         if current.get(field) != fields.get(field):
             form.setlist(field, _form_values(field, fields.get(field, "")))
-            if field == "rival":
+            if field == "rival":  # This now includes the rivals from the text area.
                 form.poplist("rivals")
 
 
@@ -279,17 +324,18 @@ def _form_values(field: str, value: str) -> list[str]:
     return value.split() if field in SET_FIELDS else [value]
 
 
-def _changed_ticks(ticks: CheckboxState, form: Form, before: Collection[str]) -> FormEdit:
+def _changed_ticks(ticks: CheckboxState, form: Form, unticked_earlier: Collection[str]) -> FormEdit:
     """Return the checkbox changes. A box left ticked does not undo another tab's untick."""
-    untick = set(ticks.unticked).difference(before)
-    retick = set(before).difference(ticks.unticked, form.getlist("was_ticked"))
+    untick = set(ticks.unticked).difference(unticked_earlier)
+    retick = set(unticked_earlier).difference(ticks.unticked, form.getlist("was_ticked"))
     return FormEdit(was={}, now={}, untick=untick, retick=retick)
 
 
 def _submission_id() -> str:
     """Hash the request to detect repeats. Each page has a new token, so only repeats are equal."""
-    is_page = _DRAFT_OF in request.form
-    return sha256(repr([*request.form.lists()]).encode()).hexdigest()[:16] if is_page else ""
+    if not _is_from_page(request.form):
+        return ""
+    return sha256(repr(list(request.form.lists())).encode()).hexdigest()[:16]
 
 
 def _copy_draft(key: FormKey, date_range: str) -> None:

@@ -1,12 +1,15 @@
 """The views with which a user composes, previews and shares a report for a client.
 
-The report compares one domain of a list, the client, with its rivals. The author ticks what to
-include: `ticks` is the state of those checkboxes, `ticks.options` the resulting report options,
-and `unticked` has the keys of the items that the author excluded on earlier visits.
+An agency wants to tell oak.example what its rivals advertised in May. The author opens the form,
+unticks what the client need not read, writes a comment, and creates a secret link. Each submission
+saves the form, and shows it again with a preview of the report.
+
+`form` parses the fields, `checkboxes` reads what is ticked, and `saving` stores the changes.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
+from dataclasses import dataclass
 from http import HTTPStatus
 from urllib.parse import urlencode
 from uuid import UUID
@@ -18,26 +21,22 @@ from werkzeug.wrappers import Response as BaseResponse
 from ppcfetch.days import archive_today
 from ppcfetch.errors import InvalidDomain, NotAllowedNow, NotFound
 from ppcfetch.formatting import _
-from ppcfetch.lists.roles import read_roles
+from ppcfetch.lists.lists import UserDomainList
+from ppcfetch.lists.roles import Roles, read_roles
 from ppcfetch.reports.competitor_report import CompetitorReport, read_competitor_report
 from ppcfetch.reports.edits import MAX_NAME, MAX_PINS, MAX_WORDING
+from ppcfetch.reports.links import ReportLink
 from ppcfetch.reports.logos import LOGO_RULE, MAX_LOGO_BYTES
 from ppcfetch.reports.period import DAY
 from ppcfetch.reports.report import MAX_COMMENT, MAX_COMPARED, MAX_SENDER, MAX_TITLE
+from ppcfetch.reports.saved_form import SavedForm
 from web.http.flash import FlashMessage, set_flash
 from web.http.visitor import keep_private, require_user, services
 from web.lists.periods import describe_early_end, is_over, named_periods, user_local_date
 from web.reports import blueprint
+from web.reports.checkboxes import CheckboxState, read_checkboxes, require_same_notes
 from web.reports.edit_fields import edits_in, unshown_fields
-from web.reports.form import (
-    CheckboxState,
-    describe_hidden_rivals,
-    parse_options,
-    prefill_form,
-    read_checkboxes,
-    require_same_notes,
-    rivals_in,
-)
+from web.reports.form import describe_hidden_rivals, parse_options, prefill_form, rivals_in
 from web.reports.offer_search import parse_search, search_offers
 from web.reports.saving import (
     drafts_context,
@@ -52,6 +51,39 @@ from web.reports.secret_links import create_link, read_corrections, report_conte
 
 _SCOPE_FIELDS = {"client", "from", "to", "rival", "rivals", "ticked", "was_ticked", "confirmed"}
 """These fields decide which rows and offers the form shows."""
+_FORM_LIMITS = {
+    "most_choices": MAX_COMPARED - 1,  # The client is one of the compared domains.
+    "max_logo": MAX_LOGO_BYTES,
+    "max_name": MAX_NAME,
+    "max_pins": MAX_PINS,
+    "max_wording": MAX_WORDING,
+    "max_title": MAX_TITLE,
+    "max_sender": MAX_SENDER,
+    "max_comment": MAX_COMMENT,
+    "logo_rule": LOGO_RULE,
+}
+
+
+@dataclass(slots=True)
+class _FormPage:
+    """The form's page. Each step of a request adds to it, and an error keeps what is there."""
+
+    domain_list: UserDomainList
+    roles: Roles
+    links: Sequence[ReportLink]
+    form: MultiDict[str, str]
+    unticked_earlier: Collection[str]
+    """The keys of the content that the author has left out, according to the saved form."""
+    problem: str | None
+    """An error message to show above the form."""
+    is_rejected: bool = False
+    """Whether the form's input was refused, so that the preview lacks the author's texts."""
+    logo: UUID | None = None
+    saved_form: SavedForm | None = None
+    search_text: str = ""
+    """What the author is looking for among the offers."""
+    ticks: CheckboxState | None = None
+    report: CompetitorReport | None = None
 
 
 @blueprint.get("/lists/<int:list_id>/report")
@@ -74,22 +106,22 @@ def share(list_id: int) -> BaseResponse | tuple[str, int]:
     """Create a secret link with only the ticked content. On error, redisplay the user's input."""
     _require_list(list_id)
     roles = services().catalogue.read(read_roles, list_id)
-    form, unticked = prefill_form(list_id, roles, request.form, is_posted=True)
+    form, unticked_earlier = prefill_form(list_id, roles, request.form, is_posted=True)
     try:
-        ticks = read_checkboxes(
-            parse_options(list_id, request.form), form, unticked, suggests=False
-        )
+        options = parse_options(list_id, request.form)
+        ticks = read_checkboxes(options, form, unticked_earlier, suggests=False)
         require_same_notes(ticks.options, form)
         links = services().reports.of_list(list_id, require_user().id)
-        save_changes(ticks, form, unticked, links, always=True)
+        save_changes(ticks, form, unticked_earlier, links, always=True)
         if problem := describe_hidden_rivals(ticks.options, form):
             return _handle_form(list_id, request.form, problem)
         create_link(ticks.options)
     except (InvalidDomain, NotAllowedNow) as error:
         return _handle_form(list_id, request.form, str(error))
-    g.back += f"&from={ticks.options.period.first}&to={ticks.options.period.last}"
+    period = ticks.options.period
+    url = f"{_links_url(list_id)}&from={period.first}&to={period.last}"
     ready = _("The link is ready: it is the first one below.")
-    return _redirect_back(f"{ready} {describe_early_end(form['to'], ticks.options.period)}".strip())
+    return _redirect_with_note(url, f"{ready} {describe_early_end(form['to'], period)}".strip())
 
 
 @blueprint.post("/lists/<int:list_id>/report/links/<int:link_id>/revoke")
@@ -97,8 +129,10 @@ def revoke(list_id: int, link_id: int) -> BaseResponse:
     """Permanently delete one of the user's links."""
     _require_list(list_id)
     if services().reports.revoke(list_id, require_user().id, link_id):
-        return _redirect_back(_("The link is revoked. It no longer opens the report."))
-    return _redirect_back(_("You have no such link. It may have been revoked already."))
+        note = _("The link is revoked. It no longer opens the report.")
+    else:
+        note = _("You have no such link. It may have been revoked already.")
+    return _redirect_with_note(_links_url(list_id), note)
 
 
 @blueprint.post("/lists/<int:list_id>/report/logo")
@@ -130,122 +164,164 @@ def _handle_form(
     list_id: int, submitted: MultiDict[str, str], problem: str | None = None
 ) -> BaseResponse | tuple[str, int]:
     """Save the form if it was posted, and render it with its report and any error (`problem`)."""
-    user, read = require_user(), services().catalogue.read
-    domain_list = services().lists.get(list_id, user.id)
-    roles = read(read_roles, list_id)
     is_posted = request.method == "POST"
     if request.endpoint == "reports.change_logo" and "client" not in submitted:
         is_posted = False  # A logo came without the form, which must not count as an empty one.
-    form, unticked = prefill_form(list_id, roles, submitted, is_posted=is_posted)
+
+    user = require_user()
+    domain_list = services().lists.get(list_id, user.id)
+    roles = services().catalogue.read(read_roles, list_id)
+    form, unticked_earlier = prefill_form(list_id, roles, submitted, is_posted=is_posted)
     links = services().reports.of_list(list_id, user.id)
-    saved = None if is_posted else open_form(list_id, links, form)
-    report, ticks = None, None
-    search_text = ""
-    is_rejected = False
-    logo = services().logos.secret_of(user.id)
-    if domain_list.domains:
-        try:
-            search_text = parse_search(form)
-            ticks, report = _build_report(list_id, form, unticked)
-            if is_posted:
-                save_changes(ticks, form, unticked, links)
-                if "print" in submitted:
-                    problem = describe_hidden_rivals(ticks.options, form)
-                    if not problem:
-                        return _render_for_print(report, logo, _form_url(list_id, form))
-                if leads_to_saved_form(submitted):
-                    return redirect(_form_url(list_id, form), HTTPStatus.SEE_OTHER)
-                # Pick up anything that another tab has saved meanwhile.
-                saved, has_changed = reload_form(ticks, form, links)
-                unticked = saved.unticked
-                if has_changed:
-                    ticks, report = _build_report(list_id, form, unticked)
-        except (InvalidDomain, NotAllowedNow) as error:
-            # Show the error above a report without the author's texts, so that no tick is lost.
-            problem, is_rejected = str(error), True
-            if leads_to_saved_form(submitted):  # Stay on the period of the rejected text.
-                form["from"], form["to"] = submitted.get("from", ""), submitted.get("to", "")
-            with suppress(InvalidDomain, NotAllowedNow):
-                ticks, report = _build_report(list_id, _without_texts(form), unticked)
-                if is_posted:
-                    save_ticks(ticks, form, unticked)
-                    saved = read_saved_form(ticks, links)
-    edits = edits_in(form)
-    box_keys = [box.key for box in (*ticks.findings, *ticks.saved)] if ticks else []
-    page = render_template(
-        "reports/compose.html",
-        kept=domain_list,
-        form=form,
-        ticks=ticks,
-        clients=roles.clients or roles.rivals,
-        others=[
-            domain for domain in (*roles.rivals, *roles.clients) if domain.name != form["client"]
-        ],
-        rivals=rivals_in(form),
-        periods=named_periods(user_local_date()),
-        latest_day=archive_today() + DAY,
-        early_end=describe_early_end(form["to"], report.options.period) if report else "",
-        typed=edits,
-        unshown=unshown_fields(form, report, box_keys),
-        search=report and search_offers(report, form.get("find_in", ""), search_text, edits.pins),
-        is_withheld=is_rejected,
-        logo=logo,
-        logo_advice=g.get("logo_advice"),
-        logo_rule=LOGO_RULE,
-        links=links,
-        corrections=read_corrections(list_id, user.id) if links else {},
-        problem=problem,
-        most_choices=MAX_COMPARED - 1,
-        max_logo=MAX_LOGO_BYTES,
-        max_name=MAX_NAME,
-        max_pins=MAX_PINS,
-        max_wording=MAX_WORDING,
-        max_title=MAX_TITLE,
-        max_sender=MAX_SENDER,
-        max_comment=MAX_COMMENT,
-        **drafts_context(form, saved),
-        **(report_context(report, in_form=True) if report else {"report": None}),
-    )
-    return page, HTTPStatus.BAD_REQUEST if problem else HTTPStatus.OK
+    page = _FormPage(domain_list, roles, links, form, unticked_earlier, problem)
+    if not is_posted:
+        page.saved_form = open_form(list_id, links, form)
+    page.logo = services().logos.secret_of(user.id)
+    if not domain_list.domains:
+        return _render_form(page)
+
+    try:
+        page.search_text = parse_search(form)
+        ticks, report = _build_preview(page, form)
+        if is_posted:
+            save_changes(ticks, form, unticked_earlier, links)
+            if other_response := _respond_to_button(page, submitted, ticks, report):
+                return other_response
+            _pick_up_other_tabs(page, ticks)
+    except (InvalidDomain, NotAllowedNow) as error:
+        page.problem = str(error)
+        _keep_ticks_of_rejected_form(page, submitted, is_posted=is_posted)
+    return _render_form(page)
 
 
-def _build_report(
-    list_id: int, form: MultiDict[str, str], unticked: Collection[str]
+def _build_preview(
+    page: _FormPage, fields: MultiDict[str, str]
 ) -> tuple[CheckboxState, CompetitorReport]:
-    """Return a form's checkbox state and its report. Raises: InvalidDomain, NotAllowedNow."""
-    options = parse_options(list_id, form)
-    ticks = read_checkboxes(options, form, unticked, suggests="print" not in form)
+    """Put the checkboxes and report that `fields` describe on the page, and return both.
+
+    Raises: InvalidDomain, NotAllowedNow.
+    """
+    options = parse_options(page.domain_list.id, fields)
+    ticks = read_checkboxes(options, fields, page.unticked_earlier, suggests="print" not in fields)
     read = services().catalogue.read
-    return ticks, read(read_competitor_report, ticks.options, is_over=is_over(options.period))
+    report = read(read_competitor_report, ticks.options, is_over=is_over(options.period))
+    page.ticks, page.report = ticks, report
+    return ticks, report
 
 
-def _without_texts(form: MultiDict[str, str]) -> MultiDict[str, str]:
-    fields = form.items(multi=True)
-    return MultiDict((name, value) for name, value in fields if name in _SCOPE_FIELDS)
+def _respond_to_button(
+    page: _FormPage, submitted: MultiDict[str, str], ticks: CheckboxState, report: CompetitorReport
+) -> BaseResponse | tuple[str, int] | None:
+    """Return the printable report or a redirect, if the pressed button asks for either."""
+    if "print" in submitted:
+        page.problem = describe_hidden_rivals(ticks.options, page.form)
+        if not page.problem:
+            html = render_template(
+                "reports/shared.html",
+                logo=page.logo,
+                back=_form_url(page),
+                **report_context(report),
+            )
+            return html, HTTPStatus.OK
+    if leads_to_saved_form(submitted):
+        return redirect(_form_url(page), HTTPStatus.SEE_OTHER)
+    return None
 
 
-def _render_for_print(
-    report: CompetitorReport, logo: UUID | None, back_url: str
-) -> tuple[str, int]:
-    page = render_template(
-        "reports/shared.html", logo=logo, back=back_url, **report_context(report)
-    )
-    return page, HTTPStatus.OK
+def _pick_up_other_tabs(page: _FormPage, ticks: CheckboxState) -> None:
+    """Update the form and its preview with anything that another tab has saved meanwhile."""
+    page.saved_form, has_changed = reload_form(ticks, page.form, page.links)
+    page.unticked_earlier = page.saved_form.unticked
+    if has_changed:
+        _build_preview(page, page.form)
 
 
-def _form_url(list_id: int, form: MultiDict[str, str]) -> str:
+def _keep_ticks_of_rejected_form(
+    page: _FormPage, submitted: MultiDict[str, str], *, is_posted: bool
+) -> None:
+    """Preview the report without the author's texts, so that an error in them loses no tick."""
+    page.is_rejected = True
+    if leads_to_saved_form(submitted):  # Stay on the period of the rejected text.
+        page.form["from"] = submitted.get("from", "")
+        page.form["to"] = submitted.get("to", "")
+    without_texts: MultiDict[str, str] = MultiDict()
+    for name, value in page.form.items(multi=True):
+        if name in _SCOPE_FIELDS:
+            without_texts.add(name, value)
+    # This fails again if the error was not in a text, but in the client or period, for example.
+    with suppress(InvalidDomain, NotAllowedNow):
+        ticks, _report = _build_preview(page, without_texts)
+        if is_posted:
+            save_ticks(ticks, page.form, page.unticked_earlier)
+            page.saved_form = read_saved_form(ticks, page.links)
+
+
+def _render_form(page: _FormPage) -> tuple[str, int]:
+    form, report, roles = page.form, page.report, page.roles
+    edits = edits_in(form)
+    box_keys = []
+    if page.ticks:
+        box_keys = [box.key for box in (*page.ticks.findings, *page.ticks.saved)]
+    early_end, search = "", None
+    if report:
+        early_end = describe_early_end(form["to"], report.options.period)
+        search = search_offers(report, form.get("find_in", ""), page.search_text, edits.pins)
+    corrections: Mapping[int, object] = {}
+    if page.links:
+        corrections = read_corrections(page.domain_list.id, require_user().id)
+    all_domains = (*roles.rivals, *roles.clients)
+
+    context: dict[str, object] = {
+        "kept": page.domain_list,
+        "problem": page.problem,
+        "is_rejected": page.is_rejected,
+        # Whom and which days the report is about.
+        "clients": roles.clients or roles.rivals,
+        "others": [domain for domain in all_domains if domain.name != form["client"]],
+        "rivals": rivals_in(form),
+        "periods": named_periods(user_local_date()),
+        "latest_day": archive_today() + DAY,
+        "early_end": early_end,
+        # The author's input.
+        "form": form,
+        "ticks": page.ticks,
+        "typed": edits,
+        "unshown": unshown_fields(form, report, box_keys),
+        "search": search,
+        "logo": page.logo,
+        "logo_advice": g.get("logo_advice"),
+        # The preview, and the links that were shared earlier.
+        "report": report,
+        "links": page.links,
+        "corrections": corrections,
+    }
+    context.update(drafts_context(form, page.saved_form))
+    if report:
+        context.update(report_context(report, in_form=True))
+    html = render_template("reports/compose.html", **context, **_FORM_LIMITS)
+    if page.problem:
+        return html, HTTPStatus.BAD_REQUEST
+    return html, HTTPStatus.OK
+
+
+def _form_url(page: _FormPage) -> str:
     """Return the URL of the saved form for the same client and period."""
-    query = urlencode({field: form[field] for field in ("client", "from", "to")})
-    return f"{url_for('reports.compose', list_id=list_id)}?{query}"
+    query = urlencode({field: page.form[field] for field in ("client", "from", "to")})
+    return f"{url_for('reports.compose', list_id=page.domain_list.id)}?{query}"
+
+
+def _links_url(list_id: int) -> str:
+    """Return the URL of the form, with its section of shared links open."""
+    return url_for("reports.compose", list_id=list_id, links="open")
 
 
 def _require_list(list_id: int) -> None:
-    """Raise NotFound unless the user can see the list, and set `g.back` to its report page."""
+    """Raise NotFound unless the user can see the list."""
     services().lists.get(list_id, require_user().id)
-    g.back = url_for("reports.compose", list_id=list_id, links="open")
+    g.back = _links_url(list_id)  # If the request fails later, the error page links to this URL.
 
 
-def _redirect_back(note: str) -> BaseResponse:
-    response = redirect(g.back, HTTPStatus.SEE_OTHER)
+def _redirect_with_note(url: str, note: str) -> BaseResponse:
+    response = redirect(url, HTTPStatus.SEE_OTHER)
     set_flash(response, FlashMessage(note))
     return response
