@@ -33,10 +33,13 @@ blueprint = Blueprint("passwords", __name__)
 
 def forgotten_form(status: int = HTTPStatus.OK, problem: str | None = None) -> Response:
     """Render the "forgot password" form, or whom to contact if the site sends no e-mail."""
+    confirmation = None
+    if "sent" in request.args:
+        confirmation = LINK_SENT_MESSAGE.format(duration(LINK_TTL))
     page = render_template(
         "accounts/forgotten.html",
         problem=problem,
-        done=LINK_SENT_MESSAGE.format(duration(LINK_TTL)) if "sent" in request.args else None,
+        done=confirmation,
         email=request.form.get("email", "")[:MAX_EMAIL_LENGTH],
         has_expired=status == HTTPStatus.GONE,
         sends_mail=services().send_mail is not None,
@@ -114,7 +117,9 @@ def send_link(email: EmailAddress, *, is_new: bool) -> Response:
 
     Raises: NotAllowedNow if the address cannot be mailed.
     """
-    return_path = return_url() if return_url() != url_for("pages.home") else None
+    return_path = return_url()
+    if return_path == url_for("pages.home"):
+        return_path = None
     if not queue_link(email, is_new=is_new, return_path=return_path):
         return redirect(url_for("passwords.show_forgotten"), HTTPStatus.SEE_OTHER)
     endpoint = "accounts.show_register" if is_new else "passwords.show_forgotten"
@@ -178,4 +183,6 @@ def _new_password_form(user: User, problem: str | None = None) -> Response:
         owner=user.email,
         shortest=MIN_PASSWORD_LENGTH,
     )
-    return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+    if problem:
+        return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY)
+    return make_response(page, HTTPStatus.OK)

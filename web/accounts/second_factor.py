@@ -154,4 +154,6 @@ def _recovery_codes_page(user: User, codes: Sequence[str]) -> Response:
 
 def _render(name: str, problem: str | None, **context: object) -> Response:
     page = render_template(f"accounts/{name}.html", problem=problem, **context)
-    return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+    if problem:
+        return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY)
+    return make_response(page, HTTPStatus.OK)

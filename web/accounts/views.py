@@ -232,4 +232,6 @@ def account_page(problem: str | None = None) -> Response:
         shortest=MIN_PASSWORD_LENGTH,
         running=services().requesters.requested_domains(require_user().id, MAX_RUNNING),
     )
-    return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+    if problem:
+        return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY)
+    return make_response(page, HTTPStatus.OK)

@@ -99,8 +99,9 @@ def get_list(list_id: str, params: RowPeriod) -> ListRows:
     Give `from`, `to` or `period` to get each domain's running ads, main offers and changes in that
     period too. Without a period, those fields are null.
     """
-    choice = params.first_day, params.last_day, params.period
-    period = parse_list_period(*choice) if any(choice) else None
+    period = None
+    if params.first_day or params.last_day or params.period:
+        period = parse_list_period(params.first_day, params.last_day, params.period)
     return read_list_with_rows(parse_list_id(list_id), period=period)
 
 
@@ -126,7 +127,8 @@ def create_list(params: NewList) -> ApiResponse[ListRows]:
     if params.watch:
         services().lists.watch(list_id, user.id)
     if params.read_all:
-        services().watches.agree(user.id, dict.fromkeys([*domains, *rivals]))
+        at_any_cost = dict.fromkeys([*domains, *rivals])  # Each domain's limit is None.
+        services().watches.agree(user.id, at_any_cost)
     url = url_for("api.get_list", list_id=list_id)
     body = read_list_with_rows(list_id, warning)
     return ApiResponse(body, HTTPStatus.CREATED, {"Location": url})
@@ -160,6 +162,7 @@ def read_list_with_rows(
     """Return a list as the user sees it, to answer a request that reads or changes it."""
     user_id = require_user().id
     domain_list = services().lists.get(list_id, user_id)
+    # `model_construct` skips validation, so the rows stay plain dictionaries for `to_json`.
     return ListRows.model_construct(
         **_summarise_list(domain_list, user_id).model_dump(),
         warning=warning or None,

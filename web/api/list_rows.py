@@ -1,4 +1,10 @@
-"""The API's model of one domain in a list, which has the columns of the list's file."""
+"""The API's model of one domain in a list.
+
+`GET /api/v1/lists/7` returns a `ListRow` for each domain of list 7. A row has all the columns of
+the list's downloadable file, under the same names. So some values appear twice, under the API's
+name and under the file's, such as `advertiser_id` and `payer_id`. The descriptions of the fields
+are published in the OpenAPI document.
+"""
 
 from datetime import date, datetime
 from typing import Any
@@ -103,12 +109,17 @@ class ListRow(WithExtent):
 
 
 def read_api_rows(list_id: int, period: ReportPeriod | None) -> list[Any]:
-    """Return a dictionary with exactly the keys of `ListRow` for each domain of a list."""
+    """Return a dictionary with exactly the keys of `ListRow` for each domain of a list.
+
+    The rows stand in for models, which would be slow for a long list; see `ListRows.to_json`.
+    """
     by_name = RowChoice(list_id, sort=Sort.DOMAIN)
     has_ended = period is not None and is_over(period)
     read, viewer = services().catalogue.read, require_user().id
     api_rows = []
     for row, record in read(read_list_records, by_name, viewer, period, is_over=has_ended):
+        # `record` has the file's columns. Add the fields that only the API has: `account` is the
+        # `Verdict` itself, whereas the field `verdict` spells it as the file does.
         record.update(
             advertiser_id=row.advertiser_id,
             advertiser=row.advertiser,

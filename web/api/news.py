@@ -6,6 +6,7 @@ models are published in the OpenAPI document.
 """
 
 import re
+from collections.abc import Mapping
 from datetime import date, datetime
 from typing import Any
 
@@ -29,6 +30,7 @@ from web.inbox.summary import event_sentences
 
 _BIGINT_LIMIT = 10**18
 _DATE_OR_TIMESTAMP_PATTERN = re.compile(r"\d{4}-\d\d-\d\d|\d{10}")
+"""Pydantic also accepts a Unix timestamp as a date. Those of recent years have ten digits."""
 
 
 class Since(Question):
@@ -126,16 +128,16 @@ class WatchedNews(Answer):
 def get_news(params: Since) -> WatchedNews:
     """Return what is new on the domains that you follow, the most important first."""
     news_page = read_news(params)
+    summaries = []
+    for entry in news_page.domains:
+        if entry.events or entry.warning or entry.status.failing_since:
+            summaries.append(_summarise_domain(entry, news_page.now))
     return WatchedNews(
         since=news_page.since,
         watched=news_page.watched,
-        domains=[
-            _summarise_domain(entry, news_page.now)
-            for entry in news_page.domains
-            if entry.events or entry.warning or entry.status.failing_since
-        ],
+        domains=summaries,
         position=news_page.position,
-        events=list(map(_serialise_event, news_page.events)),
+        events=[_serialise_event(event) for event in news_page.events],
         event_count=news_page.count,
         next=_next_page_url(params, news_page),
     )
@@ -189,6 +191,14 @@ def _summarise_domain(entry: WatchedDomainNews, now: datetime) -> News:
 
 def _serialise_event(event: DetailedRow) -> NewsEvent:
     event_text = describe(event)
+    move = level = paid_by = None
+    if event.copy_change:  # The words of ads have changed.
+        move, level = event.copy_change.kind, event.copy_change.level
+    volume_fields: Mapping[str, Any] = {}
+    if event.volume_change:  # The number of ads has changed: fill in `running_before` and the like.
+        volume_fields = volume_change_data(event, event.volume_change)
+    if is_third_party_volume_change(event):
+        paid_by = event.advertiser_id
     return NewsEvent(
         id=event.id or None,
         kind=event.kind,
@@ -202,8 +212,8 @@ def _serialise_event(event: DetailedRow) -> NewsEvent:
         is_warning=event_text.is_warning,
         is_doubted=event.is_doubted,
         sentence=str(event_text),
-        move=event.copy_change.kind if event.copy_change else None,
-        **(volume_change_data(event, event.volume_change) if event.volume_change else {}),
-        paid_by=event.advertiser_id if is_third_party_volume_change(event) else None,
-        level=event.copy_change.level if event.copy_change else None,
+        move=move,
+        level=level,
+        paid_by=paid_by,
+        **volume_fields,
     )

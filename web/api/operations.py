@@ -72,8 +72,12 @@ class Operation:
     def response_model(self) -> type[Answer] | None:
         """The model that the view returns, either directly or in an `ApiResponse`."""
         hint = get_type_hints(self.view)["return"]
-        model: type[Answer] = get_args(hint)[0] if get_origin(hint) is ApiResponse else hint
-        return None if hint is NoneType else model
+        if hint is NoneType:
+            return None
+        model: type[Answer] = hint
+        if get_origin(hint) is ApiResponse:
+            model = get_args(hint)[0]
+        return model
 
     @property
     def _has_body(self) -> bool:

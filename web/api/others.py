@@ -33,19 +33,20 @@ from web.pages.visible_ad import read_visible_ad
 def get_advertiser(advertiser: str) -> Advertiser:
     """Return an advertiser and the domains that it pays for, as far as they were looked up."""
     # An advertiser can be checked like a domain, with its ID in place of the domain name.
-    overview = read_domain(DomainQuery(parse_advertiser(advertiser)))
-    if overview.is_unknown_advertiser:
+    page = read_domain(DomainQuery(parse_advertiser(advertiser)))
+    if page.is_unknown_advertiser:
         raise NotFound(describe_no_ads(is_unknown=True))
-    summary = services().catalogue.advertiser(overview.domain.name)
-    profile = overview.advertiser or Profile(summary.advertiser_id, summary.name)
+    # `page` describes the checks of the advertiser itself, if any, and `summary` its stored ads.
+    summary = services().catalogue.advertiser(page.domain.name)
+    profile = page.advertiser or Profile(summary.advertiser_id, summary.name)
     return Advertiser(
         legal_name=profile.legal_name,
         is_verified=profile.is_verified,
         country=profile.country,
         is_political=profile.is_political,
         only_country=site().only_country,
-        is_partial=summary.is_partial or overview.extent.is_partial,
-        all_ads=_advertiser_totals(overview) if overview.known else None,
+        is_partial=summary.is_partial or page.extent.is_partial,
+        all_ads=_advertiser_totals(page) if page.known else None,
         advertiser_id=summary.advertiser_id,
         advertiser=summary.name,
         ads=summary.ads,

@@ -44,5 +44,7 @@ def install(app: Flask) -> None:
 
 def _current_notice() -> UserRestoreNotice | None:
     """Return the signed-in user's notice. An error page must not look the session up for it."""
-    session = g.get("session") if current_user() else None
+    if not current_user():
+        return None
+    session = g.get("session")
     return session.restore_notice if session else None

@@ -39,9 +39,15 @@ SOCKET_SEND_TIMEOUT = struct.pack("@ll", 10, 0)
 class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no types
     """A threaded worker that handles one request per connection, so it needs `keepalive = 0`.
 
-    Gunicorn calls `enqueue_req` for a new connection, `on_pending_socket_readable` whenever bytes
-    arrive, and `finish_request` after the response. We store each connection's buffer in
-    `conn.request`, which is None while we only wait for a refused client to disconnect.
+    A connection passes through these steps:
+
+    1. Gunicorn calls `enqueue_req` for the new connection, which gets a buffer in `conn.request`.
+    2. `on_pending_socket_readable` adds to the buffer whenever bytes arrive.
+    3. Once the request is ready, `_hand_over` makes gunicorn call `enqueue_req` again, and this
+       time the request goes to a thread.
+    4. Gunicorn calls `finish_request` after the response.
+
+    `conn.request` is None while we only wait for a refused client to disconnect; see `_linger`.
     """
 
     _bytes_in_threads = 0  # the size of the requests that are queued or being handled
@@ -61,7 +67,8 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         """Read the available bytes, and close the connection on EOF or a socket error."""
         try:
             data = client.recv(RECV_BYTES)
-            if data and conn.request is not None:
+            is_disconnected = not data
+            if data and conn.request is not None:  # A refused client's bytes are discarded.
                 self._receive(conn, data)
         except BlockingIOError:
             return
@@ -70,8 +77,8 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
             self._linger(conn, refusal.response)
             return
         except OSError:
-            data = b""
-        if not data:
+            is_disconnected = True
+        if is_disconnected:
             self._unwatch(conn)
             self._close(conn)
 
@@ -80,7 +87,7 @@ class BufferingWorker(ThreadWorker):  # type: ignore[misc]  # gunicorn has no ty
         self._bytes_in_threads -= conn.request.received
         if conn.request.is_complete:
             self._close(conn)
-        else:
+        else:  # An oversized request is handed over early, so its client may still be sending.
             self._linger(conn)
 
     def _receive(self, conn: TConn, data: bytes) -> None:

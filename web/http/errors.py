@@ -66,6 +66,7 @@ DEFAULT_EXPLANATIONS = {
 ERROR_HEADERS = frozenset({"Allow", "Retry-After", "WWW-Authenticate"})
 """The headers that are copied from an HTTPException to the error response."""
 RETRY_SECONDS = 10
+_KIBIBYTE, _MEBIBYTE = 2**10, 2**20
 WRONG_HOST = _("This site is not available under this name.") + "\n"
 STATUS_BY_ERROR = {
     InvalidAdvertiser: 404,  # like any other unknown ID
@@ -91,12 +92,21 @@ def _handle_error(error: Exception, form_renderers: Mapping[str, FormRenderer]) 
         # Plain text, because a page's links cannot be built without a trusted host name.
         return Response(WRONG_HOST, HTTPStatus.BAD_REQUEST, mimetype="text/plain")
     status = _status_of(error)
-    if is_identified_by_key() or (status == HTTPStatus.FORBIDDEN and sends_key()):
+    # A program gets JSON from the API, and also if it has tried its key on a page for browsers.
+    is_key_refused = status == HTTPStatus.FORBIDDEN and sends_key()
+    if is_identified_by_key() or is_key_refused:
         return _api_error(status, error)
     # Repair a link that was pasted with trailing punctuation, as in `/domains/oak.example).`
     if _is_broken_link(status) and (url := url_without_stray_ending()):
         keep_private()  # It may be a secret link.
         return redirect(url, HTTPStatus.MOVED_PERMANENTLY)
+    return _browser_error(status, error, form_renderers)
+
+
+def _browser_error(
+    status: int, error: Exception, form_renderers: Mapping[str, FormRenderer]
+) -> BaseResponse:
+    """Log the error, and explain it at the rejected form or else on an error page."""
     title, default_text = _default_explanation(status)
     if isinstance(error, ClosedAfterRestore):  # This may last for much longer than a moment.
         title = _("Closed for now")
@@ -138,8 +148,11 @@ def describe_for_assistant(error: Exception) -> str:
 def _api_error(status: int, error: Exception) -> BaseResponse:
     """Log the error and return it as RFC 9457 problem details."""
     _log(status, error)
-    errors = error.errors if isinstance(error, InvalidApiRequest) else None
-    reference = request_id() if status >= HTTPStatus.INTERNAL_SERVER_ERROR else None
+    errors = reference = None
+    if isinstance(error, InvalidApiRequest):
+        errors = error.errors
+    if status >= HTTPStatus.INTERNAL_SERVER_ERROR:
+        reference = request_id()
     response = problem_response(status, _api_message(status, error), errors, reference)
     response.headers.extend(_headers_of(error))
     return response
@@ -192,7 +205,11 @@ def _too_large_message() -> str:
     if 0 < (request.content_length or 0) <= limit:
         # The size is within its limit, so the number of fields must be the cause.
         return _("A form may have at most {} fields.").format(request.max_form_parts)
-    size = f"{limit / 2**20:g} MiB" if limit >= 2**20 else f"{limit / 2**10:g} KiB"
+    if limit >= _MEBIBYTE:
+        size = f"{limit / _MEBIBYTE:g} MiB"
+    else:
+        size = f"{limit / _KIBIBYTE:g} KiB"
+    # The two forms that upload files get advice of their own.
     if request.endpoint == "reports.change_logo":
         return f"{_('That is too large.')} {LOGO_RULE} {_('Go back to find what you typed.')}"
     if request.endpoint == "lists.preview":
@@ -212,8 +229,9 @@ def _headers_of(error: Exception) -> Mapping[str, str]:
     """Return the headers that tell the client how or when to retry."""
     if isinstance(error, Unavailable):
         return {"Retry-After": str(RETRY_SECONDS)}
-    headers = error.get_headers() if isinstance(error, HTTPException) else ()
-    return {name: value for name, value in headers if name in ERROR_HEADERS}
+    if not isinstance(error, HTTPException):
+        return {}
+    return {name: value for name, value in error.get_headers() if name in ERROR_HEADERS}
 
 
 def _log(status: int, error: Exception) -> None:
@@ -240,9 +258,9 @@ def _redirect_back(status: int, text: str, error: Exception) -> BaseResponse | N
     if page_url is None or isinstance(error, NotOverHttps):  # a flash message needs a cookie
         return None
     response = redirect(page_url, HTTPStatus.SEE_OTHER)
-    # A user with too many running checks gets a link to them.
-    checks_url = url_for("accounts.show", _anchor="checks")
-    details_url = checks_url if isinstance(error, TooManyActive) else None
+    details_url = None
+    if isinstance(error, TooManyActive):  # A user with too many running checks gets a link to them.
+        details_url = url_for("accounts.show", _anchor="checks")
     set_flash(response, FlashMessage(_with_request_id(status, text), details_url, is_refusal=True))
     return response
 

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from concurrent.futures import TimeoutError as FutureTimeoutError
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import timedelta
 from hmac import compare_digest
 from http import HTTPStatus
@@ -75,7 +75,9 @@ class Health:
             return self.outdated or "the database schema does not fit this release"
         if not self.takes_writes:
             return "the database refuses writes"
-        return "" if self.stream else "Redis is unavailable or refuses writes"
+        if not self.stream:
+            return "Redis is unavailable or refuses writes"
+        return ""
 
 
 class HealthChecker:
@@ -83,6 +85,9 @@ class HealthChecker:
 
     Each server has at most one probe in progress, in a separate thread. So probes of a hung server
     do not pile up, and concurrent callers share a probe.
+
+    `now` is the clock by which results expire and warnings are spaced. Waiting for a probe always
+    uses the real clock.
     """
 
     def __init__(
@@ -108,17 +113,28 @@ class HealthChecker:
         futures = {name: self._start_probe(name) for name in self._probes}
         errors = {name: self._await_error(future, deadline) for name, future in futures.items()}
         # The database probe returns the schema's version, and whether this release fits it.
-        db_status = None if errors["database"] else futures["database"].result()
+        database: DatabaseFacts | None = None
+        if not errors["database"]:
+            database = futures["database"].result()
+        # Without an answer, the database is not known to refuse writes, so `takes_writes` is true.
         health = Health(
-            database=db_status is not None,
-            schema=db_status is not None and db_status.is_fit,
+            database=False,
+            schema=False,
             stream=not errors["stream"],
-            takes_writes=db_status is None or db_status.takes_writes,
-            outdated="" if db_status is None else db_status.outdated,
             is_stream_slow=errors["stream"] == self._timeout_error,
         )
-        if db_status is not None and not db_status.is_fit:
-            errors["database"] = f"schema at {db_status.revision}, the code wants {db_status.head}"
+        if database is not None:
+            health = replace(
+                health,
+                database=True,
+                schema=database.is_fit,
+                takes_writes=database.takes_writes,
+                outdated=database.outdated,
+            )
+            if not database.is_fit:
+                errors["database"] = (
+                    f"schema at {database.revision}, the code wants {database.head}"
+                )
         if not health.is_ready:
             self._warn_throttled(errors)
         return health

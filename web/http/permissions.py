@@ -114,7 +114,8 @@ BROWSING = frozenset(
         "pages.sitemap_file",
     }
 )
-"""Endpoints that reveal which domains users looked up. They need `may_browse`."""
+"""Endpoints that reveal which domains users looked up. Only the team may use them, unless
+the site is public; see `visitor.may_browse`."""
 _BROWSING_BLUEPRINTS = frozenset({"brands", "cases", "evidence"})
 """Brand alerts search the ads of all domains, and evidence names every domain of an ad."""
 _ENDING_PAUSED_WORK = frozenset({"brands.delete", "domains.unwatch"})
@@ -228,7 +229,7 @@ SIGNED_IN = frozenset(
         "watch_list.show",
     }
 )
-"""Endpoints that require a signed-in user or, in the API and `FILES_FOR_KEYS`, a key."""
+"""Endpoints that require a signed-in user or, where `is_identified_by_key`, an API key."""
 _USER_ENDPOINTS = PUBLIC | SIGNED_IN
 _SECOND_FACTOR_SETUP = frozenset({"second_factor.show", "second_factor.turn_on"})
 """The only protected endpoints available to a user who must still set up a second factor."""
@@ -268,13 +269,20 @@ def _authorise_request() -> Response | None:
         if endpoint in _SECOND_FACTOR_SETUP:
             return None
         return _redirect_window(url_for("second_factor.show"))
-    # Without an endpoint, Flask reports its own routing error.
-    if endpoint is None or allows_anonymous(endpoint):
+
+    if endpoint is None:  # Flask reports its own routing error.
+        return None
+    if allows_anonymous(endpoint):
         return None
     keep_private()
     refuse_if_hidden_from_guest(endpoint)
     if _allows_current_user(endpoint):
         return None
+    return _ask_to_sign_in(endpoint)
+
+
+def _ask_to_sign_in(endpoint: str) -> Response:
+    """Redirect a refused visitor to the sign-in page. Raises: Forbidden if that would not help."""
     if sends_key():  # A program would follow a redirect, and take the sign-in page for its file.
         raise Forbidden("An API key does not open this address. Sign in with a browser.")
     next_url = return_url()

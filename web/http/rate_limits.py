@@ -298,7 +298,9 @@ def _with_retry_message(view: View, limiter: Limiter) -> View:
             return view(**arguments)
         except RateLimitExceeded as error:
             limit = limiter.current_limit
-            seconds = max(1, ceil(limit.window.reset_time - time.time())) if limit else 60
+            seconds = 60
+            if limit:
+                seconds = max(1, ceil(limit.window.reset_time - time.time()))
             structlog.get_logger().warning(
                 "http.limited", route=str(request.url_rule), limit=str(error.limit.limit)
             )

@@ -5,6 +5,9 @@ module to sign users in and out, and its hooks set Cache-Control according to wh
 
 Public pages look up the session only if there is a cookie. They set no cookies, except for flash
 messages and for the CSRF token of a form.
+
+Flask's `g` remembers what is known of the request: `session`, `user` and `key_owner` once they are
+looked up, `new_token` after signing in or out, and `is_private` after `keep_private`.
 """
 
 from datetime import timedelta
@@ -74,7 +77,9 @@ def cookie_name(name: str = SESSION_COOKIE, *, https: bool, under_prefix: bool =
     """
     if not https:
         return name
-    return f"__Secure-{name}" if under_prefix else f"__Host-{name}"
+    if under_prefix:
+        return f"__Secure-{name}"
+    return f"__Host-{name}"
 
 
 def cookie(name: str) -> str:
@@ -200,7 +205,9 @@ def current_user() -> User | None:
         return None if owner is None else owner.user
     if "user" not in g:
         session = current_session()
-        g.user = session.user if session and session.is_signed_in else None
+        g.user = None
+        if session and session.is_signed_in:
+            g.user = session.user
     user: User | None = g.user
     return user
 
@@ -279,21 +286,24 @@ def install(app: Flask) -> None:
 
     @app.after_request
     def set_cache_headers(response: Response) -> Response:
-        """Set Cache-Control, unless a public response, such as a picture, has its own."""
         if is_api():
             _set_api_cache_headers(response)
-            return response
-        if g.get("is_private") or is_identified_by_key() or "Set-Cookie" in response.headers:
-            response.headers["Cache-Control"] = "private, no-store"
-        elif "Cache-Control" in response.headers:
-            return response
         else:
-            response.headers["Cache-Control"] = "public, max-age=0, must-revalidate"
-            if not response.is_streamed:  # an ETag would need the whole body in memory
-                response.add_etag(weak=True)
-                response.make_conditional(request)
-        response.vary.add("Cookie")
+            _set_page_cache_headers(response)
         return response
+
+
+def _set_page_cache_headers(response: Response) -> None:
+    """Forbid caching of private responses, and let caches revalidate public ones by ETag."""
+    if g.get("is_private") or is_identified_by_key() or "Set-Cookie" in response.headers:
+        response.headers["Cache-Control"] = "private, no-store"
+        response.vary.add("Cookie")
+    elif "Cache-Control" not in response.headers:  # A picture, for example, brings its own.
+        response.headers["Cache-Control"] = "public, max-age=0, must-revalidate"
+        if not response.is_streamed:  # An ETag would need the whole body in memory.
+            response.add_etag(weak=True)
+            response.make_conditional(request)
+        response.vary.add("Cookie")
 
 
 def _set_api_cache_headers(response: Response) -> None:
@@ -314,9 +324,15 @@ def _full_cookie_name(name: str) -> str:
     Browsers share cookies between a host's ports, so two sites would overwrite each other's. The
     port comes from the Host header, or else from the configured URL.
     """
-    ports = (host.rpartition(":")[2] for host in (request.host, urlsplit(site().address).netloc))
-    port = next(filter(str.isdecimal, ports), "")
-    return _prefixed_cookie_name(name if port in _USUAL_PORTS else f"{name}-{port}")
+    port = ""
+    for host in (request.host, urlsplit(site().address).netloc):
+        after_colon = host.rpartition(":")[2]
+        if after_colon.isdecimal():
+            port = after_colon
+            break
+    if port in _USUAL_PORTS:
+        return _prefixed_cookie_name(name)
+    return _prefixed_cookie_name(f"{name}-{port}")
 
 
 def _prefixed_cookie_name(name: str) -> str:

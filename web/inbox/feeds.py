@@ -9,7 +9,6 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from typing import Any
 from uuid import UUID
 from xml.etree import ElementTree as ET
 
@@ -78,10 +77,11 @@ def domain_feed(domain: str, kind: str) -> Response:
     target = parse_path_target(domain)
     progress = services().catalogue.progress(target)  # raises if nobody has looked it up
     read = services().catalogue.read  # `read(f, ...)` calls `f(connection, ...)`.
-    events = read(read_events, [target], EventFilter(known_after=read(read_now) - DOMAIN_FEED_AGE))
+    start = read(read_now) - DOMAIN_FEED_AGE
+    events = read(read_events, [target], EventFilter(known_after=start))
     page_url = url_for("domains.show", domain=target.name, _external=True)
     heading = _("New ads by {}") if target.advertiser_id else _("New ads for {}")
-    feed = _build_feed(heading.format(progress.title), page_url, events, with_domain=False)
+    feed = _build_feed(heading.format(progress.title), page_url, events, is_personal=False)
     response = FORMATS[kind](feed)
     if progress.is_unlisted:
         response.headers["X-Robots-Tag"] = "noindex"
@@ -98,46 +98,56 @@ def watch_feed(feed: UUID, kind: str) -> Response:
     events = services().catalogue.read(read_feed_events, owner, USER_FEED_AGE)
     page_url = url_for("pages.home", _external=True)
     title = _("What is new on your domains")
-    return FORMATS[kind](_build_feed(title, page_url, events, with_domain=True))
+    return FORMATS[kind](_build_feed(title, page_url, events, is_personal=True))
 
 
-def _build_feed(title: str, page_url: str, events: Sequence[Event], *, with_domain: bool) -> Feed:
-    """Build the requested feed page. If more pages follow, a last entry counts their events."""
+def _build_feed(title: str, page_url: str, events: Sequence[Event], *, is_personal: bool) -> Feed:
+    """Build the requested feed page. If more pages follow, a last entry counts their events.
+
+    A personal feed covers all the domains that a user follows, and any other feed one domain.
+    """
     page_number = parse_whole_number(request.args.get("page")) or 1
     feed_page = services().catalogue.read(read_feed_page, events, page_number, ads=MAX_AD_IDS)
-    items = [
-        _brand_item(entry)
-        if entry.events[0].kind is Kind.BRAND
-        else _check_item(entry, with_domain=with_domain)
-        for entry in feed_page.entries
-    ]
+    items = []
+    for entry in feed_page.entries:
+        if entry.events[0].kind is Kind.BRAND:
+            items.append(_brand_item(entry))
+        else:
+            items.append(_check_item(entry, is_personal=is_personal))
     if not feed_page.rest:  # No events are left for later pages.
         return Feed(title, page_url, items)
     next_url = f"{request.base_url}?page={page_number + 1}"
-    overflow = _overflow_item(feed_page.rest, with_domain=with_domain)
+    overflow = _overflow_item(feed_page.rest, is_personal=is_personal)
     return Feed(title, page_url, [*items, overflow], next_url)
 
 
-def _check_item(entry: FeedEntry, *, with_domain: bool) -> FeedItem:
+def _check_item(entry: FeedEntry, *, is_personal: bool) -> FeedItem:
     """Return the entry for one check, titled after its first event and showing example ads."""
     first = entry.events[0]
     lines = [describe(event, first.known_at) for event in entry.events]
-    examples = {ad.ids: (ad, event) for event in entry.events for ad in event.shown}
-    distinct_ads = [ad for ad, _event in examples.values()]
+    # Several events may show the same ad. The last of them supplies its advertiser's name.
+    ads_by_id = {}
+    event_by_ad_id = {}
+    for event in entry.events:
+        for ad in event.shown:
+            ads_by_id[ad.ids] = ad
+            event_by_ad_id[ad.ids] = event
     html = render_template(
         "inbox/feed_entry.html",
         lines=lines,
         more=count_more(entry.more) if entry.more else "",
         more_address=history_address(first.domain),
-        ads=group_into_cards(distinct_ads)[:MAX_ENTRY_ADS],
-        names={event.advertiser_id: event.advertiser for _ad, event in examples.values()},
+        ads=group_into_cards(list(ads_by_id.values()))[:MAX_ENTRY_ADS],
+        names={event.advertiser_id: event.advertiser for event in event_by_ad_id.values()},
     )
-    needs_domain = with_domain and not lines[0].is_sentence
+    title = str(lines[0])
+    if is_personal and not lines[0].is_sentence:  # Say which domain the entry is about.
+        title = f"{first.title}: {lines[0]}"
     return FeedItem(
         page_url=url_for(
             "pages.fetch", domain=first.domain.name, fetch_id=first.check_id, _external=True
         ),
-        title=f"{first.title}: {lines[0]}" if needs_domain else str(lines[0]),
+        title=title,
         updated=first.known_at,
         html=html,
     )
@@ -147,30 +157,41 @@ def _brand_item(entry: FeedEntry) -> FeedItem:
     """Return the entry for uses of the user's brand, linked to the alert or to a rival's ad."""
     findings = [event.finding for event in entry.events if isinstance(event.finding, BrandNews)]
     first, count = findings[0], len(findings) + entry.more
-    summary = f"{first.label} {first.claim}" if count == 1 else _("{} findings").format(count)
+    if count == 1:
+        summary = f"{first.label} {first.claim}"
+    else:
+        summary = _("{} findings").format(count)
     timestamp = _id_timestamp(first.found_at)
-    endpoint, title = "brands.show", _("Brand alert for {}: {}")
-    view_args: dict[str, Any] = {"domain": first.domain.name}
     if first.rival and first.quote:
-        endpoint, title = "pages.ad", _("A rival names {}: {}")
-        view_args = {"advertiser_id": first.target.name, "creative_id": first.quote.creative_id}
+        title = _("A rival names {}: {}").format(first.domain.unicode, summary)
+        page_url = url_for(
+            "pages.ad",
+            advertiser_id=first.target.name,
+            creative_id=first.quote.creative_id,
+            found=timestamp,
+            _external=True,
+        )
+    else:
+        title = _("Brand alert for {}: {}").format(first.domain.unicode, summary)
+        page_url = url_for("brands.show", domain=first.domain.name, found=timestamp, _external=True)
     return FeedItem(
-        page_url=url_for(endpoint, **view_args, found=timestamp, _external=True),
-        title=title.format(first.domain.unicode, summary),
+        page_url=page_url,
+        title=title,
         updated=first.found_at,
         html=render_template("inbox/brand_entry.html", found=findings),
     )
 
 
-def _overflow_item(events: Sequence[Event], *, with_domain: bool) -> FeedItem:
+def _overflow_item(events: Sequence[Event], *, is_personal: bool) -> FeedItem:
     """Return the "N more events" entry. Its ID is per day, so feed readers show it once a day."""
     latest = max(event.known_at for event in events).astimezone(UTC)
-    if with_domain:
+    if is_personal:
         first_day = min(event.day for event in events)
         url = url_for("pages.home", since=first_day, _external=True)
     else:
         url = history_address(events[0].domain)
-    title = ", ".join(filter(None, (count_more(len(events)), count_warnings(events))))
+    counts = count_more(len(events)), count_warnings(events)
+    title = ", ".join(count for count in counts if count)
     html = render_template("inbox/feed_entry.html", lines=(), more=title, more_address=url, ads=())
     day = latest.replace(hour=0, minute=0, second=0, microsecond=0)
     entry_id = f"{ENTRY_ID_PREFIX}{request.path}#more-{day:%Y%m%d}"
@@ -217,23 +238,24 @@ def _render_atom(feed: Feed) -> Response:
 
 
 def _render_json(feed: Feed) -> Response:
-    document = {
+    document: dict[str, object] = {
         "version": JSON_FEED,
         "title": feed.title,
         "home_page_url": feed.page_url,
         "feed_url": request.base_url,
-        **({"next_url": feed.next_url} if feed.next_url else {}),
-        "items": [
-            {
-                "id": entry_id,
-                "url": item.page_url,
-                "title": item.title,
-                "date_published": _rfc3339(item.updated),
-                "content_html": item.html,
-            }
-            for entry_id, item in _with_ids(feed)
-        ],
     }
+    if feed.next_url:
+        document["next_url"] = feed.next_url
+    document["items"] = [
+        {
+            "id": entry_id,
+            "url": item.page_url,
+            "title": item.title,
+            "date_published": _rfc3339(item.updated),
+            "content_html": item.html,
+        }
+        for entry_id, item in _with_ids(feed)
+    ]
     return Response(json.dumps(document, ensure_ascii=False), mimetype="application/feed+json")
 
 

@@ -99,7 +99,9 @@ def change(number: int) -> Response:
     """Change a subscription's domain list, schedule or webhook URL."""
     webhook = request.form.get("webhook", "").strip()
     secret = _subscriptions().change(require_user().id, number, _parse_options(), webhook)
-    return _settings_page(secret=secret) if secret else _redirect_with_flash(_("Saved."))
+    if secret:
+        return _settings_page(secret=secret)
+    return _redirect_with_flash(_("Saved."))
 
 
 @blueprint.post("/<int:number>/pause")
@@ -155,7 +157,9 @@ def stop(token: str) -> Response:
 def problem_of(subscription: Subscription) -> str:
     """Return why the last notification failed, hiding the details of internal errors."""
     problem = subscription.problem or ""
-    return public_error(problem) if _INTERNAL_ERROR_PATTERN.match(problem) else problem
+    if _INTERNAL_ERROR_PATTERN.match(problem):
+        return public_error(problem)
+    return problem
 
 
 def _stop_page(token: str) -> Response:
@@ -187,26 +191,37 @@ def _settings_page(problem: str | None = None, secret: str | None = None) -> Res
         problem=problem,
         secret=secret,
     )
-    return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+    if problem:
+        return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY)
+    return make_response(page, HTTPStatus.OK)
 
 
 def _parse_options() -> SubscriptionOptions:
     """Parse the subscription form. Invalid values fall back to the defaults."""
     schedule, defaults = request.form.get("time", ""), SubscriptionOptions()
-    frequency = next((option for option in Frequency if option == schedule), Frequency.WEEKLY)
-    is_weekday = schedule in SCHEDULE_LABELS and schedule.isdecimal()
+    # The field `time` holds either a frequency, or the number of a weekday for a weekly message.
+    frequency = Frequency.WEEKLY
+    if schedule in Frequency:
+        frequency = Frequency(schedule)
+    weekday = defaults.weekday
+    if schedule in SCHEDULE_LABELS and schedule.isdecimal():
+        weekday = int(schedule)
     hour = request.form.get("hour", defaults.hour, type=int)
+    if hour not in range(HOURS_PER_DAY):
+        hour = defaults.hour
     return SubscriptionOptions(
         list_id=request.form.get("list", type=int),
         frequency=frequency,
-        weekday=int(schedule) if is_weekday else defaults.weekday,
-        hour=hour if hour in range(HOURS_PER_DAY) else defaults.hour,
+        weekday=weekday,
+        hour=hour,
         even_if_nothing="even_if_nothing" in request.form,
     )
 
 
 def _time_field_value(options: SubscriptionOptions) -> str:
-    return str(options.weekday) if options.frequency is Frequency.WEEKLY else options.frequency
+    if options.frequency is Frequency.WEEKLY:
+        return str(options.weekday)
+    return options.frequency
 
 
 def _zone_choices(current: str) -> Sequence[str]:

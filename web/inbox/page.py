@@ -1,35 +1,27 @@
 """Render the inbox, the start page of a signed-in user.
 
-It shows unread news about the followed domains' ads, companies that await the user's review, and
-problems with checks. `web.inbox.selection` parses the URL's filters.
-`?all=decisions` and `?all=watched` expand one section.
+Somebody who follows oak.example and its rivals opens the site on Monday. From top to bottom, they
+see warnings about late checks, the unread news about those domains' ads, the companies that await
+their review, and what they watch. `news_section` prepares the news.
+
+`?all=decisions` expands the companies to review, and `?all=watched` the watched domains.
 """
 
 from collections.abc import Sequence
-from datetime import date, datetime
-from functools import cache, partial
+from datetime import datetime
 
 from flask import render_template, request, url_for
 
-from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.brand_alerts.alerts import read_full_alerts
 from ppcfetch.catalogue.titles import read_titles
-from ppcfetch.catalogue.wordings import diff_words
-from ppcfetch.catalogue.words import count_targets
 from ppcfetch.checks.billing.user_limits import pages_read
 from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.formatting import _
 from ppcfetch.inbox import decisions
 from ppcfetch.inbox.followed import FollowedDomains, read_domains, read_followed_domains
-from ppcfetch.inbox.news import InboxNews, NewsSelection, limit_unread, read_inbox_news
+from ppcfetch.inbox.news import limit_unread, read_inbox_news
 from ppcfetch.lists.grouping import read_checked_lists
 from ppcfetch.lists.roles import read_rivals
-from ppcfetch.news.event import Event
-from ppcfetch.news.grouping.ranking import group_events, is_routine, is_update, split_minor
-from ppcfetch.news.sentences.copy_changes import opening_sentence
-from ppcfetch.news.sentences.descriptions import name_day, since_tracking_began
-from ppcfetch.news.sentences.sentences import count_rows, describe_row
 from ppcfetch.notifications.subscriptions import describe_frequency
 from ppcfetch.watches.budget.share import DAY
 from ppcfetch.watches.budget.watch_cost import read_growth
@@ -41,92 +33,113 @@ from ppcfetch.watches.lateness.stoppages import read_stoppages
 from ppcfetch.watches.paused import read_paused
 from ppcfetch.watches.visits import Visit
 from ppcfetch.watches.watch_list import read_look_ups, read_news_start
-from ppcfetch.watches.watches import MAX_WATCHES
 from web.http.visitor import is_guest, require_user, services, site
 from web.inbox.menu import count_pending_reviews
 from web.inbox.messages import problem_of
+from web.inbox.news_section import (
+    MAX_NEWLY_TRACKED,
+    build_news_section,
+    is_unread_selected,
+    news_functions,
+    wants_all_counted,
+)
 from web.inbox.rivals import read_busiest_rows
 from web.inbox.selection import chosen_day, parse_news_selection
-from web.inbox.summary import count_new_ads, count_warnings, start_day_choices, title_of
+from web.inbox.summary import start_day_choices
 from web.rendering.agreements import checks_awaiting_agreement
-from web.rendering.formatting import day_near
 from web.review import rows
 
 INBOX_REVIEW_ROWS = 2
 """The number of companies to review that are shown beside the news."""
-WATCH_ROWS, EXPANDED_WATCH_ROWS = 10, 500
-"""How many watched domains are listed, normally and in the expanded section."""
-MAX_FORM_DOMAINS = 20
-_MAX_NEWLY_TRACKED = 5
-"""How many domains are listed with the day on which their tracking began."""
+WATCH_ROWS = 10
+EXPANDED_WATCH_ROWS = 500
 
 
 def show() -> str:
     """Render the inbox. Viewing it does not mark anything as read."""
     expanded = request.args.get("all")
-    review_limit = decisions.REVIEW_PAGE_SIZE if expanded == "decisions" else INBOX_REVIEW_ROWS
+    review_limit = INBOX_REVIEW_ROWS
+    if expanded == "decisions":
+        review_limit = decisions.REVIEW_PAGE_SIZE
     reviews = count_pending_reviews(review_limit)
-    # The page's script is reloading only the review rows.
-    if rows.is_htmx_request():
-        return render_template("inbox/update.html", waiting=reviews, whole=expanded, is_update=True)
-    # `read(f, ...)` calls `f(connection, ...)` in a database snapshot.
-    user_id, read = require_user().id, services().catalogue.read
+    if rows.is_htmx_request():  # The page's script is reloading only the companies to review.
+        return render_template(
+            "inbox/update.html", reviews=reviews, expanded=expanded, is_update=True
+        )
+
+    # The news, of all followed domains or of the one list that the URL names.
+    user_id = require_user().id
+    read = services().catalogue.read  # `read(f, ...)` calls `f(connection, ...)`.
     visit = _record_visit(user_id)
     selection = parse_news_selection(visit)
-    since, now = news_start_time(visit), read(read_now)
-    chosen_list = services().lists.get(selection.list_id, user_id) if selection.list_id else None
+    since = news_start_time(visit)
+    now = read(read_now)
+    today = archive_day(now)
+    chosen_list = None
+    if selection.list_id:
+        chosen_list = services().lists.get(selection.list_id, user_id)
     followed = read(read_followed_domains, user_id, since, now - site().stale_window)
-    if _selects_unread(selection) and "count" not in request.args:
-        # After a long absence, skip counting old ads unless `?count=all` asks for them.
+    if is_unread_selected(selection) and not wants_all_counted():
+        # After a long absence, counting every new ad would make the page slow.
         selection = read(limit_unread, user_id, followed.domains, selection, since=since)
     news = read(read_inbox_news, user_id, followed.domains, selection)
-    table_domains = read(read_domains, user_id, chosen_list.id) if chosen_list else followed.domains
+    shown_domains = followed.domains
+    if chosen_list:
+        shown_domains = read(read_domains, user_id, chosen_list.id)
     watch_context, watch_domains = _read_watch_section(user_id, is_expanded=expanded == "watched")
 
-    # Large domains whose first check waits for the user to agree to its cost.
+    # Checks that have not run: first checks whose cost needs the user's agreement, and late ones.
     agreement_form = checks_awaiting_agreement()
-    need_agreement = [check.domain for check in agreement_form.checks] if agreement_form else []
+    awaiting_agreement = []
+    if agreement_form:
+        awaiting_agreement = [check.domain for check in agreement_form.checks]
     overdue = _explain_overdue_checks(user_id, followed)
+
+    # The table of the busiest domains need not repeat why those checks are missing.
     busiest = None
     if selection.page == 1 and expanded != "decisions":
-        overdue_domains = {domain for stoppage in overdue for domain in stoppage.titles}
+        explained = set(awaiting_agreement)
+        for stoppage in overdue:
+            explained.update(stoppage.titles)
         busiest = read_busiest_rows(
-            table_domains,
-            user_id,
-            archive_day(now),
-            partly_read=followed.partly_read,
-            explained=overdue_domains.union(need_agreement),
+            shown_domains, user_id, today, partly_read=followed.partly_read, explained=explained
         )
-    paused = [DomainName(name) for name in read(read_paused, user_id)] if is_guest() else []
-    named_domains = [
+    paused = []
+    if is_guest():
+        paused = [DomainName(name) for name in read(read_paused, user_id)]
+
+    # One query reads the display name of every domain that the sections mention.
+    mentioned_domains = [
         *paused,
-        *(event.domain for event in news.began[:_MAX_NEWLY_TRACKED]),
+        *(event.domain for event in news.began[:MAX_NEWLY_TRACKED]),
         *(failure.domain for failure in followed.failures),
         *watch_domains,
-        *need_agreement,
+        *awaiting_agreement,
         *followed.unchecked_names,
     ]
     return render_template(
         "inbox/page.html",
-        questions=agreement_form,
-        waiting=reviews,
-        whole=expanded,
-        found=followed,
-        late=overdue,
-        paused=paused,
-        news=news,
-        news_limits=read(read_news_limits, table_domains, since.date(), archive_day(now)),
-        busiest=busiest,
         now=now,
+        expanded=expanded,
+        followed=followed,
+        reviews=reviews,
+        agreement_form=agreement_form,
+        overdue=overdue,
+        paused=paused,
+        busiest=busiest,
+        news=news,
+        selection=selection,
         chosen_list=chosen_list,
-        titles=read(read_titles, named_domains),
+        news_limits=read(read_news_limits, shown_domains, since.date(), today),
+        titles=read(read_titles, mentioned_domains),
         feed=visit.feed,
+        csv_url=url_for("watch_list.download", since=selection.span.first_day),
+        start_days=start_day_choices(since, visit.before, now),
         examples=[DomainName(example) for example in site().examples],
-        title=_title(selection, since, now),
-        choices=start_day_choices(since, visit.before, now),
         **watch_context,
         **_account_context(user_id, followed),
-        **_news_context(news, followed, selection, now),
+        news_section=build_news_section(news, followed, selection, since=since, now=now),
+        **news_functions(selection, today),
     )
 
 
@@ -158,25 +171,37 @@ def _read_watch_section(
 
 def _account_context(user_id: int, followed: FollowedDomains) -> dict[str, object]:
     """Return the template variables about the user's notifications, limits and halted checks."""
-    read, daily_pages = services().catalogue.read, site().pages_per_day
+    read = services().catalogue.read
+    stoppage_sentences = read(read_stoppages, user_id, follows=bool(followed.count))
+    cost_warning = ""  # It names the watched domains that have grown, and so cost more to check.
+    if site().source.is_billed:
+        cost_warning = read(read_growth, user_id)
+    subscriptions = services().subscriptions.of(user_id)
+    full_alerts = read(read_full_alerts, user_id)
+    daily_page_limit = site().pages_per_day
+    pages_used = 0
+    if daily_page_limit:
+        pages_used = read(pages_read, user_id, daily_page_limit)
     return {
-        "stoppages": read(read_stoppages, user_id, follows=bool(followed.count)),
-        "growth": read(read_growth, user_id) if site().source.is_billed else "",
-        "subscriptions": services().subscriptions.of(user_id),
+        "stoppages": stoppage_sentences,
+        "cost_warning": cost_warning,
+        "subscriptions": subscriptions,
         "describe_frequency": describe_frequency,
         "problem_of": problem_of,
         "sends_mail": site().sends_mail,
-        "full_alerts": read(read_full_alerts, user_id),
-        "most_pages": daily_pages,
-        "pages_read": read(pages_read, user_id, daily_pages) if daily_pages else 0,
+        "full_alerts": full_alerts,
+        "most_pages": daily_page_limit,
+        "pages_read": pages_used,
     }
 
 
 def _explain_overdue_checks(user_id: int, followed: FollowedDomains) -> Sequence[Stoppage]:
+    """Return the watches whose checks are overdue, grouped by the reason."""
     read, interval = services().catalogue.read, site().schedule_every
     # Skip the query for late checks if every domain was checked recently.
-    may_be_late = followed.longest_unchecked > 2 * min(interval or DAY, DAY)
-    late_watches = read(read_late_watches, user_id, interval) if may_be_late else ()
+    if followed.longest_unchecked <= 2 * min(interval or DAY, DAY):
+        return []
+    late_watches = read(read_late_watches, user_id, interval)
     if not late_watches:
         return []
     stoppages = read(explain_late, user_id, late_watches)
@@ -184,71 +209,9 @@ def _explain_overdue_checks(user_id: int, followed: FollowedDomains) -> Sequence
     return [stoppage for stoppage in stoppages if not stoppage.interval]
 
 
-def _title(selection: NewsSelection, since: datetime, now: datetime) -> str:
-    if selection.span.first_day:
-        return _("New since {}").format(name_day(selection.span.first_day, archive_day(now)))
-    return _("What was new") if "after" in request.args else title_of(since, now)
-
-
-def _selects_unread(selection: NewsSelection) -> bool:
-    return not selection.span.first_day and "after" not in request.args
-
-
-def _news_context(
-    news: InboxNews, followed: FollowedDomains, selection: NewsSelection, now: datetime
-) -> dict[str, object]:
-    unchecked, is_all_lists = followed.unchecked_names, selection.list_id is None
-    requested = (
-        services().requesters.requested_domains(require_user().id, MAX_WATCHES) if unchecked else ()
-    )
-    first_day, counted_from = selection.span.first_day, selection.span.counted_from
-    is_unread = _selects_unread(selection)
-    # Pin `until` in links to further pages, so that news that arrives meanwhile is not marked read.
-    url_args = {
-        "since": first_day,
-        "after": None if is_unread else selection.span.after,
-        "until": None if first_day else news.position,
-        "list": selection.list_id,
-        "count": "all" if "count" in request.args else None,
-    }
-    today = archive_day(now)
-    newly_tracked = group_events(news.began[:_MAX_NEWLY_TRACKED], lambda event: event.day)
-    return {
-        "here_with": lambda **overrides: url_for("pages.home", **url_args | overrides),
-        "file": url_for("watch_list.download", since=first_day),
-        "selection": selection,
-        "can_mark": is_unread and is_all_lists and bool(news.events or news.began or counted_from),
-        "counted_from": name_day(counted_from, today) if counted_from else None,
-        "new_ads": count_new_ads(news.events, followed.count if is_all_lists else None),
-        "began": {
-            since_tracking_began(day, today): events for day, events in newly_tracked.items()
-        },
-        "more_began": len(news.began[_MAX_NEWLY_TRACKED:]),
-        "outdated": [domain for domain in unchecked if domain not in requested][:MAX_FORM_DOMAINS],
-        "opening": opening_sentence(news.opening, news.events),
-        "set_aside": split_minor,
-        "describe": describe_row,
-        "count_rows": count_rows,
-        "updates": sum(map(is_update, news.events)),
-        "short_day": cache(partial(day_near, known=today)),
-        "noticed_on": partial(_noticed_on, selection),
-        "routine_of": lambda events: list(filter(is_routine, events)),
-        "count_warnings": count_warnings,
-        "changes": diff_words,
-        "count_targets": count_targets,
-    }
-
-
-def _noticed_on(selection: NewsSelection, event: Event) -> date | None:
-    """Return the day on which a stop or cutback was detected, often weeks after it happened.
-
-    Return None for other events, and if the user has selected news by date.
-    """
-    is_late = event.kind in FALL_KINDS and not selection.span.first_day
-    return archive_day(event.known_at) if is_late else None
-
-
 def _record_visit(user_id: int) -> Visit:
     """Return the user's visit state, and record this visit unless the browser is prefetching."""
     is_prefetch = request.method == "HEAD" or "prefetch" in request.headers.get("Sec-Purpose", "")
-    return services().visits.read(user_id) if is_prefetch else services().visits.note(user_id)
+    if is_prefetch:
+        return services().visits.read(user_id)
+    return services().visits.note(user_id)

@@ -53,10 +53,10 @@ def read_busiest_rows(
     busiest, data_version = read(read_busiest_with_version, domains, viewer, today, most=_MAX_ROWS)
     incomplete = set(partly_read).intersection(domains)
     top_incomplete = [DomainName(name) for name in partly_read if name in incomplete][:_MAX_ROWS]
-    uncharted = {
-        domain: replace(row, reason=_REASON_IS_ABOVE) if domain in explained else row
-        for domain, row in read_uncharted(top_incomplete).items()
-    }
+    uncharted = dict(read_uncharted(top_incomplete))
+    for domain, row in uncharted.items():
+        if domain in explained:
+            uncharted[domain] = replace(row, reason=_REASON_IS_ABOVE)
     count = len(busiest) + len(uncharted)
     if not count:
         return None

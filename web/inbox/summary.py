@@ -35,7 +35,7 @@ def start_day_choices(
     today = archive_day(now)
     # On a Monday or the 1st, offer the previous Monday or month instead of today.
     monday = today - (today.weekday() or 7) * DAY
-    month = today.replace(day=1) if today.day > 1 else (today - DAY).replace(day=1)
+    month = (today - DAY).replace(day=1)
     days = sorted({monday, month, today - 30 * DAY} - {since.date()}, reverse=True)
     days_by_label: dict[str, date | None] = {name_day(day, today): day for day in days}
     if before is not None and since != before:

@@ -27,14 +27,23 @@ from web.http.requests import user_actions
 from web.http.targets import submitted_role
 from web.http.visitor import RefusedToGuest, is_guest, require_user, services
 from web.inbox import page as inbox
+from web.inbox.news_section import MAX_FORM_DOMAINS
 from web.inbox.selection import parse_news_selection, parse_whole_number
 from web.inbox.summary import event_sentences
 from web.rendering.agreements import record_form_agreement
 from web.rendering.costs import cost_of_watch
 
 COLUMNS = (
-    *("domain", "what_is_new", "new", "gone_quiet", "active"),
-    *("checked_at", "not_read_completely_since", "also_new", "tracked_since", "running_ads"),
+    "domain",
+    "what_is_new",
+    "new",
+    "gone_quiet",
+    "active",
+    "checked_at",
+    "not_read_completely_since",
+    "also_new",
+    "tracked_since",
+    "running_ads",
     *EXTENT_FIELDS,
     "known_until",
 )
@@ -58,7 +67,9 @@ def download() -> Response:
     file = StringIO()
     writer = csv.writer(file, lineterminator="\n")
     writer.writerow(COLUMNS)
-    writer.writerows(map(escape_csv_cell, _csv_row(watched, news.now)) for watched in news.domains)
+    for watched in news.domains:
+        record = _csv_record(watched, news.now)
+        writer.writerow(escape_csv_cell(record[column]) for column in COLUMNS)
     response = Response(BYTE_ORDER_MARK + file.getvalue().encode(), mimetype="text/csv")
     filename = f"watchlist-since-{since:%Y-%m-%d}.csv"
     response.headers["Content-Disposition"] = f"attachment; filename={filename}"
@@ -92,7 +103,8 @@ def mark_read() -> BaseResponse:
         abort(HTTPStatus.BAD_REQUEST)
     visit = services().visits.read(user_id)
     services().visits.mark_read(user_id, position)
-    if visit.seen_position is None:
+    # The message links to the news that was just marked, in case the user wants to see it again.
+    if visit.seen_position is None:  # The user has never marked anything before.
         reread_url = url_for("pages.home", since=archive_day(inbox.news_start_time(visit)))
     else:
         reread_url = url_for("pages.home", after=visit.seen_position, until=position)
@@ -128,25 +140,37 @@ def _redirect_to_inbox(message: FlashMessage) -> BaseResponse:
     return response
 
 
-def _csv_row(watched: WatchedDomainNews, now: datetime) -> Sequence[object]:
+def _csv_record(watched: WatchedDomainNews, now: datetime) -> dict[str, object]:
+    """Return a domain's cells by column. A missing value is None or an empty string."""
     status = watched.status
-    first, *others = event_sentences(watched, now) or [""]
-    # Leave counts blank where a zero could just mean that checks are missing or failing.
-    has_counts = status.checked_at and (status.new or not (watched.warning or status.failing_since))
-    times = (status.checked_at, status.failing_since)
-    return (
-        status.domain.name,
-        first,
-        status.new if has_counts else "",
-        status.quiet if has_counts else "",
-        status.active if status.checked_at else "",
-        *(f"{when:%Y-%m-%dT%H:%M:%SZ}" if when else None for when in times),
-        " | ".join(others),
-        watched.began.isoformat() if watched.began else None,
-        status.running_ads,
-        *map(format_cell, status.extent.fields.values()),
-        format_cell(status.extent.known_until),
-    )
+    first_sentence, *other_sentences = event_sentences(watched, now) or [""]
+    record: dict[str, object] = {
+        "domain": status.domain.name,
+        "what_is_new": first_sentence,
+        "new": "",
+        "gone_quiet": "",
+        "active": "",
+        "checked_at": _format_time(status.checked_at),
+        "not_read_completely_since": _format_time(status.failing_since),
+        "also_new": " | ".join(other_sentences),
+        "tracked_since": watched.began.isoformat() if watched.began else None,
+        "running_ads": status.running_ads,
+        "known_until": format_cell(status.extent.known_until),
+    }
+    for column, value in status.extent.fields.items():
+        record[column] = format_cell(value)
+    if status.checked_at:
+        record["active"] = status.active
+        # Leave these counts blank where a zero could just mean that checks are missing or failing.
+        may_miss_news = watched.warning or status.failing_since
+        if status.new or not may_miss_news:
+            record["new"] = status.new
+            record["gone_quiet"] = status.quiet
+    return record
+
+
+def _format_time(when: datetime | None) -> str | None:
+    return f"{when:%Y-%m-%dT%H:%M:%SZ}" if when else None
 
 
 def _domains_in_form() -> Sequence[DomainName]:
@@ -162,8 +186,8 @@ def _domains_in_form() -> Sequence[DomainName]:
         raise InvalidDomain(_("Type a domain, such as example.com."))
     if is_guest() and any(domain.advertiser_id for domain in domains):
         raise RefusedToGuest
-    if len(domains) > inbox.MAX_FORM_DOMAINS:
+    if len(domains) > MAX_FORM_DOMAINS:
         raise NotAllowedNow(
-            _("Please enter at most {} domains at once.").format(number(inbox.MAX_FORM_DOMAINS))
+            _("Please enter at most {} domains at once.").format(number(MAX_FORM_DOMAINS))
         )
     return domains

@@ -74,7 +74,8 @@ def build_list_bar(
         waiting: a sentence about checks that wait for a user's agreement or search budget.
         is_paused: whether the pool that runs the checks of lists is paused.
     """
-    total, running, unchecked = totals.tabs[Tab.ALL], totals.running, totals.unread
+    total, running = totals.tabs[Tab.ALL], totals.running
+    unchecked = totals.unread  # The domains without a complete check.
     details = []
     if running and is_paused:
         headline = _("Checks are paused.")
@@ -91,12 +92,12 @@ def build_list_bar(
         headline = _idle_headline(totals, backlog) if total else ""
         if totals.oldest and totals.now and not unchecked:
             details = [_("The oldest check ended {}.").format(ago(totals.oldest, totals.now))]
-    # Also mention ads that await OCR: the backlog ignores them while OCR is not running.
-    if not running and (backlog or backlog.ads_to_transcribe):  # Show only one estimate.
+    # While checks run, the bar shows only their estimate, and no second one for reading the ads.
+    if not running and _has_ads_to_read(backlog):
         details.append(describe_ad_backlog(backlog))
     return ListBar(
         headline,
-        " ".join(filter(None, [waiting, *details])),
+        " ".join(sentence for sentence in (waiting, *details) if sentence),
         total=total,
         done=total - running,
         checked=total - unchecked,
@@ -105,6 +106,11 @@ def build_list_bar(
         unread_ads=backlog.ads,
         is_paused=is_paused,
     )
+
+
+def _has_ads_to_read(backlog: Backlog) -> bool:
+    # While OCR is not running, a backlog is false even if ads wait for OCR.
+    return bool(backlog or backlog.ads_to_transcribe)
 
 
 def _estimate_from_recent_rate(totals: Totals) -> str:
@@ -140,12 +146,16 @@ def _describe_time_left(
     """Say when the running checks will end, or that the provider's quota will not cover them."""
     if pace and (pace.continues_at or pace.outage):  # Requests are suspended or failing.
         return ""
-    requests = forecast.requests if forecast else 0
-    if shortfall := describe_shortfall(pace.quota if pace else None, max(requests, totals.running)):
+    requests_needed = totals.running  # Each check needs at least one request.
+    if forecast:
+        requests_needed = max(forecast.requests, requests_needed)
+    quota = pace.quota if pace else None
+    if shortfall := describe_shortfall(quota, requests_needed):
         return shortfall
     if not forecast:
-        # The recent rate predicts nothing while checks wait for agreement or budget.
-        return "" if is_waiting else _estimate_from_recent_rate(totals)
+        if is_waiting:  # The recent rate predicts nothing while checks await agreement or budget.
+            return ""
+        return _estimate_from_recent_rate(totals)
     template = _("Done in about {}.")
     if totals.unread:  # The size of an unchecked domain is unknown.
         template = _("Done in about {}, or later if the remaining domains are large.")
@@ -162,11 +172,20 @@ def _running_headline(totals: Totals) -> str:
 
 
 def _describe_unchecked(unchecked: int, partly_read: int) -> str:
-    never = plural(
-        unchecked, "{} domain has not been checked yet.", "{} domains have not been checked yet."
-    )
-    partly = plural(partly_read, "{} domain is partly checked.", "{} domains are partly checked.")
-    return " ".join(text for text, count in ((never, unchecked), (partly, partly_read)) if count)
+    sentences = []
+    if unchecked:
+        sentences.append(
+            plural(
+                unchecked,
+                "{} domain has not been checked yet.",
+                "{} domains have not been checked yet.",
+            )
+        )
+    if partly_read:
+        sentences.append(
+            plural(partly_read, "{} domain is partly checked.", "{} domains are partly checked.")
+        )
+    return " ".join(sentences)
 
 
 def _idle_headline(totals: Totals, backlog: Backlog) -> str:
@@ -182,6 +201,6 @@ def _idle_headline(totals: Totals, backlog: Backlog) -> str:
             "All domains have been checked, but ads of {} of them may be missing.",
             "All domains have been checked, but ads of {} of them may be missing.",
         )
-    if backlog or backlog.ads_to_transcribe:
+    if _has_ads_to_read(backlog):
         return _("All domains have been checked.")
     return _("All domains have been checked and their ads read.")

@@ -1,8 +1,8 @@
 """Parse pasted text or an uploaded file into a draft of a domain list, without storing anything.
 
-The list forms have up to three inputs: the text fields `domains` and `rivals`, and a `file`. Each
-is parsed into a draft, and the drafts are merged. A domain is either a client (whom the user works
-for) or a rival.
+A user pastes `oak.example` into the field `domains`, and two competitors into the field `rivals`.
+They may also upload a spreadsheet as `file`. Each of these inputs is parsed into a draft, and the
+drafts are merged. A domain's role is either client (whom the user works for) or rival.
 """
 
 import zlib
@@ -41,10 +41,11 @@ class ListDraft:
 
     domains: Sequence[DomainName]
     repeated: int = 0
+    """How many entries repeat an earlier domain."""
     refused: Sequence[ListEntry] = ()
     """The entries that are not valid domains."""
     description: str = ""
-    """The format that the input was read as."""
+    """The format that the input was read as. It is empty if the input could not be read."""
     problem: str | None = None
     """An error message, if the draft cannot become a list."""
     columns: Sequence[DomainColumn] = ()
@@ -60,36 +61,46 @@ def read_draft(content: bytes, columns: Sequence[str] = ()) -> ListDraft:
     if max(content.count(b"\n"), content.count(b"\r")) > MAX_LINES:
         message = _("A list can have at most {} lines. Please split it.")
         return ListDraft((), problem=message.format(number(MAX_LINES)))
-    # Each domain's `is_rival` values: True for a rival, False for a client, None for no label.
-    roles: dict[DomainName, set[bool | None]] = {}
-    refused: list[ListEntry] = []
     entries = DomainList(BytesIO(content), columns, max_words=MAX_CELLS, stored=_stored_domains)
-    entry_count = 0
     try:
-        for entry in islice(entries, MAX_ENTRIES + 1):
-            entry_count += 1
-            if entry.domain is None:
-                refused.append(entry)
-            else:
-                roles.setdefault(entry.domain, set()).add(entry.is_rival)
+        parsed_entries = list(islice(entries, MAX_ENTRIES + 1))  # One extra reveals an excess.
     except (NotText, UnknownColumn) as error:
         return ListDraft((), problem=str(error))
-    problem = _size_problem(len(roles))
-    if not problem and entry_count > MAX_ENTRIES:
+
+    refused: list[ListEntry] = []
+    mentions: list[DomainName] = []
+    labelled_clients: set[DomainName] = set()
+    labelled_rivals: set[DomainName] = set()
+    for entry in parsed_entries:
+        if entry.domain is None:
+            refused.append(entry)
+            continue
+        mentions.append(entry.domain)
+        if entry.is_rival:
+            labelled_rivals.add(entry.domain)
+        elif entry.is_rival is not None:  # None means that the input states no role.
+            labelled_clients.add(entry.domain)
+    domains = tuple(dict.fromkeys(mentions))
+    only_rivals = labelled_rivals - labelled_clients
+
+    problem = None
+    if len(domains) > MAX_DOMAINS:
+        problem = _too_many_domains()
+    elif len(parsed_entries) > MAX_ENTRIES:
         message = _("At most {} entries are read, with repeated ones. Please split the list.")
         return ListDraft((), problem=message.format(number(MAX_ENTRIES)))
-    if not problem and not roles:
+    elif not domains:
         problem = _explain_no_domains(entries, refused)
     return ListDraft(
-        tuple(roles),
-        repeated=entry_count - len(refused) - len(roles),
+        domains,
+        repeated=len(mentions) - len(domains),
         refused=refused,
         description=entries.description,
         problem=problem,
         columns=entries.columns,
         notes=entries.notes,
-        rivals=[domain for domain, flags in roles.items() if True in flags and False not in flags],
-        clients=[domain for domain, flags in roles.items() if False in flags],
+        rivals=[domain for domain in domains if domain in only_rivals],
+        clients=[domain for domain in domains if domain in labelled_clients],
     )
 
 
@@ -98,17 +109,21 @@ def merge_drafts(parts: Sequence[ListDraft]) -> ListDraft:
     if not parts:
         return ListDraft((), problem=_("Paste domains or choose a file."))
     domains = tuple(dict.fromkeys(domain for part in parts for domain in part.domains))
+    mention_count = sum(len(part.domains) + part.repeated for part in parts)
     has_domains = bool(domains) or any(column.domains for part in parts for column in part.columns)
-    problem = _size_problem(len(domains))
+    problem = None
+    if len(domains) > MAX_DOMAINS:
+        problem = _too_many_domains()
     for part in parts:
-        # A readable input without domains is no error if another input or column has some.
-        is_harmless = has_domains and part.description and not part.domains
-        if part.problem and not is_harmless:
+        was_readable = bool(part.description)
+        if was_readable and not part.domains and has_domains:
+            continue  # An input without domains is no error if another input or column has some.
+        if part.problem:
             problem = part.problem
             break
     return ListDraft(
         domains,
-        repeated=sum(part.repeated + len(part.domains) for part in parts) - len(domains),
+        repeated=mention_count - len(domains),
         refused=[entry for part in parts for entry in part.refused],
         problem=problem,
     )
@@ -122,9 +137,9 @@ def merge_with_roles(parts: Mapping[str, ListDraft]) -> ListDraft:
     """
     clients: set[DomainName] = set()
     for field, part in parts.items():
-        if field == "rivals":
+        if field == "rivals":  # Here, a domain is a client only if it is labelled as one.
             clients.update(part.clients)
-        else:
+        else:  # Elsewhere, a domain is a client unless it is labelled as a rival.
             clients.update(set(part.domains) - set(part.rivals))
     draft = merge_drafts([*parts.values()])
     return replace(draft, rivals=[domain for domain in draft.domains if domain not in clients])
@@ -133,9 +148,10 @@ def merge_with_roles(parts: Mapping[str, ListDraft]) -> ListDraft:
 def submitted_inputs() -> Mapping[str, bytes]:
     """Return the request's non-empty inputs by field, falling back on their hidden copies."""
     file = request.files.get("file")
+    file_content = file.stream.read() if file else b""
     contents = {
         "domains": request.form.get("domains", "").encode() or _unpack_field("domains"),
-        "file": (file.stream.read() if file else b"") or _unpack_field("file"),
+        "file": file_content or _unpack_field("file"),
         "rivals": request.form.get("rivals", "").encode() or _unpack_field("rivals"),
     }
     return {field: content for field, content in contents.items() if content.strip()}
@@ -158,9 +174,8 @@ def pack_hidden_fields(contents: Mapping[str, bytes]) -> Mapping[str, str]:
 def submitted_draft() -> ListDraft:
     """Parse the request's two text fields. Raises: NotAllowedNow if the draft has a problem."""
     texts = {field: request.form.get(field, "").encode() for field in ("domains", "rivals")}
-    draft = merge_with_roles(
-        {field: read_draft(text) for field, text in texts.items() if text.strip()}
-    )
+    parts = {field: read_draft(text) for field, text in texts.items() if text.strip()}
+    draft = merge_with_roles(parts)
     if draft.problem:
         raise NotAllowedNow(draft.problem)
     return draft
@@ -175,12 +190,13 @@ def _unpack_field(field: str) -> bytes:
 
 
 def _stored_domains(domains: Sequence[DomainName]) -> set[DomainName]:
-    return services().imports.stored(domains) if has_app_context() else set()
+    if not has_app_context():
+        return set()
+    return services().imports.stored(domains)
 
 
-def _size_problem(domain_count: int) -> str | None:
-    message = _("A list can have at most {} domains. Please split it.")
-    return message.format(number(MAX_DOMAINS)) if domain_count > MAX_DOMAINS else None
+def _too_many_domains() -> str:
+    return _("A list can have at most {} domains. Please split it.").format(number(MAX_DOMAINS))
 
 
 def _explain_no_domains(entries: DomainList, refused: Sequence[ListEntry]) -> str:

@@ -54,7 +54,8 @@ def edit(list_id: int) -> str:
 @blueprint.post("/lists/<int:list_id>/roles")
 def set_role(list_id: int) -> Response:
     """Give the submitted domains the submitted role in a list."""
-    role, domains = submitted_role(), submitted_draft().domains
+    role = submitted_role()
+    domains = submitted_draft().domains  # The form's text is parsed like that of a new list.
     updated = services().lists.set_role(list_id, require_user().id, domains, role)
     if role is Role.RIVAL:
         message = plural(updated, "{} domain is a rival now.", "{} domains are rivals now.")
@@ -71,6 +72,7 @@ def set_role_everywhere() -> Response:
     user, role = require_user(), submitted_role()
     domain = parse_target(request.form.get("domain", ""))
     services().lists.set_role_everywhere(user.id, domain, role)
+    # A list or a brand alert can keep the domain a client, so read back whether it became a rival.
     if role is Role.CLIENT:
         message = _("You are asked about the advertisers of {}.")
     elif services().catalogue.read(read_rivals, user.id, [domain]):
@@ -96,8 +98,9 @@ def set_for_team(list_id: int) -> Response:
     except UnacceptedLosses as error:
         question = _("Close this list to the team?")
         return ask_to_accept(error, question=question, button=_("Close it to the team"), back=back)
-    message = _("Your team can edit this list now.") if for_team else _("The list is closed again.")
-    return redirect_to(back, message)
+    if for_team:
+        return redirect_to(back, _("Your team can edit this list now."))
+    return redirect_to(back, _("The list is closed again."))
 
 
 @blueprint.post("/lists/<int:list_id>/alerts")

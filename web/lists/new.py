@@ -73,7 +73,7 @@ def create() -> Response:
         services().lists.watch(list_id, user.id)
     if "team" in request.form:
         services().lists.set_for_team(list_id, user.id, for_team=True)
-    message = f"{_describe_invalid(draft)}{refusal}".strip()
+    message = _join_sentences(_describe_invalid(draft), refusal)
     return redirect_to(url_for("lists.show", list_id=list_id), message)
 
 
@@ -83,7 +83,7 @@ def add(list_id: int) -> Response:
     user, draft = require_user(), submitted_draft()
     added, refusal = user_actions().add_to_list(list_id, draft.domains, user.id, draft.rivals)
     summary = plural(added, "{} domain was added.", "{} domains were added.")
-    message = f"{summary} {_describe_invalid(draft)}{refusal}".strip()
+    message = _join_sentences(summary, _describe_invalid(draft), refusal)
     return redirect_to(url_for("lists.show", list_id=list_id), message)
 
 
@@ -92,7 +92,11 @@ def _describe_invalid(draft: ListDraft) -> str:
     if not draft.refused:
         return ""
     count = plural(len(draft.refused), "{} entry was left out.", "{} entries were left out.")
-    return f"{count} {draft.refused[0].reason} "
+    return f"{count} {draft.refused[0].reason}"
+
+
+def _join_sentences(*sentences: str) -> str:
+    return " ".join(sentence for sentence in sentences if sentence).strip()
 
 
 def _role_conflicts(domain_list: UserDomainList, draft: ListDraft) -> Sequence[DomainName]:
@@ -107,7 +111,9 @@ def _role_conflicts(domain_list: UserDomainList, draft: ListDraft) -> Sequence[D
 def _target_list() -> UserDomainList | None:
     """Return the list that domains are added to, None for a new one."""
     list_id = request.values.get("list", 0, type=int)
-    return services().lists.get(list_id, require_user().id) if list_id else None
+    if not list_id:
+        return None
+    return services().lists.get(list_id, require_user().id)
 
 
 def _render_form(domain_list: UserDomainList | None, problem: str | None = None) -> str:
@@ -141,15 +147,25 @@ def _render_preview(
     check_counts = services().imports.look(
         draft.domains, user_actions().bulk_request(require_user().id)
     )
+    role_conflicts: Sequence[DomainName] = ()
+    if domain_list:
+        role_conflicts = _role_conflicts(domain_list, draft)
+    # Choosing other columns posts the form again, so the form carries copies of the inputs.
+    hidden_copies: Mapping[str, str] = {}
+    if contents and offers_columns:
+        hidden_copies = pack_hidden_fields(contents)
+    is_watched = bool(rivals)  # By default, a list with rivals is checked regularly.
+    if problem:  # The form is shown again, and keeps the user's choice.
+        is_watched = "watch" in request.form
     page = render_template(
         "lists/preview.html",
         kept=domain_list,
         draft=draft,
         clients=[domain for domain in draft.domains if domain not in rivals],
-        other_role=_role_conflicts(domain_list, draft) if domain_list else (),
+        other_role=role_conflicts,
         parts=parts,
         has_choice=offers_columns,
-        carried=pack_hidden_fields(contents) if contents and offers_columns else {},
+        carried=hidden_copies,
         name=name[:MAX_NAME_LENGTH],
         fresh=check_counts.fresh,
         active=check_counts.active - check_counts.asking,
@@ -159,6 +175,8 @@ def _render_preview(
         most_refused=MAX_REFUSED,
         longest_name=MAX_NAME_LENGTH,
         problem=problem,
-        is_watched="watch" in request.form if problem else bool(rivals),
+        is_watched=is_watched,
     )
-    return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+    if problem:
+        return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY)
+    return make_response(page, HTTPStatus.OK)

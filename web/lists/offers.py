@@ -22,12 +22,38 @@ from web.lists.download import csv_file
 from web.lists.periods import parse_period_in_url
 
 _COLUMNS = (
-    *("domain", "role", "state", "headline", "value", "unit", "old_headline", "old_value"),
-    *("is_doubted", "ads", "first_shown", "last_shown", "has_ended", "by_somebody_else"),
-    *("advertiser_id", "creative_id", "url", "amount_role", "move", "found_in"),
-    *("current_kind", "current_rank", "current_value", "current_unit"),
-    *("current_since", "is_since_inferred", "phrase", "is_main", "from", "to"),
+    "domain",
+    "role",
+    "state",
+    "headline",
+    "value",
+    "unit",
+    "old_headline",
+    "old_value",
+    "is_doubted",
+    "ads",
+    "first_shown",
+    "last_shown",
+    "has_ended",
+    "by_somebody_else",
+    "advertiser_id",
+    "creative_id",
+    "url",
+    "amount_role",
+    "move",
+    "found_in",
+    "current_kind",
+    "current_rank",
+    "current_value",
+    "current_unit",
+    "current_since",
+    "is_since_inferred",
+    "phrase",
+    "is_main",
+    "from",
+    "to",
 )
+"""The order of the columns. Users' programs rely on these names."""
 _FILE_COLUMNS = (*_COLUMNS, "warning")
 
 type _Cell = str | int | bool | Decimal | date | None
@@ -43,7 +69,7 @@ def download_offers(list_id: int) -> Response:
 def offer_export_rows(listed: ListOffers, period: ReportPeriod) -> Sequence[Mapping[str, _Cell]]:
     """Return one row per offer, as a mapping from column name to value."""
     rivals = set(listed.roles.rivals)
-    # The offers that each domain makes now. A topic identifies an offer across its wordings.
+    # A shop holds the offers that a domain makes now. A topic identifies an offer across wordings.
     current = {
         (shop.domain, entry.offer.topic): entry for shop in listed.shops for entry in shop.offers
     }
@@ -91,7 +117,8 @@ def offer_export_rows(listed: ListOffers, period: ReportPeriod) -> Sequence[Mapp
 def describe_left_out(listed: ListOffers, *, may_name: bool = True) -> str:
     """Explain why some offers may be missing, or return "" if there is no such reason.
 
-    Without `may_name`, domains are only counted: a secret URL reveals none that has no offer.
+    Without `may_name`, domains are counted but not named. This is for files at a secret URL, whose
+    readers must not learn of the list's domains that have no offer.
     """
     reasons = []
     if count := listed.left_out:

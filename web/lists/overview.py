@@ -1,8 +1,10 @@
 """Build the overview that `web.lists.show` puts above the table of a domain list with rivals.
 
-The overview compares the user's clients with their rivals over a period. It has an opening
-sentence, each domain's "facts" (figures and a chart of its running ads), the changes in their ads,
-and their offers (promises such as "20% off").
+An agency's list has its client oak.example and five rivals, and the agency asks what happened in
+May. The overview opens with the biggest change in one sentence. Then it shows a panel for each
+domain, the changes in their ads, and their offers (promises such as "20% off").
+
+A panel shows a domain's *facts*: the figures and the chart of its running ads.
 """
 
 from collections.abc import Mapping, Sequence
@@ -14,6 +16,7 @@ from flask import request, url_for
 from ppcfetch.catalogue.titles import read_brand_names
 from ppcfetch.catalogue.wordings import diff_words
 from ppcfetch.days import archive_today
+from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.formatting import LOCALE, _, with_one_full_stop
 from ppcfetch.lists.lists import UserDomainList
@@ -36,7 +39,7 @@ from web.lists.periods import (
     user_local_date,
 )
 from web.rendering.charts import offer_bars
-from web.rendering.facts import describe_top_rival, show_side_by_side
+from web.rendering.facts import ShownFacts, describe_top_rival, show_side_by_side
 from web.rendering.formatting import day_near
 from web.rendering.uncharted import read_uncharted
 
@@ -50,55 +53,71 @@ _INITIAL_OFFERS, _MAX_OFFERS = 10, 200
 """How many offers the page shows at first, and when expanded. The CSV download has them all."""
 
 
-def overview_context(domain_list: UserDomainList) -> Mapping[str, object]:
-    """Return the template context of `lists/overview.html` for a domain list.
+def read_overview_section(domain_list: UserDomainList) -> tuple[ListOverview, Mapping[str, object]]:
+    """Return a list's overview, and the template context with which `lists/overview.html` shows it.
 
     An invalid period in the URL falls back to the default period, with an error message.
     """
-    list_id, user, args = domain_list.id, require_user(), request.args
-    problem = None
+    list_id, user = domain_list.id, require_user()
+    period_problem = None
+    early_end = ""
     try:
         period = parse_period_in_url()
     except InvalidFilter as error:
-        period, problem = parse_list_period(None, None), str(error)
-    page = args.get("changes", 1, type=int)
-    limit = _MAX_OFFERS if args.get("offers") == "all" else _INITIAL_OFFERS
+        period = parse_list_period(None, None)
+        period_problem = str(error)
+    if not period_problem:
+        early_end = describe_early_end(request.args.get("to"), period)
+    has_all_offers = request.args.get("offers") == "all"
     overview = services().catalogue.read(
-        read_overview, list_id, period, user.id, page=page, offers=limit, is_over=is_over(period)
+        read_overview,
+        list_id,
+        period,
+        user.id,
+        page=request.args.get("changes", 1, type=int),
+        offers=_MAX_OFFERS if has_all_offers else _INITIAL_OFFERS,
+        is_over=is_over(period),
     )
-    return {
+    list_offers = overview.listed
+    context = {
         "overview": overview,
-        "periods": named_periods(user_local_date()),
-        "period_problem": problem,
-        "early_end": "" if problem else describe_early_end(args.get("to"), period),
+        "opening": _opening_sentence(overview),
+        # The period, and the links to other periods.
         "period_name": name_period(period),
         "charted_name": name_period(period.charted),
-        "within": partial(_period_url, list_id),
-        "offers": _group_by_state(overview.listed.offers),
-        "steps": overview.listed.steps,
-        "more_offers": overview.listed.more,
-        "has_all_offers": limit == _MAX_OFFERS,
+        "period_problem": period_problem,
+        "early_end": early_end,
+        "periods": named_periods(user_local_date()),
+        "period_url": partial(_period_url, list_id),
+        # The offers.
+        "offers": _group_by_state(list_offers.offers),
+        "steps": list_offers.steps,
+        "more_offers": list_offers.more,
+        "has_all_offers": has_all_offers,
         "states": STATES,
-        "offers_left_out": describe_left_out(overview.listed),
+        "offers_left_out": describe_left_out(list_offers),
+        "offer_bars": partial(offer_bars, period=period),
         # The largest domain decides whether to warn that only some ads have had their text read.
         "wording_limit": describe_wording_limit(site().previews, overview.max_active_ads),
-        **_facts_context(overview),
-        "offer_bars": partial(offer_bars, period=period),
+        # Functions that describe the changes.
         "describe": describe_row,
         "changes": diff_words,
         "short_day": partial(day_near, known=archive_today()),
+        **_panels_context(overview),
     }
+    return overview, context
 
 
 def name_period(period: ReportPeriod) -> str:
     """Format a period as "December 2026" if it is a whole month, or else as "3 – 17 Dec 2026"."""
-    if period == ReportPeriod.month_before(period.after):
+    is_whole_month = period == ReportPeriod.month_before(period.after)  # `after` is the next day.
+    if is_whole_month:
         return str(format_date(period.first, "MMMM y", locale=LOCALE))
     return str(format_interval(period.first, period.last, "yMMMd", locale=LOCALE))
 
 
-def _facts_context(overview: ListOverview) -> Mapping[str, object]:
-    """Return the template context of `lists/facts.html`, and the page's opening sentences."""
+def _panels_context(overview: ListOverview) -> Mapping[str, object]:
+    """Return the template context of `lists/facts.html`, which shows one page of panels."""
     roles, period = overview.listed.roles, overview.period
     page = request.args.get("facts", 1, type=int)
     facts_page = services().catalogue.read(
@@ -114,26 +133,35 @@ def _facts_context(overview: ListOverview) -> Mapping[str, object]:
         facts_page.facts, period.last, archive_today(), reported_stops=stopped
     )
     names = services().catalogue.read(read_brand_names, facts_page.domains)
-    rivals = {domain: facts for domain, facts in panels.items() if domain in roles.rivals}
-    changed = {domain: facts for domain, facts in panels.items() if facts.difference}
-    # Without an opening event, describe the domain whose figures stand out. Prefer rivals that have
-    # changed, then any domain that has changed, then any rival.
-    changed_rivals = {domain: facts for domain, facts in changed.items() if domain in rivals}
-    candidates = changed_rivals or changed or rivals
-    needs_standout = not overview.opening and (facts_page.page == 1 or changed)
-    standout = describe_top_rival(candidates, names) if needs_standout else None
+    without_panel = [domain for domain in facts_page.domains if domain not in panels]
+
+    # Without an opening event, the overview opens with the domain whose figures stand out.
+    standout_sentence = ""
+    has_changed_panel = any(panel.difference for panel in panels.values())
+    if not overview.opening and (facts_page.page == 1 or has_changed_panel):
+        standout = describe_top_rival(_standout_candidates(panels, roles.rivals), names)
+        if standout:
+            _domain, standout_sentence = standout
     return {
-        "opening": _opening_sentence(overview),
-        "in_figures": standout[1] if standout else "",
-        "facts_of": facts_page,
+        "standout_sentence": standout_sentence,
+        "panel_page": facts_page,
         "idle": {domain for domain, facts in facts_page.facts.items() if facts.is_idle},
         "facts": {domain: panels.get(domain) for domain in facts_page.domains},
-        "uncharted": read_uncharted(
-            [domain for domain in facts_page.domains if domain not in panels]
-        ),
+        "uncharted": read_uncharted(without_panel),
         "names": names,
         "notes": {client.name: _("Your client") for client in roles.clients},
     }
+
+
+def _standout_candidates(
+    panels: Mapping[DomainName, ShownFacts], rivals: Sequence[DomainName]
+) -> Mapping[DomainName, ShownFacts]:
+    """Prefer the rivals whose figures have changed, then any changed domain, then any rival."""
+    rival_panels = {domain: panel for domain, panel in panels.items() if domain in rivals}
+    if any(panel.difference for panel in rival_panels.values()):
+        return {domain: panel for domain, panel in rival_panels.items() if panel.difference}
+    changed_panels = {domain: panel for domain, panel in panels.items() if panel.difference}
+    return changed_panels or rival_panels
 
 
 def _period_url(

@@ -61,8 +61,12 @@ def save_ad(advertiser_id: str, creative_id: str) -> Response | tuple[str, int]:
 def saved_ads_context(domain_list: UserDomainList) -> Mapping[str, object]:
     """Return the template context of `lists/saved_ads.html`. Only editors see saved ads."""
     user_id = require_user().id
-    saved = services().saved_ads.of_list(domain_list.id, user_id) if domain_list.can_edit else ()
-    entries = saved if request.args.get("saved") == "all" else saved[:_INITIAL_ADS]
+    if not domain_list.can_edit:
+        return {"saved_ads": [], "more_saved_ads": 0}
+    saved = services().saved_ads.of_list(domain_list.id, user_id)
+    entries = saved[:_INITIAL_ADS]
+    if request.args.get("saved") == "all":
+        entries = saved
     keys = [entry.key for entry in entries]
     ads = services().catalogue.read(read_ads_by_key, keys) if keys else {}
     return {

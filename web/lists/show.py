@@ -1,7 +1,8 @@
 """Views that show domain lists: the index, and one list with its table.
 
-While checks are running or ads are still being read, a list's page polls `progress` to update its
-progress bar. Templates know the list as `kept`.
+A user has just created a list of 200 domains, and watches the results come in. While checks are
+running or ads are still being read, the page polls `progress` to update its progress bar. A list
+with rivals also gets an overview above its table. Templates know the list as `kept`.
 """
 
 from collections.abc import Mapping, Sequence
@@ -32,7 +33,7 @@ from web.domain_page.views import FULL_UPDATE_HEADERS
 from web.http.visitor import require_user, services, site
 from web.lists import blueprint
 from web.lists.bar import ListBar, build_list_bar
-from web.lists.overview import overview_context
+from web.lists.overview import read_overview_section
 from web.lists.saved_ads import saved_ads_context
 from web.lists.spreadsheet import read_spreadsheet_urls
 from web.lists.table import (
@@ -84,12 +85,16 @@ def progress(list_id: int) -> Response:
         if services().catalogue.read(is_list_unfinished, list_id):
             return make_response("", HTTPStatus.NO_CONTENT)
         return _full_update(domain_list)
-    bar = _progress_bar(domain_list, _read_table_page(RowChoice(list_id), count=0).totals)
-    shown_count = request.args.get("shown", 0, type=int)  # The checked domains on the open page.
-    has_first_result = not shown_count and bar.checked
+    totals = _read_table_page(RowChoice(list_id), count=0).totals  # The bar needs no rows.
+    bar = _progress_bar(domain_list, totals)
+
+    # The poll's URL describes what the open page shows; see `_bar_context`.
+    shown_count = request.args.get("shown", 0, type=int)  # The number of checked domains.
     was_live = request.args.get("live") == "1"
+    was_paused = request.args.get("paused") == "1"
+    has_first_result = shown_count == 0 and bar.checked > 0
     has_ended = not bar.is_live and (was_live or bar.checked > shown_count)
-    has_pause_changed = bar.is_paused != (request.args.get("paused") == "1")
+    has_pause_changed = bar.is_paused != was_paused
     if has_first_result or has_ended or has_pause_changed:
         return _full_update(domain_list)
     if request.args.get("version") == bar.version:
@@ -115,9 +120,11 @@ def _progress_bar(domain_list: UserDomainList, totals: Totals) -> ListBar:
     list_id, read = domain_list.id, services().catalogue.read
     backlog = read(backlog_of_list, list_id)
     # If a rate limit (the pace) applies, it predicts when the list's last check will end.
-    pace = read(read_pace) if totals.running else None
-    is_rate_limited = pace is not None and pace.per_second
-    forecast = read(read_last_forecast, list_id) if is_rate_limited else None
+    pace = forecast = None
+    if totals.running:
+        pace = read(read_pace)
+    if pace is not None and pace.per_second:
+        forecast = read(read_last_forecast, list_id)
     waiting = ""
     if site().source.is_billed:
         # A scheduled list already mentions stopped checks in the sentence about its next check.
@@ -139,51 +146,66 @@ def _full_update(domain_list: UserDomainList) -> Response:
 
 
 def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str:
-    choice = parse_row_choice(domain_list.id, request.args)
-    user_id, read = require_user().id, services().catalogue.read
+    list_id, user_id = domain_list.id, require_user().id
+    read = services().catalogue.read
+    choice = parse_row_choice(list_id, request.args)
     table = _read_table_page(choice)
-    bar = _progress_bar(domain_list, table.totals)
-    has_partial = table.totals.partly_read or table.totals.lower_bounds
-    tabs = {**TABS, Tab.UNREAD: _("No complete check")} if has_partial else TABS
-    is_scheduled = domain_list.watched or domain_list.refresh_every
-    has_overview = domain_list.rivals and bar.checked
-    overview = overview_context(domain_list) if has_overview else {"overview": None}
+    totals = table.totals
+    bar = _progress_bar(domain_list, totals)
+
+    overview = None
+    overview_variables: Mapping[str, object] = {"overview": None}
+    if domain_list.rivals and bar.checked:
+        overview, overview_variables = read_overview_section(domain_list)
+    news_limits = NewsLimits()
+    if bar.checked:
+        news_limits = _read_news_limits(domain_list, table, overview)
+
+    watch_cost = ""  # Only a list without regular checks offers to watch it.
+    if not (domain_list.watched or domain_list.refresh_every):
+        watch_cost = cost_of_watching_list(list_id)
+    tab_labels = dict(TABS)
+    if totals.partly_read or totals.lower_bounds:
+        tab_labels[Tab.UNREAD] = _("No complete check")
+    has_flagged = not totals.unreviewed and read(has_disputed_account, list_id, user_id)
+    partly_checked = [row.domain for row in table.rows if row.is_partly_read]
+
     return render_template(
         "lists/show.html",
-        stopped_webhook_authors=_read_stopped_webhook_authors(domain_list),
         is_update=is_update,
-        watch_cost="" if is_scheduled else cost_of_watching_list(domain_list.id),
-        choice=choice,
-        rows=table.rows,
-        unread_rows=read_uncharted([row.domain for row in table.rows if row.is_partly_read]),
-        count=table.count,
-        totals=table.totals,
-        pages=ceil(table.count / LIST_PAGE_SIZE),
-        tabs=[(tab, label, table.totals.tabs[tab]) for tab, label in tabs.items()],
-        columns=COLUMNS,
-        verdicts=VERDICT_LABELS,
-        has_flagged=not table.totals.unreviewed
-        and read(has_disputed_account, domain_list.id, user_id),
-        headlines=read(read_headlines, table.rows, user_id),
-        taken_down=read(read_taken_down, domain_list.id),
-        news_limits=_read_news_limits(domain_list, table, overview)
-        if bar.checked
-        else NewsLimits(),
-        sentence=describe_list_totals(table.totals),
+        # The lines above the table.
+        sentence=describe_list_totals(totals),
+        watch_cost=watch_cost,
+        news_limits=news_limits,
+        has_flagged=has_flagged,
+        taken_down=read(read_taken_down, list_id),
+        stopped_webhook_authors=_read_stopped_webhook_authors(domain_list),
         overview_update=_poll_url(domain_list, part="overview"),
+        # The table.
+        choice=choice,
+        tabs=[(tab, label, totals.tabs[tab]) for tab, label in tab_labels.items()],
+        columns=COLUMNS,
+        rows=table.rows,
+        unread_rows=read_uncharted(partly_checked),
+        headlines=read(read_headlines, table.rows, user_id),
+        verdicts=VERDICT_LABELS,
+        totals=totals,
+        count=table.count,
+        pages=ceil(table.count / LIST_PAGE_SIZE),
+        # The other sections.
         spreadsheet_urls=read_spreadsheet_urls(domain_list),
         **_bar_context(domain_list, bar, shown_count=bar.checked),
         **saved_ads_context(domain_list),
-        **overview,
+        **overview_variables,
     )
 
 
 def _read_news_limits(
-    domain_list: UserDomainList, table: ListTable, context: Mapping[str, object]
+    domain_list: UserDomainList, table: ListTable, overview: ListOverview | None
 ) -> NewsLimits:
     """Say whose news may be missing from the list's overview, or else from the table's page."""
-    overview, read = context["overview"], services().catalogue.read
-    if isinstance(overview, ListOverview):
+    read = services().catalogue.read
+    if overview is not None:
         period = overview.period
         return read(read_news_limits_of_list, domain_list.id, period.first, period.last)
     today = archive_today()
@@ -200,13 +222,23 @@ def _bar_context(
     domain_list: UserDomainList, bar: ListBar, *, shown_count: int
 ) -> dict[str, object]:
     """Return the bar's template context. The page has numbers for `shown_count` domains so far."""
-    state = {"version": bar.version, "live": int(bar.is_live), "paused": int(bar.is_paused)}
-    poll_url = _poll_url(domain_list, "bar", shown=shown_count, **state)
-    polls_fast = bar.is_live and bar.total < SLOW_POLL_DOMAINS
+    poll_url = None
+    if bar.is_live or bar.unread_ads:
+        poll_url = _poll_url(
+            domain_list,
+            "bar",
+            shown=shown_count,
+            version=bar.version,
+            live=int(bar.is_live),
+            paused=int(bar.is_paused),
+        )
+    poll_seconds = SLOW_POLL_SECONDS
+    if bar.is_live and bar.total < SLOW_POLL_DOMAINS:
+        poll_seconds = LIST_POLL_SECONDS
     return {
         "kept": domain_list,
         "bar": bar,
-        "update": poll_url if bar.is_live or bar.unread_ads else None,
-        "every": LIST_POLL_SECONDS if polls_fast else SLOW_POLL_SECONDS,
-        "more": max(0, bar.checked - shown_count),
+        "poll_url": poll_url,
+        "poll_seconds": poll_seconds,
+        "newly_checked": max(0, bar.checked - shown_count),
     }

@@ -55,7 +55,10 @@ class LinkedRowChoice(RowChoice):
 
     def file(self, file_format: str, period: ReportPeriod | None = None) -> str:
         """Return the download URL for the selected rows, with ad counts averaged over `period`."""
-        query = {**self.query, **({"from": period.first, "to": period.last} if period else {})}
+        query = dict(self.query)
+        if period:
+            query["from"] = period.first
+            query["to"] = period.last
         return url_for("lists.download", list_id=self.list_id, file_format=file_format, **query)
 
     @property
@@ -76,14 +79,17 @@ class LinkedRowChoice(RowChoice):
 
 def parse_row_choice(list_id: int, arguments: Mapping[str, str]) -> LinkedRowChoice:
     """Parse the table's query parameters, using defaults in place of invalid values."""
-    page = arguments.get("page", "")[:MAX_PAGE_DIGITS]
+    page_text = arguments.get("page", "")[:MAX_PAGE_DIGITS]
+    page = 1
+    if page_text.isascii() and page_text.isdigit():
+        page = max(1, int(page_text))
     return LinkedRowChoice(
         list_id,
         tab=parse_enum(Tab, arguments.get("show")) or Tab.ALL,
         sort=parse_enum(Sort, arguments.get("sort")) or Sort.UNREVIEWED,
         reverse=arguments.get("reverse") == "1",
         text=arguments.get("q", "").strip()[:MAX_FILTER_LENGTH],
-        page=max(1, int(page)) if page.isascii() and page.isdigit() else 1,
+        page=page,
     )
 
 

@@ -30,8 +30,10 @@ def row_clause(domain: DomainName, row: RivalChange) -> Clause:
 def opening_dependencies(domain: DomainName, row: RivalChange) -> Sequence[str]:
     """Return the dependencies of a row's opening claim, which its date and details share."""
     frame = row_clause(domain, row)
-    # A shared clause covers several events. Its first two keys are the domain and first event.
-    return frame.dependencies[:2] if frame.is_shared else frame.dependencies
+    if frame.is_shared:
+        # A shared clause covers several events. Its first two keys are the domain and first event.
+        return frame.dependencies[:2]
+    return frame.dependencies
 
 
 def quoted_dependencies(row: RivalChange, words: str) -> Sequence[str]:

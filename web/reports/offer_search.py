@@ -35,7 +35,7 @@ def search_offers(
 ) -> _OfferSearch:
     """Search the offers of the domain `shop`, and list the pins that are not in the table."""
     read = services().catalogue.read
-    domain = next((domain for domain in report.compared if domain.name == shop), None)
+    domain = {compared.name: compared for compared in report.compared}.get(shop)
     matches, more = read(find_offers, report.options, domain, words) if domain else ((), 0)
     shown_pins = {offer.pin for entry in report.shops for offer in entry.offers}
     unused = sorted(

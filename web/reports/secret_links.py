@@ -54,17 +54,25 @@ def show(secret: str) -> tuple[str, int]:
     if link is None:
         return _show_legacy_link(secret)
     logo_secret = services().logos.secret_of(link.author)
-    logo = url_for("reports.show_logo", secret=logo_secret) if logo_secret else ""
+    logo = ""
+    if logo_secret:
+        logo = url_for("reports.show_logo", secret=logo_secret)
     # `removed` names the parts to omit, such as a rival that has since left the author's list.
     body = show_page(
         link.page, removed=link.removed, pictures=link.pictures, root=site().prefix, logo=logo
     )
-    # A stored page keeps its texts apart from its markup, and the first is always its title.
-    context = {"title": link.page.texts[0], "style": link.style, "logo": logo}
-    context["corrections"] = _with_date_headings(link.corrections)
-    # The template inserts the corrections directly after the opening <main> tag.
+    # The template inserts the corrections directly after the opening <main> tag, so it gets the
+    # page in three parts: what precedes that tag, the tag, and what follows.
     parts = [Markup(part) for part in body.partition("<main>")]  # noqa: S704 - escaped
-    return render_template("reports/stored.html", parts=parts, **context), HTTPStatus.OK
+    html = render_template(
+        "reports/stored.html",
+        parts=parts,
+        title=link.page.texts[0],  # A stored page keeps its texts in a list, with the title first.
+        style=link.style,
+        logo=logo,
+        corrections=_with_date_headings(link.corrections),
+    )
+    return html, HTTPStatus.OK
 
 
 def read_corrections(list_id: int, user_id: int) -> Mapping[int, Sequence[tuple[str, str]]]:
@@ -128,17 +136,26 @@ def report_context(report: CompetitorReport, *, in_form: bool = False) -> dict[s
 
     `in_form` adds the author's editing controls.
     """
-    # Warn if a domain has more ads than the site reads the text of (`previews`).
+    # The site reads the text of at most `previews` ads per domain. Warn if a domain has more.
     max_ads = max(report.compared.values(), default=0)
-    limit_note = describe_wording_limit(site().previews, max_ads)
-    # Take the fingerprint for `create_link`, then redact the author's texts and notes on ads.
-    seen = fingerprint(report)
-    options = services().reports.without_hidden_names(report.options)
-    notes = {
-        original.note: redacted.note
-        for original, redacted in zip(report.options.saved, options.saved, strict=True)
+    wording_limit = describe_wording_limit(site().previews, max_ads)
+    # `create_link` compares this with the fingerprint of a report that is not redacted either.
+    preview_fingerprint = fingerprint(report)
+    redacted = _without_hidden_names(report)
+    return {
+        "report": redacted,
+        "wording_limit": wording_limit,
+        "seen": preview_fingerprint,
+        **content_context(redacted, in_form=in_form),
     }
-    examples = [replace(example, note=notes[example.note]) for example in report.examples]
-    report = replace(report, options=options, examples=examples)
-    context = content_context(report, in_form=in_form)
-    return {"report": report, "wording_limit": limit_note, "seen": seen, **context}
+
+
+def _without_hidden_names(report: CompetitorReport) -> CompetitorReport:
+    """Redact hidden advertisers' names in the author's texts, and in the notes on saved ads."""
+    options = services().reports.without_hidden_names(report.options)
+    # The report's examples hold copies of the saved ads' notes, which need the same redaction.
+    redacted_notes = {}
+    for original, redacted in zip(report.options.saved, options.saved, strict=True):
+        redacted_notes[original.note] = redacted.note
+    examples = [replace(example, note=redacted_notes[example.note]) for example in report.examples]
+    return replace(report, options=options, examples=examples)
