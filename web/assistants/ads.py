@@ -15,7 +15,13 @@ from ppcfetch.formatting import plural
 from web.api.questions import Day
 from web.assistants.answers import MAX_ITEMS, Answer, Start
 from web.assistants.domains import OneDomain
-from web.assistants.sentences import describe_checks, describe_wording, domain_url, never_checked
+from web.assistants.sentences import (
+    describe_checks,
+    describe_known_until,
+    describe_wording,
+    domain_url,
+    never_checked,
+)
 from web.domain_page.facets import filter_caveats
 from web.domain_page.headings import gallery_heading
 from web.domain_page.outlines import load_ad_groups
@@ -64,6 +70,7 @@ def list_ads(arguments: AdChoice) -> Answer:
             f"{heading}.",
             describe_checks(page),
             page.extent.note,
+            describe_known_until(page.extent.known_until),
             *filter_caveats(page, selection),
             describe_known_words(page, selection),
             plural(len(wordings), "They have {} wording.", "They have {} wordings."),

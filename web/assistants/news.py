@@ -60,13 +60,13 @@ def get_news(arguments: NewsChoice) -> Answer:
 
     followed = plural(news.watched, "{} followed domain", "{} followed domains")
     lines = [f"News since {day(news.since)} on {followed}."]
-    if warnings:
-        lines.append(f"News about {number(len(warnings))} of them may be missing, as said below.")
     if quiet_until:
         lines.append(
-            f"{number(len(quiet_until))} of them are not listed, because they have no news. That"
-            f" covers what Google had listed by {day(min(quiet_until))}."
+            f"Not listed, because they have no news: {number(len(quiet_until))}. That covers what"
+            f" Google had listed by {day(min(quiet_until))}."
         )
+    if warnings:
+        lines.append(f"Listed with a warning that news may be missing: {number(len(warnings))}.")
 
     items = []
     for entry in notable[arguments.start :][:MAX_ITEMS]:
