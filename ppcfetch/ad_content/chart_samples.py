@@ -24,7 +24,9 @@ from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import DetailedRow
-from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news.sentences.volume_changes import filters_for_volume_change
 
 _SAMPLE_SIZE = 4

@@ -27,7 +27,7 @@ from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.rivalries import visible_mentions
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import AdvertiserKey

@@ -30,8 +30,8 @@ from ppcfetch.followed import user_alerts_sql
 from ppcfetch.formatting import _, plural
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.queries.feed import FEED_PAGE_SIZE
-from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.news_kinds import Kind
 
 _ALL_TIME = EventFilter()

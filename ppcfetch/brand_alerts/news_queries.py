@@ -16,7 +16,7 @@ from ppcfetch.brand_alerts.findings import FINDINGS, IS_AD_OF_FINDING_SQL, QUOTE
 from ppcfetch.days import ACTIVE_PERIOD, PACIFIC, archive_day_sql
 from ppcfetch.followed import user_alerts_sql
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 
 # Whether a sentence may call an ad in `brand_ads` a "new ad" for the alert `brand`.
 _HAS_JUST_STARTED_SQL = t"""

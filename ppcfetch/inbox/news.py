@@ -26,12 +26,9 @@ from ppcfetch.news.grouping.ranking import (
     is_warning,
     split_biggest,
 )
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.queries.ranked_news import AllEvents, read_ranked_news
-from ppcfetch.news.queries.selection import (
-    EventFilter,
-    read_last_position,
-    skips_more_than,
-)
+from ppcfetch.news.queries.selection import read_last_position, skips_more_than
 
 _UNLISTED = (0, "")
 """The (ID, name) of the placeholder list for domains and brands that are in no list."""

@@ -21,13 +21,9 @@ from ppcfetch.inbox.news import NewsSelection
 from ppcfetch.lists.roles import with_roles
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import group_events, merge, rank
-from ppcfetch.news.queries.selection import (
-    EventFilter,
-    read_events,
-    read_last_position,
-    read_tracking_began,
-    with_details,
-)
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events, read_last_position, read_tracking_began
 from ppcfetch.news_kinds import Kind
 from ppcfetch.watches.domain_status import DomainStatus, read_domain_statuses, read_now
 from ppcfetch.watches.known_days import read_known_days

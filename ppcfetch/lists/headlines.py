@@ -17,6 +17,7 @@ from ppcfetch.lists.rows import ListedDomain
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import group_events
 from ppcfetch.news.queries.biggest_changes import read_biggest_changes
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.queries.history import (
     MAX_HEADLINE_AGE,
     HistoryRow,
@@ -24,7 +25,7 @@ from ppcfetch.news.queries.history import (
     headline_among,
     read_entries,
 )
-from ppcfetch.news.queries.selection import REPORTED_KINDS, EventFilter, read_events
+from ppcfetch.news.queries.selection import REPORTED_KINDS, read_events
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news.sentences.descriptions import with_period
 from ppcfetch.news_kinds import Kind

@@ -9,7 +9,7 @@ from ppcfetch.brand_alerts.alerts import IS_ALERT_FULL_SQL
 from ppcfetch.brand_alerts.news import read_alert_events, read_mention_events
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.notifications.period import Period
 from ppcfetch.notifications.scope import COVERED_ALERTS
 from ppcfetch.notifications.subscriptions import Subscription

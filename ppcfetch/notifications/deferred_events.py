@@ -27,7 +27,8 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import is_update, is_warning
 from ppcfetch.news.grouping.volume_rows import nesting_window
-from ppcfetch.news.queries.selection import EventFilter, read_events, read_events_by_id
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events, read_events_by_id
 from ppcfetch.news_kinds import Kind
 from ppcfetch.notifications.scope import COVERED_DOMAINS
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from ppcfetch.formatting import plural
 from ppcfetch.lists.roles import read_rivals
 from ppcfetch.news.grouping.ranking import is_routine, is_update, is_warning
-from ppcfetch.news.queries.selection import with_details
+from ppcfetch.news.queries.details import with_details
 from ppcfetch.notifications import layout
 from ppcfetch.notifications.coverage import SubscriptionCoverage
 from ppcfetch.notifications.draft import Draft

@@ -5,7 +5,8 @@ from typing import NamedTuple
 
 from sqlalchemy import Connection
 
-from ppcfetch.news.queries.selection import EventFilter, read_last_position
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_last_position
 from ppcfetch.notifications.subscriptions import Subscription
 from ppcfetch.watches.domain_status import read_now
 

@@ -28,7 +28,7 @@ from ppcfetch.lists.third_parties import read_advertisers_by_key
 from ppcfetch.news.event import DetailedRow, Event
 from ppcfetch.news.grouping.ranking import group_events, is_warning, rank
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
-from ppcfetch.news.queries.selection import with_details
+from ppcfetch.news.queries.details import with_details
 from ppcfetch.news.sentences.descriptions import describe, quote
 from ppcfetch.news.sentences.volume_changes import volume_change_data
 from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind

@@ -24,8 +24,8 @@ from ppcfetch.formatting import LOCALE, _, isolate_bidi, number, sanitise_text
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.impact import impact_of
 from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS, group_events, is_price_feed
+from ppcfetch.news.queries.event_filter import PeriodRule
 from ppcfetch.news.queries.ranked_news import BiggestEvents, RankedNews, read_ranked_news
-from ppcfetch.news.queries.selection import PeriodRule
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.news.sentences.clause import Clause, dependencies_of
 from ppcfetch.news.sentences.copy_changes import (

@@ -23,7 +23,8 @@ from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.days import end_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure.database.sql import run_sql
-from ppcfetch.news.queries.selection import EventFilter, read_events
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news_kinds import Kind
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.verdicts import Verdict

@@ -27,8 +27,9 @@ from ppcfetch.formatting import _
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.news.event import Event
 from ppcfetch.news.grouping.ranking import MAX_RIVAL_ROWS
+from ppcfetch.news.queries.details import read_ads_by_key
+from ppcfetch.news.queries.event_filter import PeriodRule
 from ppcfetch.news.queries.history import is_unfinished
-from ppcfetch.news.queries.selection import PeriodRule, read_ads_by_key
 from ppcfetch.news.queries.volume_details import without_third_parties
 from ppcfetch.reports.active_ads import count_active_ads
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses

@@ -34,7 +34,9 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.grouping.ranking import group_events, is_minor
-from ppcfetch.news.queries.selection import EventFilter, read_ads_by_key, read_events, with_details
+from ppcfetch.news.queries.details import read_ads_by_key, with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news.queries.takedowns import read_takedowns
 from ppcfetch.reports.card_candidates import read_candidates
 from ppcfetch.reports.cards import add_longest_running, choose_cards, has_visible_content

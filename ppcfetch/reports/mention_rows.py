@@ -16,7 +16,7 @@ from ppcfetch.brand_alerts.mentions import Mention, read_mentions
 from ppcfetch.catalogue.words import count_ads
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import _, isolate_bidi, sanitise_text
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.sentences.line import fill_template
 from ppcfetch.reports.changes import RivalChange, RivalChanges
 from ppcfetch.reports.report import ReportOptions

@@ -22,9 +22,9 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Roles, read_roles
 from ppcfetch.news.event import DetailedRow, Event, NewsRow
 from ppcfetch.news.grouping.ranking import is_minor, is_warning, split_biggest, with_clients
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.queries.history import is_unfinished
 from ppcfetch.news.queries.ranked_news import BiggestEvents, RankedNews, read_ranked_news
-from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.reports.active_ads import count_active_ads
 from ppcfetch.reports.current_offers import (
     MAIN_OFFERS_PER_BENEFIT,

@@ -18,8 +18,8 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.grouping.ranking import split_biggest, with_clients
+from ppcfetch.news.queries.event_filter import PeriodRule
 from ppcfetch.news.queries.ranked_news import BiggestEvents, read_ranked_news
-from ppcfetch.news.queries.selection import PeriodRule
 from ppcfetch.news.sentences.sentences import describe_row
 from ppcfetch.reports.current_offers import MAIN_OFFERS_PER_BENEFIT, Shop, load_shops
 from ppcfetch.reports.offer_selection import OfferSelection

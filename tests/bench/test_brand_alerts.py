@@ -8,7 +8,7 @@ from ppcfetch.brand_alerts.editing import AlertEditor
 from ppcfetch.brand_alerts.maintenance import update_alerts
 from ppcfetch.brand_alerts.news import read_alert_events
 from ppcfetch.domains.domain_name import DomainName
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from tests.contract.database_rig import RealRig
 
 STORED, NEW, ROUNDS = 20_000, 1_000, 9

@@ -3,7 +3,9 @@
 from typing import Any, NamedTuple
 
 from ppcfetch.news.grouping.ranking import merge
-from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.notifications.webhook_data import read_domains_data
 from ppcfetch.watches.domain_status import read_domain_statuses, read_now

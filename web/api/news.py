@@ -17,7 +17,7 @@ from ppcfetch.inbox.news import NewsSelection
 from ppcfetch.inbox.watched import NewsPage, WatchedDomainNews, read_news_page
 from ppcfetch.news.event import DetailedRow
 from ppcfetch.news.grouping.volume_rows import is_third_party_volume_change
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news.sentences.volume_changes import volume_change_data
 from ppcfetch.news_kinds import CopyChangeKind, Kind

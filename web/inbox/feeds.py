@@ -21,8 +21,9 @@ from ppcfetch.events.kinds import MAX_AD_IDS
 from ppcfetch.formatting import _
 from ppcfetch.inbox.watched import read_feed_events
 from ppcfetch.news.event import Event
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.queries.feed import FeedEntry, read_feed_page, read_url_id_cutoff
-from ppcfetch.news.queries.selection import EventFilter, read_events
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
 from ppcfetch.watches.domain_status import read_now

@@ -8,7 +8,7 @@ from flask import request
 
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.inbox.news import NewsSelection
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.watches.domain_status import read_now
 from ppcfetch.watches.visits import Visit
 from web.http.visitor import services

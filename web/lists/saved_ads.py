@@ -11,7 +11,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.evidence.kept import MAX_KEPT_PICTURES, is_over_limit
 from ppcfetch.formatting import _, number
 from ppcfetch.lists.lists import UserDomainList
-from ppcfetch.news.queries.selection import read_ads_by_key
+from ppcfetch.news.queries.details import read_ads_by_key
 from ppcfetch.reports.saved_ads import MAX_NOTE
 from web.http.visitor import is_guest, require_user, services
 from web.lists import blueprint

@@ -38,7 +38,7 @@ from ppcfetch.formatting import (
     shown_day,
     with_one_full_stop,
 )
-from ppcfetch.news.queries.selection import read_ads_by_key
+from ppcfetch.news.queries.details import read_ads_by_key
 from ppcfetch.reports.offer_steps import OfferSteps, read_steps_of_ad
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import ARCHIVE_RETENTION

@@ -27,7 +27,7 @@ from ppcfetch.days import archive_day
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, number, plural
-from ppcfetch.news.queries.selection import read_ads_by_key
+from ppcfetch.news.queries.details import read_ads_by_key
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.mention_rows import read_mentions_of_client

@@ -23,10 +23,8 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.news.event import Event
-from ppcfetch.news.queries.details import read_ads_by_key, with_details
 from ppcfetch.news.queries.event_filter import (
     EventFilter,
-    PeriodRule,
     in_span_sql,
     is_skipped_sql,
     not_routine_sql,
@@ -44,20 +42,6 @@ from ppcfetch.news_kinds import Kind
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.accounts import read_verdicts_and_owners
 from ppcfetch.verdicts.store import AdvertiserKey
-
-__all__ = [
-    "REPORTED_KINDS",
-    "EventFilter",
-    "PeriodRule",
-    "read_ads_by_key",
-    "read_events",
-    "read_events_by_id",
-    "read_last_position",
-    "read_tracking_began",
-    "read_volume_changes",
-    "skips_more_than",
-    "with_details",
-]
 
 REPORTED_KINDS = frozenset(Kind) - {Kind.TRACKING_BEGAN, Kind.BRAND}
 """The stored kinds that are worth reporting."""

@@ -10,7 +10,9 @@ from ppcfetch.archive.ad import AdFormat
 from ppcfetch.events.activity import count_queued
 from ppcfetch.events.kinds import VOLUME_CHANGE_KINDS
 from ppcfetch.news.grouping.ranking import merge
-from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news.sentences.descriptions import describe
 from tests.contract.events.events_rig import SHOES, Shop
 

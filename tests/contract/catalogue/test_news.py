@@ -14,7 +14,8 @@ from ppcfetch.catalogue.reader import Catalogue
 from ppcfetch.days import PACIFIC
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.grouping.ranking import group_events, merge
-from ppcfetch.news.queries.selection import EventFilter, read_events
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.queue.job import JobState
 from ppcfetch.text.folding import wording_key
 from ppcfetch.watches.domain_status import DomainStatus

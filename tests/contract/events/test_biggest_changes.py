@@ -16,12 +16,8 @@ from ppcfetch.news.event import as_row
 from ppcfetch.news.grouping.impact import impact_of
 from ppcfetch.news.grouping.ranking import group_events, is_minor, is_price_feed, merge
 from ppcfetch.news.queries.biggest_changes import read_biggest_changes
-from ppcfetch.news.queries.selection import (
-    EventFilter,
-    read_events,
-    read_events_by_id,
-    read_volume_changes,
-)
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events, read_events_by_id, read_volume_changes
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.sentences.descriptions import describe
 from tests.contract.events.test_edits import NEWS, edit, read, sentences, told
 from tests.contract.events.test_new_rules import SENT, after_new_rules

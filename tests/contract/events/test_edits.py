@@ -12,7 +12,9 @@ from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.events.day_queue import process_day_queue
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.news.grouping.ranking import merge
-from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.text.folding import wording_key
 from tests.contract.events.events_rig import SHOES, Shop

@@ -2,7 +2,7 @@
 
 import pytest
 
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from tests.contract.events.test_edits import edit, sentences
 
 

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.news.queries.ranked_news import AllEvents, BiggestEvents, read_ranked_news
-from ppcfetch.news.queries.selection import EventFilter
 from ppcfetch.news_kinds import Kind
 from tests.contract.events.events_rig import SHOES
 from tests.contract.events.test_biggest_changes import show

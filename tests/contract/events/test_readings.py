@@ -2,7 +2,9 @@
 
 import pytest
 
-from ppcfetch.news.queries.selection import EventFilter, read_events, with_details
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news_kinds import CopyChangeKind
 from tests.contract.events.events_rig import SHOES
 from tests.contract.pages_rig import rows

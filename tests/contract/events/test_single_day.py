@@ -5,7 +5,7 @@ import pytest
 from ppcfetch.ad_copy.postgres.rules_upgrade import queue_outdated
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.news.grouping.ranking import biggest_change, is_update
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.reports.offer_selection import OfferSelection
 from ppcfetch.reports.period import ReportPeriod
 from tests.contract.events.events_rig import SHOES

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from ppcfetch.formatting import day_in_words
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from tests.contract.events.test_edits import edit, sentences, told
 
 DATE = r"\d+(?: [A-Z]\w+(?: \d{4})?)?"

@@ -5,7 +5,8 @@ from datetime import timedelta
 import pytest
 
 from ppcfetch.news.grouping.ranking import merge
-from ppcfetch.news.queries.selection import EventFilter, read_events
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events
 from ppcfetch.news_kinds import CopyChangeKind
 from ppcfetch.operations.retention import Pruner, RetentionPolicy
 from tests.contract.events.events_rig import SHOES

@@ -17,7 +17,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.inbox.waiting import read_pending_decisions
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.lists.rivalries import MAX_SOUGHT_CLIENTS
-from ppcfetch.news.queries.selection import EventFilter
+from ppcfetch.news.queries.event_filter import EventFilter
 from ppcfetch.notifications.due_facts import read_due_facts
 from ppcfetch.notifications.preparation import prepare_notification
 from ppcfetch.notifications.subscriptions import read_subscription

@@ -6,12 +6,9 @@ import pytest
 
 from ppcfetch.days import archive_today
 from ppcfetch.news.grouping.ranking import merge
-from ppcfetch.news.queries.selection import (
-    EventFilter,
-    read_events,
-    read_last_position,
-    with_details,
-)
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import read_events, read_last_position
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
 from tests.support.site import ADA, BOB, DOMAIN, NAME, a_fetch, an_ad

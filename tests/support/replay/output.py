@@ -5,12 +5,9 @@ from collections import Counter
 from lxml import html
 
 from ppcfetch.days import archive_day
-from ppcfetch.news.queries.selection import (
-    REPORTED_KINDS,
-    EventFilter,
-    read_events,
-    with_details,
-)
+from ppcfetch.news.queries.details import with_details
+from ppcfetch.news.queries.event_filter import EventFilter
+from ppcfetch.news.queries.selection import REPORTED_KINDS, read_events
 from ppcfetch.news.sentences.descriptions import describe
 from ppcfetch.news_kinds import Kind
 from ppcfetch.watches.domain_status import read_now
