@@ -56,7 +56,7 @@ class DomainStatus:
     twins: Mapping[str, str] = field(default_factory=dict, hash=False)
     """Distinct labels for advertisers that have the same name, by advertiser ID."""
     running_ads: int | None = None
-    """Until a check is complete, this is a preliminary count."""
+    """Until a check is complete, this is the provisional count of `lifecycle.early_count`."""
     extent: Extent = Extent()  # noqa: RUF009 - frozen
     """Whether all of the domain's ads have been read, and if not, why."""
 

@@ -68,7 +68,7 @@ class NextCheck:
     is_under_way: bool = False
     """Whether a check of any of the domains is queued or running."""
     stopped: int = 0
-    """How many domains have a check that stopped at its ceiling, the most that it may spend."""
+    """How many domains have a check that stopped at its spending limit, and needs agreement."""
     is_all_stopped: bool = False
     is_billed: bool = False
     """Whether requests are paid searches from a provider's plan, which limits the intervals."""

@@ -126,7 +126,7 @@ def _request_batch(
 
     new_domains = [due.domain for due in batch if not due.plan.continues]
     if new_domains:
-        with suppress(BudgetUsed):  # The domains stay due.
+        with suppress(BudgetUsed):  # The domains that did not fit the allowance stay due.
             results.append(bulk_checks.ask(new_domains, request))
             requested += len(new_domains)
 

@@ -99,7 +99,7 @@ def _read_due_watches(
         SELECT user_id, domain,
             clock_timestamp() - min(every) AS interval_ago,
             clock_timestamp() - min(every) * {_MAX_JITTER_FACTOR:literal} AS longest_interval_ago,
-            -- No check of the domain was continued within the last interval, or ever.
+            -- No check of the domain has been continued within the last interval.
             bool_or((continued_at > clock_timestamp() - every) IS NOT true) AS may_continue,
             -- Earlier checks have left a time from which a check can read just the recent ads.
             bool_or(

@@ -5,8 +5,8 @@ Say a check has stopped at its ceiling of 20 searches. The page tells Ada that t
 is charged, and the job may use 80 more.
 
 The job's task lists the accounts that have agreed under `confirmed_by`, the latest last. An account
-is a user ID, or "command". If Ada presses Stop, her agreement is removed from that list. A job
-without the list has no agreement that anybody could revoke.
+is a user ID, or "command". If Ada presses Stop, her agreement is removed from that list, which
+stays even if it is then empty. A job without the list has no agreement that anybody could revoke.
 """
 
 from dataclasses import dataclass

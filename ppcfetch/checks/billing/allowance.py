@@ -1,8 +1,9 @@
 """Read how many searches a user may still spend of the plan bought from a provider.
 
 Say the plan has 5,000 searches a month. If the site sets a daily allowance, that limits everything
-that Ada spends. If it does not, her small checks are unlimited, but she may agree to only 500
-searches a month for large ones. In both cases her scheduled work has its own share of the plan.
+that Ada spends. If it does not, her small checks are unlimited, but unless she is an operator, she
+may agree to only 500 searches a month for large ones. In both cases her scheduled work has its own
+share of the plan.
 
 To tell these apart, the table `spending` records each search with a *purpose*:
 

@@ -4,7 +4,7 @@ Say Ada starts a check, and Ben joins it. Ada withdraws after 12 pages, and the 
 Ben. The first 12 pages then count against Ada's allowance, and the rest against Ben's.
 (With a provider, allowances count billed searches instead, and these pages do not matter.)
 
-This module records such a change, and `user_limits` adds up the pages. It finds a user's checks
+This module records such a change, and `charges` works out the pages. It finds a user's checks
 through two indexed columns, `fetches.asked_by` and `fetches.promoted_by`. The second normally names
 the user who made a background check urgent, but here it holds the other user who pays.
 
@@ -187,7 +187,7 @@ def close_charge(connection: Connection, check_id: int, watcher_id: int) -> None
             SET task = (task - 'handover') || jsonb_build_object('resumed', jsonb_build_object(
                 'pages', stopped_check.pages,
                 'charge', last_charge.charge,
-                'was_look_up', last_charge.was_look_up  -- `user_limits` caps such a charge.
+                'was_look_up', last_charge.was_look_up  -- `charges` caps such a charge.
             ))
             FROM stopped_check
             LEFT JOIN last_charge ON true

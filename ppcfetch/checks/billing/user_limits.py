@@ -8,8 +8,8 @@ A *charge* is a number of pages with the time from which they count. `charges` h
 them. This module sums a user's charges for three purposes:
 
 - `pages_read` is what the user has really used.
-- `require_allowance` decides whether they may start anything. It adds the searches other than
-  checks that are still waiting, at one page each.
+- `require_allowance` decides whether they may start anything. It adds one page for each search by
+  advertiser name, country or platform that a provider has yet to bill.
 - `checks_left` decides how many checks they may start. It also reserves a page for each check that
   has not begun, and counts an active check even after a day.
 """

@@ -117,8 +117,8 @@ class SharedCheck:
             return []
         joined = []
         for requester in self.background:
-            is_payers_own = requester in {self.queued_by, f"schedule:{self.payer}"}
-            if requester.startswith("schedule:") and not is_payers_own:
+            has_queued_or_pays = requester in {self.queued_by, f"schedule:{self.payer}"}
+            if requester.startswith("schedule:") and not has_queued_or_pays:
                 joined.append(requester)
         return joined
 

@@ -120,7 +120,7 @@ def read_first_checks(
 def _estimate_completion(size: DomainSize, last_check: Check) -> FirstCheck:
     is_active = last_check.state is CheckState.ACTIVE
     if not is_active and not last_check.needs_consent:
-        # This check has ended and cannot be continued. Price it as if it had stopped at page one.
+        # This check has ended and left no cursor. Price it as if it had stopped before page one.
         last_check = replace(last_check, pages=0, needs_consent=True)
 
     price = price_remainder(size, last_check)
