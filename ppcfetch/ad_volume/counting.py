@@ -40,7 +40,10 @@ def count_by_day(
     *,
     batch_size: int = _BATCH_SIZE,
 ) -> ActivityCounts:
-    """Return a domain's daily series for the year up to `checked_on`."""
+    """Return a domain's daily series for the year up to `checked_on`.
+
+    `days_since_count` is the age of the last count that looked for volume changes, or 0.
+    """
     first_day = checked_on - timedelta(days=TODAY_INDEX)
     depths = read_check_depths(connection, domain, start_of(first_day))
 

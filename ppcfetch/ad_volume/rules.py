@@ -16,6 +16,7 @@ from its archive, so `Series` has several levels:
 | `whole`    | not the rare ones                    | not the rare |
 | `drawn`    | not the rare ones that have ended    | none         |
 
+In `drawn`, a running ad that skips days counts up to the check, even after its last showing.
 `starts` has the listed ads that were first shown on each day, and `began` adds the removed ones.
 
 A launch or a *fall* (cutback or stop) must show in both `regular` and `stored`, so that rare ads, a

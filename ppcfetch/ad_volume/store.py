@@ -23,7 +23,10 @@ _BATCH_SIZE = 500
 
 
 class _StoredSeries(msgspec.Struct):
-    """The JSON column `series`. `Activity` explains the fields. Their names are stored keys."""
+    """The JSON column `series`. `Activity` explains the fields. Their names are stored keys.
+
+    Despite its name, `levels` has counts. It becomes `Activity.past_counts`.
+    """
 
     running: Mapping[AdFormat, int]
     levels: Mapping[AdFormat, Sequence[int]]

@@ -10,7 +10,8 @@ Not every check can prove that something is absent:
   domain has never been read completely. It reports only arrivals and new ads.
 - A check with a *recent gap* has read to the end, but may have missed running ads (see
   `ppcfetch.checks.lifecycle.coverage`). It reports no advertiser as quiet. The next check without
-  such a gap *fills the gap*, and reports what has ended meanwhile.
+  such a gap *fills the gap*, and reports what has ended meanwhile. `days.first_new_day` says which
+  of the ads that it adds are new.
 
 Except after a takedown, a complete check does not read the large table `ads`. It uses
 `pending_ads`, where each saved page records its recently started ads, and the stored state of each

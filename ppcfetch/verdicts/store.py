@@ -113,7 +113,10 @@ def read_flagged(
 def own_verdicts(
     connection: Connection, domain: DomainName, user_id: int
 ) -> Mapping[str, tuple[Verdict, datetime]]:
-    """Map advertiser IDs to the latest (verdict, time) from a user or their team."""
+    """Map advertiser IDs to the latest (verdict, time) from a user or their team.
+
+    Unlike `read_user_verdicts`, this does not fall back to an operator's verdict.
+    """
     query = t"""
         SELECT DISTINCT ON (advertiser_id) * FROM verdicts
         WHERE domain = {domain.name} AND {_user_or_team_sql(user_id)}

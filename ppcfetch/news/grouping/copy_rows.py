@@ -41,9 +41,10 @@ def _same_change_key(event: NewsRow, change: CopyChange, change_ids: Mapping[int
     for step in event.steps or (event,):
         if step.id in change_ids:  # An amount has changed.
             return change_ids[step.id]
-    if event.away_since:  # Offers that have ended belong together if they have the same last day.
+    if event.away_since:  # Phrases that have ended belong together if they have the same last day.
         return change.kind, event.away_since
-    # Otherwise the phrases must be similar or have the same terms, and must not have ended apart.
+    # Otherwise the phrases must be similar or have the same terms. If they have ended since, they
+    # must have the same last day too.
     similar_phrases = change.family or change.topic
     return similar_phrases, change.old_topic, event.latest.away_since
 

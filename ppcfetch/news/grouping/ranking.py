@@ -1,8 +1,8 @@
 """Merge related events into news rows and rank them, for all pages, notifications and reports.
 
-Suppose that a stranger starts to advertise a user's client, one rival cuts a price by a quarter,
-and another takes a cent off. The inbox shows the stranger first, because that is a *warning*. The
-cut is an *update*, and comes next. The cent is *minor*, and is only counted.
+Suppose that a known impostor starts new ads for a user's client, one rival cuts a price by a
+quarter, and another takes a cent off. The inbox shows the impostor first, because that is a
+*warning*. The cut is an *update*, and comes next. The cent is *minor*, and is only counted.
 
 Rows are ordered by `Weight`, where *lower* is more urgent, and then by *impact*, a change's size
 times the fraction of ads affected. The order depends on the viewer, who follows a domain as a

@@ -2,7 +2,7 @@
 
 An agency that has just taken over Oak's advertising may have 10 of the month's 100 ads, but 10 of
 the 12 that still run. So that it need not wait a month to count as Oak's, each day has two
-fractions: one for the 30 days up to it, and one for the last few days.
+fractions: one for the 30 days up to it, and one for the last four days that the archive has.
 """
 
 from bisect import bisect_left, bisect_right
@@ -208,7 +208,7 @@ def _read_large_accounts(
 def _read_counters(
     connection: Connection, keys: Collection[AdvertiserKey], days: Mapping[str, Collection[date]]
 ) -> list[_Counters]:
-    """Return each account's counters, from 30 days before the first of its domain's `days`."""
+    """Return each account's counters, far enough back for 30 days up to each of `days`."""
     if not keys:
         return []
     first_day_by_domain = {domain: min(dates) - MONTH_SPAN for domain, dates in days.items()}

@@ -2,7 +2,7 @@
 
 A user who follows 200 domains opens the inbox, and `read_events` returns everything since the last
 visit. The events have no names or ad text, so that thousands can be ranked before pagination.
-`with_details` then completes those that are shown.
+`details.with_details` then completes those that are shown.
 
 Events are loaded for one *viewer*, and carry that user's *verdict* on their advertiser: own
 account, partner or "somebody else". A *span* is an `EventFilter`: the events that are wanted.

@@ -82,7 +82,8 @@ def read_latest(
     """Return the rows for *Latest*, the biggest first, and how many other rows its 30 days have.
 
     The 30 days end with the last check, or with `on` if the user looks at a past day. `marks` are
-    the events that the page's chart marks, such as launches.
+    the events that the page's chart marks, such as launches. A takedown stays until its ads are
+    back, however old it is.
     """
     first_day = start_of_30_days(as_of_page(page, on).day)
     if on:
