@@ -5,8 +5,7 @@ the job that sends it, and moves the subscription's due time, `next_at`, to the 
 happen in one transaction. While a job is being retried, its subscription gets no second job; news
 that arrives meanwhile goes into the next notification.
 
-In `subscriptions`, `rhythm` is the frequency. News has been reported up to the time `told_until`,
-and up to the event with the serial number `told_position`.
+The package's docstring explains the columns `rhythm`, `told_position` and `told_until`.
 """
 
 from collections.abc import Sequence

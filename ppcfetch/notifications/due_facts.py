@@ -4,11 +4,9 @@ For example, a user wants news "at once", and a check has just found new ads for
 domains. The facts say that there is something to report, but that the ads' text is still being
 read. `due_rule` then waits a little, so that the e-mail can quote the ads.
 
-These columns of `subscriptions` matter here:
+The package's docstring explains the columns `rhythm`, `told_position` and `told_until`. Two more
+columns of `subscriptions` matter here:
 
-- `rhythm` is the frequency: "at once", "daily" or "weekly".
-- `told_until` is the time up to which news has been reported.
-- `told_position` is the serial number (`position`) of the last event that was reported.
 - `chosen_at` is when the user last chose another domain list for the subscription.
 - `held_events` has the IDs of the events that were deferred to a later notification.
 """

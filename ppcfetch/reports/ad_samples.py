@@ -17,7 +17,7 @@ from ppcfetch.reports.period import ReportPeriod
 _SAMPLE_SIZE = 100
 """The number of ads for each domain and format."""
 _MAX_OLDEST_ADS = 5000
-"""How many of a format's oldest ads are examined. A domain with no more is searched completely."""
+"""This many of a format's oldest ads are examined, which covers all ads of a small domain."""
 _MAX_OLDEST_ADS_OF_LARGE_DOMAIN = 1000
 """A larger domain cannot be searched completely, so it is searched only briefly."""
 

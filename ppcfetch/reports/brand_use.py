@@ -175,7 +175,8 @@ def _read_client_advertisers(
 def _read_findings(connection: Connection, options: ReportOptions) -> dict[str, BrandUse]:
     """Return what the author's brand alerts have found for the period, by target."""
     period_end = start_of(options.period.after)
-    # One row per alert and target that has a brand word in ads of the period, or in its name.
+    # One row per alert and target that has a brand word in ads of the period, or in its name
+    # (`named`), unless a review has cleared it.
     select_findings = t"""
         SELECT finding.*, ad_summary.*
         FROM brand_alerts

@@ -75,7 +75,7 @@ class Facts:
 
     @cached_property
     def numbers(self) -> Comparison:
-        """The period's ad count, and the earlier count with which it is compared."""
+        """The period's ad count, which bars and sorting use, and the count to compare it with."""
         if self.is_compared_with_start:
             return compare_with_start(self.activity, self.period.first, self.period.last)
         return compare(self.activity, self.period.first, self.period.last, is_over=self.is_over)

@@ -316,7 +316,7 @@ def _read_owner_candidates(
         SELECT requested.domain, advertiser_id
         FROM unnest(CAST({domains} AS text[])) AS requested (domain)
         CROSS JOIN LATERAL (
-            -- If the domain has more advertisers than the largest, all with offers in the period,
+            -- All advertisers with offers in the period, unless the largest few are all there are,
             SELECT DISTINCT advertiser_id
             FROM offer_runs
             WHERE domain || '' = requested.domain

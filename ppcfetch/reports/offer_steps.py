@@ -29,8 +29,6 @@ from ppcfetch.text.prices.roles import AmountRole
 
 _MAX_STEPS = 8
 """A chart shows this many of the latest steps, and only counts earlier ones."""
-_DIRECTIONAL_LEVEL = 1
-"""The `CopyChange.level` of a cut, a rise, or a bigger or smaller discount: each is a step."""
 
 type _Phrases = Mapping[tuple[str, int], Phrase]
 """Phrases by domain and phrase ID."""
@@ -226,7 +224,8 @@ def _read_histories(
     amount_changes = []
     for event in read_events_by_id(connection, event_ids):
         change = event.copy_change
-        if change and change.level == _DIRECTIONAL_LEVEL and event.old_creative_id:
+        # Only a cut, a rise, or a bigger or smaller discount makes a step.
+        if change and change.has_proven_direction and event.old_creative_id:
             amount_changes.append(event)
 
     histories_by_event = {}

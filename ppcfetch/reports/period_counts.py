@@ -75,7 +75,7 @@ def _count_on(activity: Activity, day: date) -> tuple[int | None, bool | None]:
 
 
 def _average(activity: Activity, first: date, last: date) -> int | None:
-    """Return a rounded average, or None if it lacks many rare ads, which a row cannot show."""
+    """Return a rounded average. If it lacks many rare ads, return None: no column warns of that."""
     if activity.is_undercounted(first, last):
         return None
     ads = activity.average(first, last)

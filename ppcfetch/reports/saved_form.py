@@ -205,9 +205,10 @@ def save_form(connection: Connection, key: FormKey, edit: FormEdit) -> None:
 
 
 def _lock_choices(connection: Connection, key: FormKey, rendered: Fields) -> list[str] | None:
-    """Lock the user's choices for the client, creating them from the `rendered` form if need be.
+    """Lock the list if the user may edit it, and then the user's choices for the client.
 
-    Return the IDs of recent submissions, or None if the client is not in the list.
+    Missing choices are created from the `rendered` form. Return the IDs of recent submissions, or
+    None if the client is not in the list.
     """
     # Editors share their choice of rivals, so they save one after another.
     lock_list = t"""

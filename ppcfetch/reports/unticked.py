@@ -178,7 +178,7 @@ class Unticked:
 
     @cached_property
     def _left_out_rows(self) -> dict[DomainName, list[RivalChange]]:
-        """By rival, of main (`listed`), collapsed (`further`) and nested (`under`) rows alike."""
+        """Each rival's left-out rows: main (`listed`), collapsed (`further`), nested (`under`)."""
         by_rival = {}
         for rival in self.changes:
             rows = []
