@@ -7,56 +7,14 @@ in a replay is a check: it reads one domain's ads, page by page, from an emulate
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.incidents.rig import Rig
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 
 type Figures = Mapping[str, int | float]
 """The measurements of one queue in a replay, by name."""
-
-# One row per check, with the fields of `CheckEvidence`. A check rereads its first pages on purpose,
-# so only its first pass is counted. `fence` is the number of leases that its job has had.
-_SELECT_CHECKS = text("""
-SELECT fetches.domain, fetches.state,
-    extract(epoch FROM fetches.started_at - fetches.asked_at)::float8 AS waited,
-    coalesce((SELECT fence FROM jobs WHERE jobs.id = fetches.job_id), 0) AS leases,
-    log.pages, coalesce(log.ads, 0)::int8 AS ads
-FROM fetches CROSS JOIN LATERAL (
-    SELECT count(*) AS pages, sum(ads) AS ads FROM (
-        -- A pass begins at the top, without a cursor.
-        SELECT page_log.ads, count(*) FILTER (WHERE page_log.cursor_in IS NULL)
-            OVER (PARTITION BY page_log.job_id ORDER BY page_log.page) AS pass_number
-        FROM page_log WHERE page_log.job_id = fetches.job_id
-    ) logged
-    WHERE pass_number = 1
-) log
-WHERE fetches.domain = ANY(CAST(:domains AS text[]))
-ORDER BY fetches.id
-""")
-
-# Counts overlapping leases of a job. Each lease spans the time from its first to its last write.
-_COUNT_CONCURRENT_WORKERS = text("""
-WITH spans AS (
-    SELECT page_log.job_id, page_log.holder, page_log.fence,
-        min(page_log.written_at) AS began, max(page_log.written_at) AS ended
-    FROM page_log JOIN jobs ON jobs.id = page_log.job_id
-    WHERE jobs.subject = :domain
-    GROUP BY page_log.job_id, page_log.holder, page_log.fence
-)
-SELECT coalesce(max(together), 0) FROM (
-    SELECT count(*) AS together
-    FROM spans span JOIN spans other
-        ON other.job_id = span.job_id AND span.began BETWEEN other.began AND other.ended
-    GROUP BY span.job_id, span.holder, span.fence
-) counted
-""")
-
-_SELECT_ENDED_DOMAINS = text("""
-SELECT domain FROM fetches WHERE domain = ANY(CAST(:domains AS text[])) AND state <> 'active'
-""")
-
-_SELECT_AD_IDS = text("SELECT creative_id FROM ads WHERE domain = :domain")
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,15 +55,51 @@ class CheckEvidence:
 
 def read_check_evidence(engine: Engine, domains: Sequence[str]) -> list[CheckEvidence]:
     """Return every check of the domains, oldest first."""
+    checks = t"""
+        SELECT fetches.domain, fetches.state,
+            extract(epoch FROM fetches.started_at - fetches.asked_at)::float8 AS waited,
+            -- `fence` is the number of leases that a job has had.
+            coalesce((SELECT fence FROM jobs WHERE jobs.id = fetches.job_id), 0) AS leases,
+            log.pages, coalesce(log.ads, 0)::int8 AS ads
+        FROM fetches CROSS JOIN LATERAL (
+            SELECT count(*) AS pages, sum(ads) AS ads FROM (
+                -- A pass begins at the top, without a cursor.
+                SELECT page_log.ads, count(*) FILTER (WHERE page_log.cursor_in IS NULL)
+                    OVER (PARTITION BY page_log.job_id ORDER BY page_log.page) AS pass_number
+                FROM page_log WHERE page_log.job_id = fetches.job_id
+            ) logged
+            -- A check rereads its first pages on purpose, so only its first pass is counted.
+            WHERE pass_number = 1
+        ) log
+        WHERE fetches.domain = ANY(CAST({list(domains)} AS text[]))
+        ORDER BY fetches.id
+    """
     with translate_db_errors(), engine.connect() as connection:
-        rows = connection.execute(_SELECT_CHECKS, {"domains": list(domains)})
+        rows = run_sql(connection, checks)
         return [CheckEvidence(*row) for row in rows]
 
 
 def peak_workers(engine: Engine, domain: str) -> int:
     """Return the peak number of workers that ran the same job of a domain concurrently."""
+    peak_overlap = t"""
+        WITH spans AS (
+            -- One row per lease, which spans the time from its first to its last write.
+            SELECT page_log.job_id, page_log.holder, page_log.fence,
+                min(page_log.written_at) AS began, max(page_log.written_at) AS ended
+            FROM page_log JOIN jobs ON jobs.id = page_log.job_id
+            WHERE jobs.subject = {domain}
+            GROUP BY page_log.job_id, page_log.holder, page_log.fence
+        )
+        SELECT coalesce(max(together), 0) FROM (
+            -- For each lease, count the leases of the same job that were active when it began.
+            SELECT count(*) AS together
+            FROM spans span JOIN spans other
+                ON other.job_id = span.job_id AND span.began BETWEEN other.began AND other.ended
+            GROUP BY span.job_id, span.holder, span.fence
+        ) counted
+    """
     with translate_db_errors(), engine.connect() as connection:
-        return int(connection.execute(_COUNT_CONCURRENT_WORKERS, {"domain": domain}).scalar_one())
+        return int(run_sql(connection, peak_overlap).scalar_one())
 
 
 def wait_until_all_ended(rig: Rig, domains: Sequence[str]) -> None:
@@ -115,8 +109,12 @@ def wait_until_all_ended(rig: Rig, domains: Sequence[str]) -> None:
 
 def unfinished_domains(rig: Rig, domains: Sequence[str]) -> set[str]:
     """Return the domains whose checks have not ended."""
+    ended_domains = t"""
+        SELECT domain FROM fetches
+        WHERE domain = ANY(CAST({list(domains)} AS text[])) AND state <> 'active'
+    """
     with translate_db_errors(), rig.services.reading.connect() as connection:
-        ended = set(connection.scalars(_SELECT_ENDED_DOMAINS, {"domains": list(domains)}))
+        ended = set(run_sql(connection, ended_domains).scalars())
     return set(domains) - ended
 
 
@@ -132,7 +130,8 @@ def count_losses(rig: Rig, domains: Sequence[str]) -> dict[str, int]:
     with translate_db_errors(), rig.services.reading.connect() as connection:
         for domain in domains:
             expected_ids = rig.expected_ad_ids(domain)
-            stored_ids = set(connection.scalars(_SELECT_AD_IDS, {"domain": domain}))
+            ad_ids = t"SELECT creative_id FROM ads WHERE domain = {domain}"
+            stored_ids = set(run_sql(connection, ad_ids).scalars())
             if domain not in done_domains or stored_ids != expected_ids:
                 lost_count += 1
             expected_count += len(expected_ids)

@@ -32,7 +32,8 @@ from ppcfetch.queue.pause import Pauses
 from ppcfetch.queue.ports import DeadJobs, Jobs, LeaseRequest, SweepStore
 from ppcfetch.queue.postgres.admission import ADMISSION_WINDOW
 from ppcfetch.queue.postgres.dead_jobs import PostgresDeadJobs
-from ppcfetch.queue.postgres.jobs import PostgresJobs, job_of
+from ppcfetch.queue.postgres.granting import job_of
+from ppcfetch.queue.postgres.jobs import PostgresJobs
 from ppcfetch.queue.postgres.pauses import PostgresPauses
 from ppcfetch.queue.postgres.sweep import PostgresSweepStore
 from ppcfetch.watches.watches import Watches

@@ -11,12 +11,13 @@ Jobs that wait for the rate limit (`needs_permit`) are admitted by `checks.permi
 """
 
 from collections.abc import Collection, Sequence
+from typing import Any
 
 from psycopg import ClientCursor
 from psycopg.rows import namedtuple_row
 from sqlalchemy import Engine
 
-from ppcfetch.infrastructure.database.driver import borrow_raw, run_prepared
+from ppcfetch.infrastructure.database.driver import RawConnection, borrow_raw, run_prepared
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import fragment_text
 from ppcfetch.pool import Pool
@@ -42,21 +43,25 @@ WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND state = 'queued' AND admitted
     AND due_at <= clock_timestamp()
 """
 
+# Whether a ready job takes a place in the window. A job that crashed two workers within an hour
+# takes none: such jobs run one at a time, so they may wait while threads are free.
+_TAKES_A_PLACE = t"""
+    -- `fence` counts a job's leases. Two crashes need three, so most jobs are spared the lookup.
+    jobs.fence < 3 OR (SELECT count(*) < 2 FROM {RECENT_RECOVERIES})
+"""
+
 # Fills each pool's window with the next due jobs, and returns a row for each admitted job.
-ADMIT = f"""
+ADMIT = fragment_text(t"""
 WITH room AS MATERIALIZED (
     -- Count the free places in the window of each pool.
-    SELECT pools.pool, greatest(%(window)s - count(jobs.id) FILTER (
-        -- A job that crashed two workers within an hour takes no place: such jobs run one at a
-        -- time, so they may wait while threads are free. Two crashes need at least three leases,
-        -- and `fence` counts leases, so most jobs are spared the lookup.
-        WHERE jobs.fence < 3 OR (SELECT count(*) < 2 FROM {fragment_text(RECENT_RECOVERIES)})
-    ), 0) AS free
+    SELECT pools.pool,
+        greatest(%(window)s - count(jobs.id) FILTER (WHERE {_TAKES_A_PLACE}), 0) AS free
     FROM (VALUES ('interactive'), ('bulk')) AS pools (pool)
     LEFT JOIN jobs ON jobs.pool = pools.pool AND jobs.state = 'queued'
         AND jobs.admitted AND jobs.due_at <= clock_timestamp()
     GROUP BY pools.pool
 ), next AS MATERIALIZED (
+    -- For each free place, lock the waiting job with the earliest turn.
     SELECT waiting.id FROM room CROSS JOIN LATERAL (
         SELECT id FROM jobs
         WHERE pool = room.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
@@ -69,7 +74,7 @@ WITH room AS MATERIALIZED (
 -- rows, and would scan the whole table.
 UPDATE jobs SET admitted = true WHERE id = ANY(ARRAY(SELECT id FROM next))
 RETURNING id, pool
-""".encode()  # noqa: S608 -- our own text
+""").encode()
 
 
 def admit(
@@ -85,19 +90,30 @@ def admit(
             rows = run_prepared(raw, _SELECT_READY_JOBS, {"ids": list(requeued_ids)}).fetchall()
         (waiting,) = run_prepared(raw, HAS_WAITING_JOBS, {}).fetchall()
         if waiting.has_any:
-            # Lock, update and commit in one round trip, so a frozen client cannot keep the lock.
-            cursor = ClientCursor(raw, row_factory=namedtuple_row)
-            commit = b"" if raw.autocommit else b"; COMMIT"
-            cursor.execute(_LOCK_ADMISSION + ADMIT + commit, {"window": window})
-            cursor.nextset()  # Skip the result of the lock statement.
-            rows += cursor.fetchall()
+            rows += _fill_windows(raw, window)
     return sorted({(row.id, Pool(row.pool)) for row in rows})
+
+
+def _fill_windows(raw: RawConnection, window: int) -> list[Any]:
+    """Lock, admit and commit in one round trip, so that a frozen client cannot keep the lock."""
+    statements = _LOCK_ADMISSION + ADMIT
+    if not raw.autocommit:  # Behind a connection pooler, we are inside a transaction.
+        statements += b"; COMMIT"
+    # Only a client-side cursor can send several statements with parameters.
+    cursor = ClientCursor(raw, row_factory=namedtuple_row)
+    cursor.execute(statements, {"window": window})
+    cursor.nextset()  # Skip the result of the lock statement.
+    return cursor.fetchall()
 
 
 def admit_committed(
     engine: Engine, window: int, requeued_ids: Collection[int] = ()
 ) -> tuple[tuple[int, Pool], ...]:
-    """Like `admit`, but return no jobs if the database is down; the next sweep admits them."""
+    """Call `admit` after a transaction that queued jobs has been committed.
+
+    The jobs are safely stored by then, so an unavailable database is no error. In that case no jobs
+    are returned, and the next sweep admits them.
+    """
     jobs: Sequence[tuple[int, Pool]] = ()
     with defer_if_unavailable():
         jobs = admit(engine, window, requeued_ids)

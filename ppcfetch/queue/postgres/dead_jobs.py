@@ -1,30 +1,16 @@
 """Let operators retry dead (permanently failed) jobs, or hide them from the job lists."""
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 from sqlalchemy.exc import IntegrityError
 
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.audit import OperatorAction, job_target, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.ports import RetryResult
 from ppcfetch.queue.postgres.admission import admit_committed
 from ppcfetch.queue.postgres.kinds import HooksByKind
-
-_REQUEUE_JOB = text("""
-UPDATE jobs SET state = 'queued', starts = 0, attempts = 0, due_at = clock_timestamp(),
-    finished_at = NULL, discarded_at = NULL, admitted = false, searches = 0,
-    checkpoint = CASE WHEN :from_start THEN '{}' ELSE checkpoint END
-WHERE id = :id AND state = 'dead'
-RETURNING kind, pool
-""")
-
-_DISCARD_JOB = text("""
-UPDATE jobs SET discarded_at = clock_timestamp()
-WHERE id = :id AND state = 'dead' AND discarded_at IS NULL
-""")
-
-_IS_DEAD = text("SELECT true FROM jobs WHERE id = :id AND state = 'dead'")
 
 
 class PostgresDeadJobs:
@@ -48,18 +34,29 @@ class PostgresDeadJobs:
 
     def discard(self, job_id: int, action: OperatorAction) -> bool:
         """Hide a dead job, changing no state or related row; return False if already hidden."""
+        discard_job = t"""
+            UPDATE jobs SET discarded_at = clock_timestamp()
+            WHERE id = {job_id} AND state = 'dead' AND discarded_at IS NULL
+        """
+        is_dead = t"SELECT true FROM jobs WHERE id = {job_id} AND state = 'dead'"
         with translate_db_errors(), self._engine.begin() as connection:
-            if connection.execute(_DISCARD_JOB, {"id": job_id}).rowcount:
+            if run_sql(connection, discard_job).rowcount:
                 record_audit(connection, action, job_target(job_id))
                 return True
-            if connection.scalar(_IS_DEAD, {"id": job_id}) is None:
+            if run_sql(connection, is_dead).scalar() is None:
                 raise NotFound(f"there is no dead job {job_id}")
             return False
 
     def _retry(self, job_id: int, action: OperatorAction | None, *, from_start: bool) -> Pool:
+        requeue_job = t"""
+            UPDATE jobs SET state = 'queued', starts = 0, attempts = 0, due_at = clock_timestamp(),
+                finished_at = NULL, discarded_at = NULL, admitted = false, searches = 0,
+                checkpoint = CASE WHEN {from_start} THEN '{{}}' ELSE checkpoint END
+            WHERE id = {job_id} AND state = 'dead'
+            RETURNING kind, pool
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            parameters = {"id": job_id, "from_start": from_start}
-            row = connection.execute(_REQUEUE_JOB, parameters).one_or_none()
+            row = run_sql(connection, requeue_job).one_or_none()
             if row is None:
                 raise NotFound(f"there is no dead job {job_id}")
             if row.kind in self._kinds:

@@ -3,6 +3,9 @@
 A job saves its progress in *steps*, each with a checkpoint to resume from, and only while its
 worker holds the job's lease. A kind can register hooks (`JobKindHooks`) that run when its jobs end.
 
+In the table `jobs`, `pages` counts the saved steps, and `request` is the ID of the current lease. A
+job's `turn` is its position in the fair order, in which requesters alternate; see `admission`.
+
 Job rows change in the same transaction as the rows that the kind owns. To avoid deadlocks, every
 transaction locks jobs first, in ID order, and the kind's rows after them.
 """
@@ -13,64 +16,16 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Protocol
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.errors import LeaseLost
 from ppcfetch.infrastructure.clock import Clock
 from ppcfetch.infrastructure.database.driver import RawConnection, driver, run_prepared
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.queue.job import NewJob
 from ppcfetch.queue.lease import Lease
 from ppcfetch.queue.worker_ports import JobRun, retry_while_leased
-
-# Inserts jobs from a JSON array. A `turn` is a position in the pool's round-robin order.
-_INSERT_JOBS = text("""
-WITH new AS MATERIALIZED (
-    SELECT coalesce(id, nextval('jobs_id_seq')) AS id, kind, pool, subject, requester, task,
-        checkpoint, max_searches
-    FROM jsonb_to_recordset(CAST(:jobs AS jsonb)) AS requested (
-        id bigint, kind text, pool text, subject text, requester text, task jsonb, checkpoint jsonb,
-        max_searches bigint
-    )
-), next_turns AS MATERIALIZED (
-    SELECT pool, requester, next_turn(pool, requester, 0) AS turn
-    FROM (SELECT DISTINCT pool, requester FROM new) AS requesters
-)
-INSERT INTO jobs (id, kind, pool, subject, requester, task, checkpoint, turn, admitted, created_at,
-    due_at, max_searches)
-SELECT id, kind, pool, subject, requester, task, checkpoint,
-    -- Number the new jobs of each requester on from their next free turn.
-    turn + row_number() OVER (PARTITION BY pool, requester ORDER BY id) - 1, false,
-    clock_timestamp(), clock_timestamp(), max_searches
-FROM new JOIN next_turns USING (pool, requester)
-ORDER BY id
-RETURNING id
-""")
-
-_PROMOTE_JOB = text("""
-UPDATE jobs SET pool = 'interactive', needs_permit = false,
-    -- Reset `due_at`, or time spent in the bulk pool would raise alarms as an interactive wait.
-    due_at = CASE WHEN :keeps_backoff THEN greatest(due_at, clock_timestamp())
-        ELSE clock_timestamp() END,
-    requester = CASE pool WHEN 'bulk' THEN :requester ELSE requester END,
-    turn = CASE pool WHEN 'bulk'
-        THEN next_turn('interactive', CAST(:requester AS text), id) ELSE turn END
-WHERE id = :id AND state = 'queued' AND (pool = 'bulk' OR due_at > clock_timestamp())
-""")
-
-# `request` is the ID of the current lease. Clearing it makes a running worker's writes fail.
-_CANCEL_JOBS = text("""
-WITH active AS (
-    SELECT id FROM jobs
-    WHERE id = ANY(CAST(:ids AS bigint[])) AND state IN ('queued', 'running')
-    ORDER BY id
-    FOR UPDATE
-)
-UPDATE jobs SET state = 'cancelled', request = NULL, fence = fence + 1,
-    finished_at = clock_timestamp()
-FROM active WHERE jobs.id = active.id
-RETURNING jobs.id, jobs.kind
-""")
 
 SAVE_STEP = b"""
 UPDATE jobs
@@ -83,8 +38,8 @@ WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s AND state = '
 """
 """Stores a checkpoint under a lease, resets the failure counts, and counts as a heartbeat.
 
-`pages` is the number of saved steps. If no row changes, either an earlier try stored this step and
-its response was lost (`SELECT_SAVED_STEP` tests that), or the lease is lost."""
+If no row changes, either an earlier try stored this step and its response was lost
+(`SELECT_SAVED_STEP` tests that), or the lease is lost."""
 
 SELECT_SAVED_STEP = b"""
 SELECT id FROM jobs WHERE id = %(job)s AND request = %(request)s AND pages = %(pages)s + 1
@@ -112,8 +67,31 @@ def enqueue_jobs(connection: Connection, jobs: Iterable[NewJob]) -> Sequence[int
 
     Nothing is published: call `admit` after the commit, or leave it to the next sweep.
     """
-    rows = [_job_columns(job) for job in jobs]
-    return connection.scalars(_INSERT_JOBS, {"jobs": json.dumps(rows)}).all()
+    jobs_json = json.dumps([_job_columns(job) for job in jobs])
+    insert_jobs = t"""
+        WITH new AS MATERIALIZED (
+            SELECT coalesce(id, nextval('jobs_id_seq')) AS id, kind, pool, subject, requester, task,
+                checkpoint, max_searches
+            FROM jsonb_to_recordset(CAST({jobs_json} AS jsonb)) AS requested (
+                id bigint, kind text, pool text, subject text, requester text, task jsonb,
+                checkpoint jsonb, max_searches bigint
+            )
+        ), next_turns AS MATERIALIZED (
+            -- Each requester's next free turn. The last argument is a job to ignore; 0 means none.
+            SELECT pool, requester, next_turn(pool, requester, 0) AS turn
+            FROM (SELECT DISTINCT pool, requester FROM new) AS requesters
+        )
+        INSERT INTO jobs (id, kind, pool, subject, requester, task, checkpoint,
+            turn, admitted, created_at, due_at, max_searches)
+        SELECT id, kind, pool, subject, requester, task, checkpoint,
+            -- If a requester's next free turn is 20, their new jobs get 20, 21, 22 and so on.
+            turn + row_number() OVER (PARTITION BY pool, requester ORDER BY id) - 1,
+            false, clock_timestamp(), clock_timestamp(), max_searches
+        FROM new JOIN next_turns USING (pool, requester)
+        ORDER BY id
+        RETURNING id
+    """
+    return run_sql(connection, insert_jobs).scalars().all()
 
 
 def promote(
@@ -123,14 +101,46 @@ def promote(
 
     The job becomes due immediately, unless `keeps_backoff` preserves its retry delay.
     """
-    parameters = {"id": job_id, "requester": requester, "keeps_backoff": keeps_backoff}
-    connection.execute(_PROMOTE_JOB, parameters)
+    promote_job = t"""
+        UPDATE jobs SET
+            pool = 'interactive',
+            needs_permit = false,
+            -- `due_at` must not stay in the past, or the time spent in the bulk pool would raise
+            -- alarms as an interactive wait.
+            due_at = CASE
+                WHEN {keeps_backoff} THEN greatest(due_at, clock_timestamp())
+                ELSE clock_timestamp()
+            END,
+            -- A bulk job now belongs to the waiting user, and gets that user's next turn. A job
+            -- that is already interactive keeps its requester and its turn.
+            requester = CASE pool WHEN 'bulk' THEN {requester} ELSE requester END,
+            turn = CASE pool
+                WHEN 'bulk' THEN next_turn('interactive', CAST({requester} AS text), id)
+                ELSE turn
+            END
+        WHERE id = {job_id} AND state = 'queued' AND (pool = 'bulk' OR due_at > clock_timestamp())
+    """
+    run_sql(connection, promote_job)
 
 
 def cancel(connection: Connection, job_ids: Collection[int], kinds: HooksByKind) -> bool:
     """Cancel the given jobs that are queued or running; return whether there were any."""
-    rows = connection.execute(_CANCEL_JOBS, {"ids": list(job_ids)}).all()
-    run_end_hooks(connection, ((row.kind, row.id) for row in rows), kinds)
+    cancel_jobs = t"""
+        WITH active AS (
+            SELECT id FROM jobs
+            WHERE id = ANY(CAST({list(job_ids)} AS bigint[])) AND state IN ('queued', 'running')
+            ORDER BY id
+            FOR UPDATE
+        )
+        -- Clearing the lease ID makes a running worker's writes fail.
+        UPDATE jobs SET state = 'cancelled', request = NULL,
+            fence = fence + 1,  -- The serial number of the job's lease.
+            finished_at = clock_timestamp()
+        FROM active WHERE jobs.id = active.id
+        RETURNING jobs.id, jobs.kind
+    """
+    rows = run_sql(connection, cancel_jobs).all()
+    run_end_hooks(connection, [(row.kind, row.id) for row in rows], kinds)
     return bool(rows)
 
 
@@ -141,8 +151,9 @@ def run_end_hooks(
     by_kind = defaultdict(list)
     for kind, job_id in ended:
         by_kind[kind].append(job_id)
-    for kind in sorted(by_kind.keys() & kinds.keys()):
-        kinds[kind].ended(connection, sorted(by_kind[kind]))
+    for kind in sorted(by_kind):
+        if kind in kinds:
+            kinds[kind].ended(connection, sorted(by_kind[kind]))
 
 
 def step_parameters(lease: Lease, checkpoint: Mapping[str, Any], *, ended: bool) -> dict[str, Any]:
@@ -179,7 +190,8 @@ class JobStepStore:
         """
         save_once = partial(self._save_once, run, checkpoint, write=write, ended=ended)
         retry_while_leased(run, self._clock, save_once)
-        run.advanced(run.lease.job.advanced(checkpoint, ended=ended))
+        job_after_step = run.lease.job.advanced(checkpoint, ended=ended)
+        run.advanced(job_after_step)
 
     def _save_once(
         self,

@@ -1,7 +1,11 @@
 """Write the outcomes of job runs, such as done or retry later, to the `jobs` table.
 
-`PostgresJobs.settle` calls this for a batch of runs. A row changes only if its `request` column
-still holds the ID of the worker's lease, so a worker that has lost a job cannot overwrite it.
+Suppose that one of a worker's jobs has finished, and another has failed with a timeout. One
+statement marks the first as done, and requeues the second with a delay and one more failed attempt.
+`PostgresJobs.settle` calls this module for each such batch.
+
+The column `jobs.request` holds the ID of a job's current lease. A row changes only if that is still
+the worker's lease, so a worker that has lost a job cannot overwrite it.
 """
 
 import json
@@ -31,12 +35,20 @@ from ppcfetch.queue.outcome import (
 # Applies one `_RowChange` per job, and returns a row for each job whose outcome is stored.
 _WRITE_OUTCOMES = b"""
 WITH changes AS (
+    -- Each parameter is an array with one element per job. `settle_outcomes` builds them.
     SELECT * FROM unnest(
-        CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]), CAST(%(states)s AS text[]),
-        CAST(%(pools)s AS text[]), CAST(%(delays)s AS interval[]), CAST(%(attempts)s AS integer[]),
-        CAST(%(errors)s AS text[]), CAST(%(needs_admission)s AS boolean[]),
-        CAST(%(needs_permit)s AS boolean[]), CAST(%(checkpoints)s AS jsonb[]),
-        CAST(%(needs_consent)s AS boolean[]), CAST(%(reasons)s AS text[])
+        CAST(%(ids)s AS bigint[]),
+        CAST(%(requests)s AS text[]),
+        CAST(%(states)s AS text[]),
+        CAST(%(pools)s AS text[]),
+        CAST(%(delays)s AS interval[]),
+        CAST(%(attempts)s AS integer[]),
+        CAST(%(errors)s AS text[]),
+        CAST(%(needs_admission)s AS boolean[]),
+        CAST(%(needs_permit)s AS boolean[]),
+        CAST(%(checkpoints)s AS jsonb[]),
+        CAST(%(needs_consent)s AS boolean[]),
+        CAST(%(reasons)s AS text[])
     ) AS changes (id, request, state, pool, delay, attempts, error, needs_admission, needs_permit,
         checkpoint, needs_consent, reason)
 ), leased AS (
@@ -57,8 +69,8 @@ WITH changes AS (
             WHEN 'queued' THEN clock_timestamp() + leased.delay ELSE jobs.due_at END,
         finished_at = CASE WHEN leased.state <> 'queued' THEN clock_timestamp() END,
         attempts = jobs.attempts + leased.attempts,
-        -- `starts` must count only crashes and hangs, so a requeued job gets its start refunded,
-        -- but only once per lease.
+        -- Taking the lease added one to `starts`, which must count only crashes and hangs. So
+        -- subtract it from a requeued job, unless a stopping worker has already done so.
         starts = CASE WHEN leased.state = 'queued' AND NOT jobs.start_given_back
             THEN greatest(jobs.starts - 1, 0) ELSE jobs.starts END,
         start_given_back = jobs.start_given_back OR leased.state = 'queued',
@@ -69,8 +81,10 @@ WITH changes AS (
 )
 SELECT id, kind, old_state = 'running' AND state <> 'queued' AS has_ended
 FROM leased
--- A job that already has the new state was written by an earlier try whose response was lost.
-WHERE old_state IN ('running', state)
+WHERE old_state IN (
+    'running',  -- This statement has written the outcome.
+    state  -- An earlier try wrote the outcome, but its response was lost.
+)
 """
 
 
@@ -110,15 +124,18 @@ def settle_outcomes(raw: RawConnection, outcomes: Sequence[tuple[Lease, Outcome]
         "errors": [change.error for change in changes],
         "needs_admission": [change.needs_admission for change in changes],
         "needs_permit": [change.needs_permit for change in changes],
+        "checkpoints": [_checkpoint_json(change) for change in changes],
         "needs_consent": [change.needs_consent for change in changes],
         "reasons": [change.reason for change in changes],
-        "checkpoints": [
-            None if change.checkpoint is None else json.dumps(change.checkpoint)
-            for change in changes
-        ],
     }
     parameters = {name: array(column) for name, column in columns.items()}
     return run_prepared(raw, _WRITE_OUTCOMES, parameters).fetchall()
+
+
+def _checkpoint_json(change: _RowChange) -> str | None:
+    if change.checkpoint is None:
+        return None
+    return json.dumps(change.checkpoint)
 
 
 def ends_job(outcome: Outcome) -> bool:
@@ -132,18 +149,19 @@ def _row_change(outcome: Outcome) -> _RowChange:
         case RetryLater(delay, error, reason):
             return requeue(delay=delay, attempts=1, error=error, reason=reason)
         case Stopped(error) | Postpone(error=error, needs_consent=True):
+            # Waiting would not help: the job may spend no more unless a user agrees.
             return _RowChange(JobState.CANCELLED, error=error, needs_consent=True)
         case Postpone(delay, error, reason=reason):
             return requeue(delay=delay, error=error, reason=reason)
         case WaitForPermit(checkpoint):
             return requeue(needs_permit=True, checkpoint=checkpoint)
-        case HandBack():
+        case HandBack():  # The worker is stopping or paused, so the job keeps its place.
             return requeue(needs_admission=False)
-        case Spill():
+        case Spill():  # The job has run for long enough, and gives way to others.
             return requeue(pool=Pool.BULK)
         case Dead(error):
             return _RowChange(JobState.DEAD, error=error)
         case Done():
             return _RowChange(JobState.DONE)
-        case Leave(reason):
+        case Leave(reason):  # The lease is lost or a server is down, so nothing may be written.
             raise ValueError(f"a lease that is left has no outcome to write: {reason}")

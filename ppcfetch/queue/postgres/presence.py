@@ -1,5 +1,8 @@
 """Detect dead workers by their missing database sessions, and expire their job leases early.
 
+When a worker is killed, its jobs would normally wait until their leases run out. If the database
+shows that the worker's connections have closed, another worker can take the jobs within seconds.
+
 Every session of a worker holds the same shared advisory lock. PostgreSQL releases it when the last
 socket closes, which the kernel does for a killed process but not for a slow or frozen one.
 
@@ -34,13 +37,18 @@ SERVER_START_SQL = (
 )
 """SQL for the server's start time if this session holds its worker's lock, else NULL."""
 
-# Takes the lock and flags the session. Also raises a short `idle_session_timeout` to the lease
-# period, because closing its idle sessions would make a frozen worker look dead.
+# PostgreSQL evaluates the SELECT list only if the WHERE clause holds. So the settings change only
+# if this session has obtained the lock, and its login may see the locks of other workers.
 _TAKE_PRESENCE_LOCK = b"""
-SELECT set_config('ppcfetch.present', 'on', false), (
-    SELECT set_config(name, CAST(%(lease_ms)s AS text), false) FROM pg_settings
-    WHERE name = 'idle_session_timeout' AND CAST(setting AS bigint) BETWEEN 1 AND %(lease_ms)s
-)
+SELECT
+    -- Flag the session, for `SERVER_START_SQL`.
+    set_config('ppcfetch.present', 'on', false),
+    -- Raise a short `idle_session_timeout` to the lease period (0 means no timeout). Otherwise the
+    -- server would close the sessions of a frozen worker, and make it look dead.
+    (
+        SELECT set_config(name, CAST(%(lease_ms)s AS text), false) FROM pg_settings
+        WHERE name = 'idle_session_timeout' AND CAST(setting AS bigint) BETWEEN 1 AND %(lease_ms)s
+    )
 WHERE pg_try_advisory_lock_shared(%(key)s)
     AND has_table_privilege('pg_catalog.pg_locks', 'SELECT')
 """
@@ -59,31 +67,39 @@ SELECT pg_postmaster_start_time() AS started_at,
     ) AS keys
 """
 
-# Matches the running jobs whose lease may expire early.
-_EXPIRABLE_SQL = """
+# In `jobs`, `request` is the ID of the current lease, and `beat_at` is its last heartbeat.
+# `starts` counts the leases that have neither saved a step nor requeued the job.
+_MAY_EXPIRE_EARLY = t"""
 state = 'running'
-    -- The process key was stored with the current lease, whose number is the fence.
+    -- `fence` numbers a job's leases. If `process_fence` differs, `process_key` was stored with an
+    -- earlier lease, and does not identify the current worker.
     AND process_fence = fence
-    -- The job has saved progress under this lease, or it has one start and was not taken over from
-    -- another worker. Otherwise a crash loop would use up its starts in seconds.
-    AND (starts = 0 OR starts = 1 AND NOT EXISTS (
-        SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
-    ))
+    -- A job that keeps crashing workers must not use up its starts in seconds. So it must either
+    AND (
+        -- have saved a step under this lease,
+        starts = 0
+        -- or be on its first start, without having been taken over from another worker.
+        OR (starts = 1 AND NOT EXISTS (
+            SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
+        ))
+    )
     -- The job sends no mail or webhooks, which a wrong guess would send twice.
     AND kind <> ALL(CAST(%(sending_kinds)s AS text[]))
 """
 
-# Omits recently recovered jobs even if they made progress: other jobs need time between crashes.
-_SELECT_EXPIRABLE_LEASES = f"""
-SELECT id, holder, request, beat_at, process_key, server_started_at,
+_SELECT_EXPIRABLE_LEASES = fragment_text(t"""
+SELECT id, holder, request AS lease_id, beat_at, process_key, server_started_at,
     beat_at <= clock_timestamp() - CAST(%(lease)s AS interval) AS is_expired
 FROM jobs
-WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND server_started_at IS NOT NULL AND {_EXPIRABLE_SQL}
-    AND NOT EXISTS (SELECT FROM {fragment_text(RECENT_RECOVERIES)})
+WHERE id = ANY(CAST(%(ids)s AS bigint[]))
+    AND server_started_at IS NOT NULL  -- The worker held its lock at its last heartbeat.
+    AND {_MAY_EXPIRE_EARLY}
+    -- Omit recently recovered jobs even if they made progress: others need time between crashes.
+    AND NOT EXISTS (SELECT FROM {RECENT_RECOVERIES})
 ORDER BY id
-""".encode()  # noqa: S608 -- our own text
+""").encode()
 
-# `request` is a lease's ID, and `beat_at` its last heartbeat. Backdating that expires the lease.
+# Expires leases by backdating their heartbeats, if these are still the heartbeats that we saw.
 _EXPIRE_LEASES = b"""
 UPDATE jobs SET beat_at = least(beat_at, clock_timestamp() - CAST(%(lease)s AS interval))
 WHERE id = ANY(ARRAY(
@@ -96,23 +112,24 @@ WHERE id = ANY(ARRAY(
 """
 
 # Expires one process's leases that may expire early, except those of the jobs that it is running.
-_EXPIRE_DROPPED_LEASES = f"""
+_EXPIRE_DROPPED_LEASES = fragment_text(t"""
 UPDATE jobs SET beat_at = clock_timestamp() - CAST(%(lease)s AS interval)
 WHERE id = ANY(ARRAY(
     SELECT id FROM jobs
-    WHERE admitted AND process_key = %(key)s AND {_EXPIRABLE_SQL}
+    WHERE admitted AND process_key = %(key)s AND {_MAY_EXPIRE_EARLY}
         AND beat_at > clock_timestamp() - CAST(%(lease)s AS interval)
         AND (id, request) NOT IN (
             SELECT * FROM unnest(CAST(%(ids)s AS bigint[]), CAST(%(requests)s AS text[]))
         )
     ORDER BY id FOR UPDATE SKIP LOCKED
 ))
-""".encode()  # noqa: S608 -- our own text
+""").encode()
 
 
 def process_lock_key(process: str) -> int:
     """Return the key of a process's advisory lock, a positive bigint."""
-    return LeaseHolder("", process).key
+    # The key depends only on the process, so the consumer name can stay empty.
+    return LeaseHolder(consumer="", process=process).key
 
 
 def hold_presence_lock(engine: Engine, process: str, lease: timedelta) -> None:
@@ -160,7 +177,9 @@ class DatabaseSessions:
         in, at `last_seen_at`. If `last_seen_at` is None, server crashes are ignored.
         """
         has_restarted = server_started_at != self.started_at
-        has_crashed = bool(last_seen_at and self.reset_at and self.reset_at >= last_seen_at)
+        has_crashed = False
+        if last_seen_at and self.reset_at:
+            has_crashed = self.reset_at >= last_seen_at
         return not has_restarted and not has_crashed and key not in self.keys
 
 
@@ -191,20 +210,27 @@ class PostgresPresence:
         parameters = self._shared_parameters | {"ids": array(job_ids)}
         with translate_db_errors(), borrow_raw(self._engine) as raw, short_timeout(raw):
             rows = run_prepared(raw, _SELECT_EXPIRABLE_LEASES, parameters).fetchall()
-            sessions = read_sessions(raw) if rows else None
+            if not rows:
+                return []
+            sessions = read_sessions(raw)
         if sessions is None:
             return []
-        return [
-            SessionlessLease(
-                row.id, row.holder, row.request, row.beat_at, row.is_expired, row.process_key
+
+        leases = []
+        for row in rows:
+            last_seen_at = row.beat_at
+            if row.is_expired:
+                # The lease has run out anyway, so a crash of the server no longer protects it.
+                last_seen_at = None
+            is_gone = sessions.is_worker_gone(
+                row.process_key, server_started_at=row.server_started_at, last_seen_at=last_seen_at
             )
-            for row in rows
-            if sessions.is_worker_gone(
-                row.process_key,
-                server_started_at=row.server_started_at,
-                last_seen_at=None if row.is_expired else row.beat_at,
-            )
-        ]
+            if is_gone:
+                lease = SessionlessLease(
+                    row.id, row.holder, row.lease_id, row.beat_at, row.is_expired, row.process_key
+                )
+                leases.append(lease)
+        return leases
 
     def expire(self, leases: Sequence[SessionlessLease]) -> None:
         """Expire the leases by backdating their heartbeats, unless a newer one has arrived."""
