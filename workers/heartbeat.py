@@ -137,14 +137,17 @@ def beat_until(
                 structlog.get_logger().error("name.lost", error=str(error))
                 stopping.set()
                 continue  # Start the next round at once, to refund the starts.
-        stuck = [] if is_exiting else heartbeat.stuck_runs()
-        if stuck:
-            is_exiting = True
-            structlog.get_logger().error("handler.stuck", jobs=[run.lease.job.id for run in stuck])
-            shut_down(EXIT_STUCK)
+        if not is_exiting:
+            stuck_job_ids = [run.lease.job.id for run in heartbeat.stuck_runs()]
+            if stuck_job_ids:
+                is_exiting = True
+                structlog.get_logger().error("handler.stuck", jobs=stuck_job_ids)
+                shut_down(EXIT_STUCK)
         # Sleep until the next round, but wake early when the shutdown begins or finishes.
-        next_change = finished if stopping.is_set() else stopping
-        next_change.wait(limits.renew.total_seconds())
+        if stopping.is_set():
+            finished.wait(limits.renew.total_seconds())
+        else:
+            stopping.wait(limits.renew.total_seconds())
 
 
 def _refund_key(run: ActiveLease) -> tuple[int, str]:

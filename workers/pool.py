@@ -3,6 +3,13 @@
 A worker serves one pool of jobs, interactive or bulk. The main loop receives job messages
 (deliveries) from Redis, leases the jobs in PostgreSQL, and runs each in a free thread (a slot).
 `WorkerPool._start_threads` lists the helper threads and what they do.
+
+When an operator stops the worker, it takes no more jobs, and waits until each running job has ended
+or been requeued. Two timers end the process if that hangs. Every shutdown is limited to the time
+after which a job counts as stalled. After a crashed thread or a stuck handler, the limit is one
+lease period.
+
+A *suspect* is a job that may have crashed earlier workers. A worker runs only one at a time.
 """
 
 import os
@@ -80,16 +87,20 @@ class WorkerPool:
         self._threads = threads
         self._exit_code = EXIT_OK
         self._alive_file = AliveFile(config.alive_file) if config.alive_file else None
+
         # Watch for operators' pauses and refused logins. A `Signal` is a `threading.Event`.
         paused = threads.signal()
         self._pause_watcher = PauseWatcher(ports.pauses, pool=config.pool, paused=paused)
         self._login_watcher = LoginWatcher(
             ports.try_login, lease=config.limits.lease, now=ports.clock.monotonic
         )
-        # Obtain jobs, and keep their leases.
+
+        # The admitter publishes waiting jobs to Redis when their turn has come.
         self._admitter = Admitter(ports, woken=threads.signal())
+        # The heartbeat renews the leases of running jobs, and the receiver finds further jobs.
         self._heartbeat = Heartbeat(ports, leases=self.leases, limits=config.limits)
         self._receiver = Receiver(ports, leases=self.leases, limits=config.limits)
+        # The sign of life is a Redis key that keeps other workers from declaring this one dead.
         self._sign_of_life = SignOfLife(
             ports,
             leases=self.leases,
@@ -105,7 +116,9 @@ class WorkerPool:
             admitter=self._admitter,
             keep_alive=self._sign_of_life.leasing,
         )
-        # Run the jobs, and record their outcomes.
+
+        # The runner runs each job in a slot. The settler then stores the outcome, and acknowledges
+        # the job's message.
         self._permit_wakeup = threads.signal()
         self._settler = Settler(
             ports,
@@ -183,9 +196,12 @@ class WorkerPool:
         self._pause_watcher.watch(
             self.stopping,
             self._config.pause_poll_interval,
-            is_idle=lambda: not self.leases.all() and not self.leases.suspects,
+            is_idle=self._is_idle,
             idle_interval=self._config.limits.renew,
         )
+
+    def _is_idle(self) -> bool:
+        return not self.leases.all() and not self.leases.suspects
 
     def _main_loop(self) -> None:
         delay = 0.0
@@ -198,7 +214,8 @@ class WorkerPool:
             try:
                 self._fill_slots()
             except Unavailable as error:
-                self.leases.needs_repair = True  # A failed lease request leaves messages pending.
+                # A failed lease request leaves messages pending, which the receiver must recover.
+                self.leases.needs_repair = True
                 delay = min(max(delay * 2, FIRST_BACKOFF_SECONDS), max_delay)
                 structlog.get_logger().warning("receiver.paused", error=str(error), seconds=delay)
             except Exception:  # noqa: BLE001 - one odd delivery must not stop the whole pool
@@ -216,9 +233,11 @@ class WorkerPool:
 
     def _health_problem(self) -> str:
         """Return why this worker is unhealthy, or an empty string if it is healthy."""
-        if cause := self._pause_watcher.database_problem(self._config.limits.lease):
+        cause = self._pause_watcher.database_problem(self._config.limits.lease)
+        if cause:
             return f"it can renew no lease: {cause}; it continues when the database lets it in"
-        if cause := self._login_watcher.refusal:
+        cause = self._login_watcher.refusal
+        if cause:
             return f"it cannot log in: {cause}; after a change of password, start it again"
         if self._heartbeat.is_blocked():
             return "its heartbeat is blocked; ppcfetch doctor says whether the servers answer"
@@ -284,8 +303,8 @@ class WorkerPool:
             except Exception as error:  # noqa: BLE001 - whatever it is, the process has to end
                 structlog.get_logger().error("thread.died", thread=name, error=repr(error))
                 traceback.print_exception(error)
-                # Count this as a crash of the running jobs. Otherwise a job that kills a thread
-                # would do so in every worker, and never be given up.
+                # A normal shutdown refunds the start that each running job has used. This one must
+                # not, or a job that kills a thread would do so in every worker, and never end.
                 self._heartbeat.disable_refunds()
                 self._shut_down(EXIT_THREAD_DIED)
 

@@ -1,8 +1,16 @@
 """Find jobs for a worker's free threads: first those that were abandoned, then new ones.
 
 A Redis message that a worker has received but not acknowledged is a *delivery*, and stays in the
-stream's pending list. About once a second, the receiver *scans* that list, and claims the
-deliveries whose worker has died or has let its lease expire. `workers.pool` then leases the jobs.
+stream's pending list. Suppose that worker A is killed while it runs job 7. No new message for that
+job will come. But about once a second, worker B's receiver *scans* the pending list, finds A's
+delivery and claims it. `workers.pool` then leases job 7.
+
+A delivery is *abandoned* if its job has no valid lease, and one of these holds:
+
+- Its worker is dead. `DeadWorkerDetector` confirms that by seeing no trace of the worker in
+  successive scans for `GRACE_SECONDS`.
+- It is our own, and a server failure made us lose track of it; see `Repair`.
+- It is *overdue*: it has been left alone for a whole lease period.
 """
 
 import math
@@ -23,6 +31,9 @@ _MIN_READ_TIMEOUT = timedelta(milliseconds=10)
 _MAX_STARTUP_WAIT_SECONDS = 2.0
 _MAX_STARTUP_SCAN_AGE_SECONDS = 3.0
 """An older start-up scan is ignored: an outage may lie in between, and make workers look dead."""
+_LONG_AGO = -math.inf
+"""A time on the monotonic clock that is before every other."""
+_FAST_SCANS_PER_INTERVAL = 4
 
 
 class Receiver:
@@ -38,11 +49,13 @@ class Receiver:
         self._repair = Repair(ports, leases=leases, limits=limits)
 
         self._scan_interval = min(limits.renew.total_seconds(), GRACE_SECONDS)
-        self._fast_scan_interval = self._scan_interval / 4
+        self._fast_scan_interval = self._scan_interval / _FAST_SCANS_PER_INTERVAL
         self._next_scan_at = self._clock.monotonic()
-        self._startup_deadline: float | None = None
+        self._startup_deadline: float | None = None  # Set when the wait at start-up begins.
+        self._has_waited_at_startup = False
 
-        # Confirming a death takes two scans. The first may have run while the process was starting.
+        # A worker must look dead in two scans. To save time, the first may have run while this
+        # process was still starting.
         scan = ports.startup_scan
         if scan and self._clock.monotonic() - scan.ended_at <= _MAX_STARTUP_SCAN_AGE_SECONDS:
             self._dead_workers.continue_from(scan)
@@ -58,10 +71,11 @@ class Receiver:
             return recovered or self._stream.receive(limit, self._read_timeout())
         except Unavailable:
             # An outage can strand jobs, and make live workers look dead. So request a repair,
-            # restart the detection of deaths, and scan again as soon as possible.
+            # and scan again as soon as possible. Beginning a scan that sees nothing makes the
+            # detector forget which workers looked dead before the outage.
             self._leases.needs_repair = True
             self._dead_workers.begin_scan()
-            self._next_scan_at = -math.inf
+            self._next_scan_at = _LONG_AGO
             raise
 
     def _recover(self, limit: int) -> Sequence[Delivery]:
@@ -101,24 +115,28 @@ class Receiver:
         active_ids = self._leases.message_ids()
         entries = [entry for entry in batch if entry.delivery.token.message_id not in active_ids]
         deliveries = [entry.delivery for entry in entries]
-        # A dead worker's deliveries, and our own after a server failure, are stranded at any age.
+
+        # A dead worker's deliveries, and our own after a server failure, need not be overdue.
         of_dead_workers = self._dead_workers.expire_dead_leases(deliveries)
         our_own = self._repair.stranded_deliveries(deliveries)
-        stranded = {delivery.token for delivery in of_dead_workers + our_own}
+        tokens_to_claim_early = {delivery.token for delivery in of_dead_workers + our_own}
         candidates = [
             entry.delivery
             for entry in entries
-            if entry.delivery.token in stranded or self._ages.is_overdue(entry, now)
+            if entry.delivery.token in tokens_to_claim_early or self._ages.is_overdue(entry, now)
         ]
         if not candidates:
             return []
+
+        # The database has the last word: a job with a recent heartbeat is still running.
         job_ids = [delivery.job_id for delivery in candidates if delivery.job_id is not None]
         leased_ids = self._jobs.actively_held(job_ids)
         return [delivery for delivery in candidates if delivery.job_id not in leased_ids]
 
     def _schedule_next_scan(self) -> None:
-        expects_death = self._dead_workers.has_disconnected_worker
-        interval = self._fast_scan_interval if expects_death else self._scan_interval
+        interval = self._scan_interval
+        if self._dead_workers.has_disconnected_worker:  # That worker may be about to look dead.
+            interval = self._fast_scan_interval
         self._next_scan_at = self._clock.monotonic() + interval
 
     def _recover_at_startup(self, limit: int) -> Sequence[Delivery]:
@@ -126,12 +144,14 @@ class Receiver:
 
         Otherwise new jobs would fill every thread, and a worker without a free thread never scans.
         """
+        if self._has_waited_at_startup:
+            return ()
         if self._startup_deadline is None:
             self._startup_deadline = self._clock.monotonic() + _MAX_STARTUP_WAIT_SECONDS
         while True:
             seconds_left = self._startup_deadline - self._clock.monotonic()
             if seconds_left <= 0 or not self._may_confirm_death_within(seconds_left):
-                self._startup_deadline = -math.inf  # Never wait again.
+                self._has_waited_at_startup = True
                 return ()
             self._clock.sleep(min(self._read_timeout().total_seconds(), seconds_left))
             claimed = self._recover(limit)
@@ -150,7 +170,8 @@ class Receiver:
         # Jobs suspected of crashing workers wait in memory, so no message will wake us for them.
         if self._leases.suspects:
             seconds = min(seconds, self._fast_scan_interval)
-        return min(max(timedelta(seconds=seconds), _MIN_READ_TIMEOUT), _MAX_READ_TIMEOUT)
+        timeout = max(timedelta(seconds=seconds), _MIN_READ_TIMEOUT)
+        return min(timeout, _MAX_READ_TIMEOUT)
 
 
 class _DeliveryAges:
@@ -172,7 +193,10 @@ class _DeliveryAges:
             # Consumer names are reused. At start-up, whatever is pending under ours was left by an
             # earlier process, and counts as infinitely old.
             is_inherited = self._is_starting and token.consumer == self._our_consumer
-            self._first_seen_at.setdefault(token, -math.inf if is_inherited else now)
+            if is_inherited:
+                self._first_seen_at.setdefault(token, _LONG_AGO)
+            else:
+                self._first_seen_at.setdefault(token, now)
 
     def record_claimed(self, deliveries: Sequence[Delivery]) -> None:
         now = self._clock.monotonic()

@@ -43,7 +43,7 @@ from ppcfetch.operations.upkeep import record_backup, record_failed_backup
 from ppcfetch.settings import load_settings
 from ppcfetch.wiring.addresses import find_addresses
 from ppcfetch.wiring.connections import open_engine
-from ppcfetch.wiring.local_stack import running_database
+from ppcfetch.wiring.running_database import running_database
 
 REDIS_RIGHTS = "reset on >PASSWORD ~{ppcfetch}:* +@all -@admin -@dangerous +info"
 """The Redis ACL rules that restrict a user to ppcfetch's keys and to safe commands."""

@@ -35,9 +35,13 @@ class Pause:
     @property
     def told(self) -> str:
         """The pause in words: "since <time> until <time> by <operator>: <reason>"."""
-        reason = f": {self.reason}" if self.reason else ""
-        until = f" until {self.ends_at:%Y-%m-%d %H:%M:%S} UTC" if self.ends_at else ""
-        return f"since {self.since:%Y-%m-%d %H:%M:%S} UTC{until} by {self.by}{reason}"
+        text = f"since {self.since:%Y-%m-%d %H:%M:%S} UTC"
+        if self.ends_at:
+            text += f" until {self.ends_at:%Y-%m-%d %H:%M:%S} UTC"
+        text += f" by {self.by}"
+        if self.reason:
+            text += f": {self.reason}"
+        return text
 
 
 def parse_pause_length(text: str) -> timedelta:

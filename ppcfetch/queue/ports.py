@@ -28,6 +28,9 @@ from ppcfetch.queue.lease import (
 )
 from ppcfetch.queue.outcome import Outcome
 
+type JobToPublish = tuple[int, Pool]
+"""A job's ID, and the pool whose stream should have a message for the job."""
+
 
 @dataclass(frozen=True, slots=True)
 class LeaseRequest:
@@ -51,7 +54,8 @@ class Jobs(Protocol):
         """Try to lease the jobs in `lease_requests`; return a lease or a refusal for each job ID.
 
         A job of this pool can be leased if it is queued, admitted and due, or running with an
-        expired lease. Each lease counts as a start; a job that has no starts left becomes dead.
+        expired lease. Each lease uses up a *start*, which the job gets back unless its worker
+        crashes or hangs. A job that has no starts left becomes dead.
 
         A job is a *suspect* if it lost its last worker before saving a step, or lost several
         lately. Leasing it needs `accepts_suspects`, so that a worker can run suspects singly.
@@ -69,7 +73,8 @@ class Jobs(Protocol):
     def settle(self, outcomes: Sequence[tuple[Lease, Outcome]]) -> frozenset[int]:
         """Write outcomes in one transaction; return the IDs of jobs whose lease still matched.
 
-        The `ended` hooks of the jobs' kinds run in that transaction. `Leave` must not be passed.
+        For each job that ends, its kind updates its own rows in the same transaction; see
+        `JobKindHooks.ended`. The outcome `Leave`, which means to write nothing, must not be passed.
         """
         ...
 
@@ -107,7 +112,7 @@ class RetryResult:
     """The pool of a retried job, and the (job ID, pool) pairs that the caller must publish."""
 
     pool: Pool
-    jobs: tuple[tuple[int, Pool], ...]
+    jobs: tuple[JobToPublish, ...]
 
 
 class DeadJobs(Protocol):
@@ -138,7 +143,7 @@ class SweepStore(Protocol):
         """Acquire or renew the sweep lock for `length`; return whether `holder` has it."""
         ...
 
-    def admit(self, requeued_ids: Collection[int] = ()) -> Sequence[tuple[int, Pool]]:
+    def admit(self, requeued_ids: Collection[int] = ()) -> Sequence[JobToPublish]:
         """Admit the next waiting jobs, as far as each pool's limit of ready jobs allows.
 
         Return the (job ID, pool) pairs to publish, ordered by ID: the newly admitted jobs, and any
@@ -146,14 +151,14 @@ class SweepStore(Protocol):
         """
         ...
 
-    def list_due_jobs(
-        self, after: tuple[int, int] | None, count: int
-    ) -> Sequence[tuple[int, Pool]]:
+    def list_due_jobs(self, after: tuple[int, int] | None, count: int) -> Sequence[JobToPublish]:
         """Return up to `count` jobs that should have a message, as (job ID, pool) pairs.
 
-        These are admitted jobs that are due, and running jobs whose lease has expired. They are
-        ordered by (pool rank, job ID), interactive first; `after` is that key of the previous
-        batch's last job.
+        These are admitted jobs that are due, and running jobs whose lease has expired. The
+        interactive jobs come first, and the jobs of each pool are ordered by ID.
+
+        `after` is None for the first batch. For a later batch, it is the position of the previous
+        batch's last job in that order: the rank of its pool, and then its ID.
         """
         ...
 
@@ -176,7 +181,7 @@ class SweepStore(Protocol):
 class Publisher(Protocol):
     """Adds messages to the streams. A job has at most one live (unread or pending) message."""
 
-    def publish(self, jobs: Sequence[tuple[int, Pool]]) -> int:
+    def publish(self, jobs: Sequence[JobToPublish]) -> int:
         """Add messages for jobs that have no live one; return how many were added.
 
         A message in another pool than the job's is replaced, whichever worker holds it. Safe to

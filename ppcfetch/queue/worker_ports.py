@@ -52,25 +52,6 @@ type Handler = Callable[[JobRun], Iterator[object]]
 """Runs a job to its end; yields whenever it may be stopped without losing work."""
 
 
-def retry_while_leased[T](run: JobRun, clock: Clock, write: Callable[[], T]) -> T:
-    """Call `write`, retrying while the database is unavailable and the lease may be valid.
-
-    `write` must itself verify the lease in the database.
-    Raises: LeaseLost; NotYet if the database needs an operator; any other error of `write`.
-    """
-    delay = FIRST_RETRY_SECONDS
-    while True:
-        run.check()
-        try:
-            return write()
-        except (DatabaseFull, DatabaseUnfit) as error:
-            reason = WaitReason.DISK_FULL if isinstance(error, DatabaseFull) else None
-            raise NotYet(str(error), retry_after=WAIT_FOR_OPERATOR, reason=reason) from error
-        except DatabaseUnavailable:
-            clock.sleep(delay)
-            delay = min(delay * 2, MAX_RETRY_SECONDS)
-
-
 class ConsumerNamePort(Protocol):
     """The lock on a worker's Redis consumer name, such as `bulk.1`."""
 
@@ -97,6 +78,7 @@ class WorkerPorts:
     deliveries: Deliveries
     acks: Acknowledger
     renewing_acks: Acknowledger
+    """For the heartbeats that renew this worker's Redis messages."""
     sweep_store: SweepStore
     publisher: Publisher
     maintenance: StreamMaintenance
@@ -104,7 +86,8 @@ class WorkerPorts:
     handlers: Mapping[str, Handler]  # By kind of job.
     clock: Clock
 
-    # The application's tasks in the sweep; see `ppcfetch.queue.sweep`.
+    # The application's tasks in the sweep, a periodic round of maintenance that one worker at a
+    # time performs; see `ppcfetch.queue.sweep`.
     schedule: SweepTask = nothing_scheduled
     """Starts the checks of domains that are due."""
     queue_messages: SweepTask = nothing_scheduled
@@ -112,8 +95,8 @@ class WorkerPorts:
     update_alerts: SweepTask = nothing_scheduled
     """Updates the brand alerts."""
     judge_wordings: SweepTask = nothing_scheduled
-    """Derives events from saved ads, such as changed offers."""
-    idle_tasks: Callable[[], Collection[str]] = tuple
+    """Does the work that follows finished checks, such as finding changed offers in ad texts."""
+    idle_tasks: Callable[[], Collection[str]] = lambda: ()
     """Returns the names of the tasks that have no work, which the sweep then skips."""
     is_first_start: bool = False
     """No worker has swept this database yet, so an empty Redis has lost nothing."""
@@ -139,3 +122,24 @@ class WorkerPorts:
     """Records this process's exit as a crash, even though its connections are closed cleanly."""
     try_login: Callable[[], None] = lambda: None
     """Tries a new connection to each server, and raises Unavailable if a server refuses it."""
+
+
+def retry_while_leased[T](run: JobRun, clock: Clock, write: Callable[[], T]) -> T:
+    """Call `write`, retrying while the database is unavailable and the lease may be valid.
+
+    `write` must itself verify the lease in the database.
+    Raises: LeaseLost; NotYet if the database needs an operator; any other error of `write`.
+    """
+    delay = FIRST_RETRY_SECONDS
+    while True:
+        run.check()
+        try:
+            return write()
+        except (DatabaseFull, DatabaseUnfit) as error:
+            reason = None
+            if isinstance(error, DatabaseFull):
+                reason = WaitReason.DISK_FULL
+            raise NotYet(str(error), retry_after=WAIT_FOR_OPERATOR, reason=reason) from error
+        except DatabaseUnavailable:
+            clock.sleep(delay)
+            delay = min(delay * 2, MAX_RETRY_SECONDS)

@@ -1,8 +1,11 @@
-"""Resolve the URLs of PostgreSQL, Redis and the ad archive, and the secret keys, for any process.
+"""Find the URLs of PostgreSQL, Redis and the ad archive, and the secret keys, for any process.
 
-Explicit settings win; otherwise the values come from a `ppcfetch up` (the all-in-one launcher) that
-runs in the same data folder. A *source* is a way to read Google's ad archive: directly, through a
-paid provider, or from the demo's emulator, whose ads are *invented*.
+A user runs `ppcfetch up`, the all-in-one launcher, and then `ppcfetch status` in a second terminal.
+The second command has no URLs in its settings, so it uses the URLs that the launcher has written to
+the data folder. Explicit settings always win.
+
+A *source* is a way to read Google's ad archive: directly, through a paid provider, or from the
+demo's emulator. An emulator's ads are *invented*. The demo's invented shops are named here too.
 """
 
 import secrets
@@ -47,18 +50,23 @@ def find_addresses(settings: Settings) -> Addresses:
     The archive's URL may be empty, because only workers need it. Raises: ConfigurationError if the
     database or Redis has no URL.
     """
-    empty = Addresses(database="", redis="", archive="", emulated=False)
-    local = running.find(settings.data_dir) or empty
+    launcher = running.find(settings.data_dir)
+    if launcher is None:
+        launcher = Addresses(database="", redis="", archive="", emulated=False)
     # A process that is configured for the emulator must not inherit a real archive's URL.
-    if settings.source == EMULATOR.name and not local.emulated:
-        local = replace(local, archive="", source=EMULATOR.name)
-    addresses = Addresses(
-        database=_reveal(settings.database_url) or local.database,
-        redis=_reveal(settings.redis_url) or local.redis,
-        archive=settings.source_address or local.archive,
-        emulated=settings.source_address is None and local.emulated,
-        source=settings.source if settings.source_address else local.source,
+    if settings.source == EMULATOR.name and not launcher.emulated:
+        launcher = replace(launcher, archive="", source=EMULATOR.name)
+
+    addresses = replace(
+        launcher,
+        database=_reveal(settings.database_url) or launcher.database,
+        redis=_reveal(settings.redis_url) or launcher.redis,
     )
+    if settings.source_address is not None:
+        addresses = replace(addresses, emulated=False)
+    if settings.source_address:
+        addresses = replace(addresses, archive=settings.source_address, source=settings.source)
+
     required = {"PPCFETCH_DATABASE_URL": addresses.database, "PPCFETCH_REDIS_URL": addresses.redis}
     missing = [name for name, value in required.items() if not value]
     if missing:
@@ -75,26 +83,39 @@ def find_source(settings: Settings) -> Source:
 
     Raises: ConfigurationError, as `find_addresses`.
     """
-    name, address = settings.source, settings.source_address
-    if address is None:
-        urls = find_addresses(settings)
-        name = EMULATOR.name if urls.emulated else urls.source
-        address = urls.archive
+    name, address = _source_name_and_address(settings)
     host = urlsplit(address).hostname
+    # If only a URL is configured, its host decides between Google and an emulator.
     if name is None:
         if not _is_emulator_host(host, settings):
             return replace(GOOGLE, address=address, only_country=settings.only_country)
         name = EMULATOR.name
-    invented = SOURCES[name].is_invented or bool(settings.source and settings.declares_emulated_ads)
+
+    source = SOURCES[name]
+    # The settings may name a real source, and declare that an emulator plays its part.
+    is_declared_emulated = bool(settings.source and settings.declares_emulated_ads)
+    has_invented_ads = source.is_invented or is_declared_emulated
     # An emulator or local server also serves the ads' previews; otherwise Google's hosts do.
-    preview_url = address if invented or is_loopback(host or "") else None
+    preview_address = None
+    if has_invented_ads or is_loopback(host or ""):
+        preview_address = address
     return replace(
-        SOURCES[name],
+        source,
         address=address,
-        is_invented=invented,
-        preview_address=preview_url,
+        is_invented=has_invented_ads,
+        preview_address=preview_address,
         only_country=settings.only_country,
     )
+
+
+def _source_name_and_address(settings: Settings) -> tuple[str | None, str]:
+    """Return the source's name, or None if none was chosen, and its URL."""
+    if settings.source_address is not None:
+        return settings.source, settings.source_address
+    addresses = find_addresses(settings)
+    if addresses.emulated:
+        return EMULATOR.name, addresses.archive
+    return addresses.source, addresses.archive
 
 
 def _is_emulator_host(host: str | None, settings: Settings) -> bool:
@@ -168,4 +189,6 @@ def secret_key(settings: Settings) -> str:
 
 
 def _reveal(secret: SecretStr | None) -> str | None:
-    return secret.get_secret_value() if secret is not None else None
+    if secret is None:
+        return None
+    return secret.get_secret_value()

@@ -4,7 +4,7 @@ Each `open_*` function registers its cleanup on the caller's `ExitStack`. Most t
 the lease, the time for which a worker may hold a job without renewing it.
 """
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from datetime import timedelta
 from functools import partial
@@ -24,7 +24,8 @@ from ppcfetch.infrastructure.database.elastic_pool import IDLE_SECONDS
 from ppcfetch.infrastructure.database.engine import Engine, make_engine
 from ppcfetch.infrastructure.database.restored import is_drill
 from ppcfetch.infrastructure.local_servers import running
-from ppcfetch.infrastructure.redis.connections import Connections, connect
+from ppcfetch.infrastructure.redis.connections import Connections
+from ppcfetch.infrastructure.redis.connections import connect as connect_to_redis
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms import Alarms, build_alarm_causes
 from ppcfetch.operations.database_alarm import DatabaseAlarm
@@ -84,7 +85,7 @@ def open_engine(  # noqa: PLR0913 - keywords with defaults
 def open_redis(stack: ExitStack, url: str, *, timeout: timedelta) -> Connections:
     """Return Redis clients whose `timeout` is clamped to between 0.5 and 5 seconds."""
     timeout = max(min(MAX_REDIS_TIMEOUT, timeout), MIN_REDIS_TIMEOUT)
-    clients = connect(url, block=MAX_STREAM_BLOCK, answer=timeout)
+    clients = connect_to_redis(url, block=MAX_STREAM_BLOCK, answer=timeout)
     stack.callback(clients.close)
     return clients
 
@@ -102,8 +103,9 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
 ) -> ArchiveClient:
     """Return a client for the ad archive at `url`; for a paid provider, a `ProviderClient`.
 
-    `pay` accounts for billed requests. `control_history` stores the results of control queries,
-    which request a domain known to have ads in order to detect false empty responses.
+    `connect` opens the HTTP connections, and `pay` accounts for billed requests. `control_history`
+    stores the results of control queries, which request a domain known to have ads in order to
+    detect false empty responses.
 
     Raises: ConfigurationError if the URL is empty, or a provider has no API key.
     """
@@ -134,35 +136,43 @@ def open_client(  # noqa: PLR0913 - half are keyword-only
 
 
 def _client_factory(settings: Settings, url: str, pay: Pay | None) -> Callable[..., ArchiveClient]:
-    # `running.find` looks for a running `ppcfetch up`, whose source of ads is the fallback.
-    has_source = settings.source_address or running.find(settings.data_dir)
-    source = find_source(settings) if has_source else None
-    if source is None or not source.is_billed:
+    """Return the client class for the source of ads, with the arguments that only it takes."""
+    # Without a source in the settings or from a running `ppcfetch up`, there is only the URL.
+    if not settings.source_address and not running.find(settings.data_dir):
         return partial(ArchiveClient, url)
-    # A job may wait for one lease period before its request, and must still finish before it counts
-    # as stalled.
-    deadline = max(settings.limits.stall - settings.limits.lease, ARCHIVE_TIMEOUT)
+    source = find_source(settings)
+    if not source.is_billed:
+        return partial(ArchiveClient, url)
+
+    # A job counts as stalled if it saves nothing for `stall`. It may spend one lease period of that
+    # waiting for the rate limit, which leaves the rest for a slow provider's response.
+    time_before_stall = settings.limits.stall - settings.limits.lease
     return partial(
         CLIENTS[source.name],
         source,
         source_key(settings, source),
         pay=pay,
-        deadline=deadline,
+        deadline=max(time_before_stall, ARCHIVE_TIMEOUT),
         stop_within=min(settings.limits.lease / 2, ARCHIVE_TIMEOUT),
     )
 
 
 def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarms:
     """Return the alarms (lasting problems), which workers evaluate and commands display."""
-    post = make_alarm_sender(settings)
-    database_folder = settings.data_dir / "postgres"
-    is_embedded = settings.database_url is None and database_folder.is_dir()
+    sender = make_alarm_sender(settings)
+    if sender:
+        sender = partial(_send_unless_drill, engine, sender)
+    # Only the embedded database has a folder on this machine.
+    embedded_folder = None
+    if settings.database_url is None and (settings.data_dir / "postgres").is_dir():
+        embedded_folder = settings.data_dir / "postgres"
+
     causes = build_alarm_causes(
         engine,
         redis.general,
         lease=settings.limits.lease,
         egresses=settings.egresses,
-        folder=database_folder if is_embedded else None,
+        folder=embedded_folder,
         pictures_mb=settings.pictures_mb,
         backup_overdue=settings.backup_overdue,
         has_automatic_backups=running.find(settings.data_dir) is not None,
@@ -173,10 +183,16 @@ def make_alarms(engine: Engine, redis: Connections, settings: Settings) -> Alarm
         engine,
         causes,
         grace_period=settings.limits.lease,
-        # A copy that was restored as a rehearsal (a drill) must not notify anybody.
-        post=(lambda news: not is_drill(engine) and post(news)) if post else None,
+        post=sender,
         skippable=partial(skippable_alarms, engine),
     )
+
+
+def _send_unless_drill(engine: Engine, send: AlarmSender, alarm: Mapping[str, object]) -> bool:
+    """Send an alarm, unless the database is a copy that was restored as a rehearsal (a drill)."""
+    if is_drill(engine):
+        return False
+    return send(alarm)
 
 
 def make_database_alarm(redis: Connections, settings: Settings) -> DatabaseAlarm:
@@ -194,7 +210,9 @@ def make_alarm_sender(settings: Settings) -> AlarmSender | None:
     if settings.alarm_mail and settings.mail_server:
         addresses = mail_addresses(settings.alarm_mail)
         senders += [partial(mail_alarm, settings.mail_server, address) for address in addresses]
-    return combine_senders(senders, f"{settings.links_to}/ops") if senders else None
+    if not senders:
+        return None
+    return combine_senders(senders, f"{settings.links_to}/ops")
 
 
 def pruner(engine: Engine, settings: Settings, *, skip: int = 0) -> Pruner:

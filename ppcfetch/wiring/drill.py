@@ -46,7 +46,7 @@ def settings_for_searches(settings: Settings) -> Settings:
 
 def _read_country_unless_drill(settings: Settings) -> str | None:
     """Return the country to search in, or None for all. Raises: NotAllowedNow in a drill."""
-    from ppcfetch.wiring.local_stack import running_database  # noqa: PLC0415 - only for commands
+    from ppcfetch.wiring.running_database import running_database  # noqa: PLC0415 - only for commands
 
     origin, country = DataOrigin(), settings.only_country
     if settings.database_url is None and not is_present(settings.data_dir / "postgres"):

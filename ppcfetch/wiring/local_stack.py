@@ -7,13 +7,12 @@ Linux it imports the application once and forks, so that the last four share one
 
 import gc
 import json
-import os
 import socket
 import sys
 import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from dataclasses import replace
+from collections.abc import Callable
+from contextlib import ExitStack
+from dataclasses import dataclass, replace
 from http import HTTPStatus
 from http.client import HTTPConnection, HTTPException
 from importlib import import_module
@@ -36,7 +35,6 @@ from ppcfetch.infrastructure.local_servers.supervisor import (
     Program,
     Supervisor,
 )
-from ppcfetch.infrastructure.local_servers.system_user import find_data_root
 from ppcfetch.infrastructure.local_servers.wheels import require_local
 from ppcfetch.infrastructure.memory import fill_heap_gaps, release_memory
 from ppcfetch.pool import Pool
@@ -56,6 +54,8 @@ READY_SECONDS = 300.0
 _WARN_AFTER_SECONDS = 30.0
 POLL_SECONDS = 0.1
 LOOPBACK = "127.0.0.1"
+_LOOPBACK_OF_WILDCARD = {"0.0.0.0": LOOPBACK, "::": "::1"}  # noqa: S104 - compared, not bound
+"""Where to reach a site that listens on all addresses."""
 _DEMO_SHOPS_FILE = "demo-shops"
 _SHARED_CODE = (
     "gunicorn.app.wsgiapp",
@@ -66,6 +66,15 @@ _SHARED_CODE = (
     "workers.main",
 )
 """The modules to import before forking."""
+
+
+@dataclass(frozen=True, slots=True)
+class _Retry:
+    """When to try again to start a server whose restart has failed."""
+
+    at: float
+    """The time by `time.monotonic`."""
+    delay_seconds: float
 
 
 class LocalStack:
@@ -85,8 +94,7 @@ class LocalStack:
         self._supervisor = supervisor
         self._print_line = print_line
         self._servers: list[EmbeddedServer] = []
-        self._retries: dict[EmbeddedServer, tuple[float, float]] = {}
-        """Maps a server whose restart failed to (next retry time, current delay in seconds)."""
+        self._retries: dict[EmbeddedServer, _Retry] = {}
         self._folder = settings.data_dir.absolute()
         self._logs = self._folder / "logs"
         self._stack = ExitStack()
@@ -102,6 +110,7 @@ class LocalStack:
         host, port = self._settings.host, self._settings.port
         _require_free_port(host, port)
         addresses = self._start_servers()
+        # A missing secret key shows that the folder is new, so look before creating the key.
         has_demo_shops = _keep_demo_shops(self._folder)
         ensure_secret_key(self._folder)
         # Publish the servers' URLs in the data folder, where other ppcfetch processes find them.
@@ -142,23 +151,29 @@ class LocalStack:
         A failed restart is retried with backoff: a full disk must not stop site and workers.
         """
         for server in self._servers:
-            retry_at, delay = self._retries.get(server, (0.0, 0.0))
-            if server.alive() or time.monotonic() < retry_at:
+            if server.alive():
                 continue
-            if not delay:
+            retry = self._retries.get(server)
+            if retry is None:
                 structlog.get_logger().warning("server.died", name=server.name)
                 self._print_line(f"{server.name} has died; restarting it")
-            try:
-                self._start_server(server)
-            except ConfigurationError as error:
-                delay = min(max(delay * 2, MIN_BACKOFF_SECONDS), MAX_BACKOFF_SECONDS)
-                self._retries[server] = time.monotonic() + delay, delay
-                log = structlog.get_logger()
-                log.warning("server.not_started", name=server.name, error=str(error))
-                self._print_line(f"{error}; trying again in {delay:g} s")
-            else:
-                if self._retries.pop(server, None):
-                    self._print_line(f"{server.name} is running again")
+                self._restart_server(server, last_delay=0.0)
+            elif time.monotonic() >= retry.at:
+                self._restart_server(server, last_delay=retry.delay_seconds)
+
+    def _restart_server(self, server: EmbeddedServer, *, last_delay: float) -> None:
+        """Start a dead server. If that fails, schedule a retry after twice the last delay."""
+        try:
+            self._start_server(server)
+        except ConfigurationError as error:
+            delay = min(max(last_delay * 2, MIN_BACKOFF_SECONDS), MAX_BACKOFF_SECONDS)
+            self._retries[server] = _Retry(time.monotonic() + delay, delay)
+            structlog.get_logger().warning("server.not_started", name=server.name, error=str(error))
+            self._print_line(f"{error}; trying again in {delay:g} s")
+            return
+        if server in self._retries:
+            del self._retries[server]
+            self._print_line(f"{server.name} is running again")
 
     def wait_until_ready(self) -> None:
         """Wait until the site is ready; only then start the transcriber, which would delay it.
@@ -215,24 +230,30 @@ class LocalStack:
     def _start_transcriber(self) -> None:
         if not may_transcribe(self._settings):
             return
-        missing = ocr_install_advice()
+        why_ocr_is_missing = ocr_install_advice()
         if self._ocr_lock is not None:
-            if missing:
+            if why_ocr_is_missing:
                 self._print_line("Installing RapidOCR in the background, to read pictures …")
             lock_file = str(self._ocr_lock.absolute())
             self._start_program("transcriber", "transcribe", "--install-ocr", lock_file)
-        elif missing:
-            self._print_line(f"The words in pictures are not read, because {missing}.")
+        elif why_ocr_is_missing:
+            self._print_line(f"The words in pictures are not read, because {why_ocr_is_missing}.")
         else:
             self._start_program("transcriber", "transcribe")
 
     def _start_servers(self) -> Addresses:
         settings = self._settings
-        database = settings.database_url and settings.database_url.get_secret_value()
-        redis = settings.redis_url and settings.redis_url.get_secret_value()
+        if settings.database_url:
+            database_url = settings.database_url.get_secret_value()
+        else:
+            database_url = self._add_server(choice.database_server(self._folder))
+        if settings.redis_url:
+            redis_url = settings.redis_url.get_secret_value()
+        else:
+            redis_url = self._add_server(choice.stream_server(self._folder))
         return Addresses(
-            database=database or self._add_server(choice.database_server(self._folder)),
-            redis=redis or self._add_server(choice.stream_server(self._folder)),
+            database=database_url,
+            redis=redis_url,
             archive=settings.source_address or f"http://{LOOPBACK}:{free_port()}",
             emulated=settings.source_address is None,
             source=settings.source,
@@ -267,37 +288,6 @@ class LocalStack:
         }
         command = [sys.executable, "-m", module, *arguments]
         return Program(name, command, environment, self._logs / f"{name}.log")
-
-
-@contextmanager
-def running_database(settings: Settings, *, may_create: bool = True) -> Iterator[str]:
-    """Yield the database's URL, starting the embedded server temporarily if necessary.
-
-    Raises: ConfigurationError if a new database would be needed, and `may_create` is false or the
-    optional packages (wheels) for a local installation are missing.
-    """
-    local = running.find(settings.data_dir)
-    if settings.database_url is not None:
-        yield settings.database_url.get_secret_value()
-    elif local is not None:
-        running.ignore_libpq_variables(local.database)
-        yield local.database
-    else:
-        server = choice.database_server(settings.data_dir)
-        data_root = find_data_root(server.folder) if os.access(server.folder, os.X_OK) else None
-        if not may_create and (data_root is None or not (data_root / "data").exists()):
-            raise ConfigurationError(
-                f"no database was found in {server.folder}: run the command in the folder where"
-                " you start ppcfetch, and as the same user; or set PPCFETCH_DATA_DIR or"
-                " PPCFETCH_DATABASE_URL"
-            )
-        # Production has PostgreSQL but no wheels. A forgotten URL must not create a database there.
-        if data_root is None:
-            require_local("the embedded database", otherwise=", or set PPCFETCH_DATABASE_URL")
-        refuse_foreign_files(settings.data_dir, with_postgres=True, with_valkey=False)
-        hide_from_git(settings.data_dir)
-        with server:
-            yield server.url
 
 
 def free_port() -> int:
@@ -358,12 +348,14 @@ def _require_free_port(host: str, port: int) -> None:
 
 def _why_not_ready(settings: Settings) -> str | None:
     """Request the site's readiness endpoint. Return why it is not ready, or None if it is."""
-    host = {"0.0.0.0": LOOPBACK, "::": "::1"}.get(settings.host, settings.host)  # noqa: S104 - compared, not bound
+    host = _LOOPBACK_OF_WILDCARD.get(settings.host, settings.host)
     connection = HTTPConnection(host, settings.port, timeout=5)  # the site itself may take 2 s
     try:
         connection.request("GET", "/readyz")
         response = connection.getresponse()
-        return None if response.status == HTTPStatus.OK else str(json.load(response)["reason"])
+        if response.status == HTTPStatus.OK:
+            return None
+        return str(json.load(response)["reason"])
     except OSError, HTTPException, ValueError, KeyError:
         return "no response yet"
     finally:

@@ -1,9 +1,15 @@
 """Build a worker's rate limiters, so that Google's ad archive does not block it.
 
-Each kind of request has its own limit: searches, and the pictures and scripts that are the
-*previews* of ads. A limit is a token bucket in Redis, one per *egress* (proxy or direct
-connection). At a paid provider (`is_billed`), the bucket only keeps a short gap between searches.
-The provider's plan and its hourly limit decide how many are sent.
+When a user checks a domain with 400 ads, its few searches should go out at once. A background job
+that reads thousands of pages must instead keep to a steady rate, and leave room for that user.
+
+So each limit is a token bucket in Redis. Its size (the *burst*) is how many requests may go out at
+once, and background jobs leave a part of it (the *reserve*) to waiting users. There is one bucket
+for each *egress* (a proxy or the direct connection) and each kind of request: searches, and the
+pictures and scripts that are the *previews* of ads. After a block, an egress pauses for a cooldown.
+
+At a paid provider (`is_billed`), the bucket only keeps a short gap between searches. The provider's
+plan and its hourly limit decide how many are sent.
 """
 
 from collections.abc import Mapping
@@ -40,7 +46,8 @@ SEARCH_RESERVE = 0.75
 PICTURE_RESERVE = 0.93
 """The fraction of a burst that background jobs leave for waiting users: 22 of 24 pictures."""
 SCRIPT_RATE_FACTOR = 0.4
-"""Scripts get this fraction of the picture rate: their host blocks two a second in minutes."""
+"""Scripts get this fraction of the picture rate. At two requests a second, their host blocks us
+within minutes."""
 MIN_SCRIPT_BURST = 1.1
 """The smallest bucket: one request, plus a fraction as users' head start over bulk jobs."""
 FULL_BUCKET_RATE = 1000
@@ -57,24 +64,29 @@ type Limiters = Mapping[RequestKind, PoliteRateLimiter]
 
 def build_pace_limits(settings: Settings) -> PaceLimits:
     """Return the request rates and budgets that the settings specify."""
-    picture_rate = settings.pictures_per_second
-    rates = {
-        RequestKind.SEARCHES: settings.requests_per_second,
-        RequestKind.PICTURES: picture_rate,
-        RequestKind.SCRIPTS: picture_rate and picture_rate * SCRIPT_RATE_FACTOR,
-    }
-    limits = PaceLimits(
+    first_cooldown = _first_block_cooldown(settings)
+    search_rules = _bucket_rules(settings, RequestKind.SEARCHES, first_cooldown)
+    return PaceLimits(
         egresses=settings.egresses,
-        rates=rates,
+        rates={kind: _rate(settings, kind) for kind in RequestKind},
         per_day=settings.requests_per_day,
-        first_rest=_first_block_cooldown(settings),
+        first_rest=first_cooldown,
         interactive_pages=settings.interactive_pages,
         bulk_pages=settings.budget_of(Pool.BULK).pages,
         is_billed=settings.is_billed,
         ordinary_searches=settings.ask_above_pages or DEFAULT_SEARCH_CEILING,
+        reserve=search_rules.reserve_at(settings.requests_per_second or 0),
     )
-    search_rules = _bucket_rules(settings, limits, RequestKind.SEARCHES)
-    return replace(limits, reserve=search_rules.reserve_at(settings.requests_per_second or 0))
+
+
+def _rate(settings: Settings, kind: RequestKind) -> float | None:
+    """Return the permitted requests per second over each egress, or None if there is no limit."""
+    if kind is RequestKind.SEARCHES:
+        return settings.requests_per_second
+    picture_rate = settings.pictures_per_second
+    if kind is RequestKind.SCRIPTS and picture_rate:
+        return picture_rate * SCRIPT_RATE_FACTOR
+    return picture_rate
 
 
 def _first_block_cooldown(settings: Settings) -> timedelta | None:
@@ -101,13 +113,18 @@ def publish_limits(
         if origin.kind and not origin.accepts(find_source(settings)):
             return
         record_pace_limits(connection, limits)
-        provider = settings.source if limits.is_billed else None
-        key = settings.source_key.get_secret_value() if settings.source_key else None
-        is_changed = choose_provider(connection, provider, key)
-        if is_changed:
-            forget_search_blocks(connection)
-    if is_changed:
-        _buckets(settings, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer).forget()
+        provider = None
+        if limits.is_billed:
+            provider = settings.source
+        api_key = None
+        if settings.source_key:
+            api_key = settings.source_key.get_secret_value()
+        has_changed = choose_provider(connection, provider, api_key)
+        if not has_changed:
+            return
+        forget_search_blocks(connection)
+    # Reset the buckets in Redis only after the change has been committed.
+    _buckets(settings, redis, clock, kind=RequestKind.SEARCHES, consumer=consumer).forget()
 
 
 def open_limiters(
@@ -149,25 +166,34 @@ def _buckets(
         rate_per_second=limits.rates[kind],
         clock=clock,
         process_name=consumer,
-        rules=_bucket_rules(settings, limits, kind),
+        rules=_bucket_rules(settings, kind, limits.first_rest),
     )
 
 
-def _bucket_rules(settings: Settings, limits: PaceLimits, kind: RequestKind) -> RateRules:
-    """Return the bucket size (`burst`), reserve and cooldowns after a block."""
+def _bucket_rules(
+    settings: Settings, kind: RequestKind, first_cooldown: timedelta | None
+) -> RateRules:
+    """Return a bucket's burst size, its reserve, and its cooldowns after a block."""
     rules = RateRules()
-    if limits.first_rest:
+    if first_cooldown:
         # With long cooldowns, a reduced rate recovers day by day instead of with each response.
-        rules = RateRules(recovery=0, max_cooldown=limits.first_rest)
+        rules = RateRules(recovery=0, max_cooldown=first_cooldown)
     # Limit the trial request after a cooldown: if its worker dies, all others wait for it.
     rules = replace(rules, trial_timeout=min(rules.trial_timeout, settings.limits.lease / 2))
+
+    rate = _rate(settings, kind) or 0
     if kind is RequestKind.SCRIPTS:
-        return replace(rules, burst=max(MIN_SCRIPT_BURST, limits.rates[kind] or 0))
+        # The bucket holds the requests of one second.
+        return replace(rules, burst=max(MIN_SCRIPT_BURST, rate))
+
     if kind is RequestKind.PICTURES:
-        if settings.previews_per_second is not None:
+        if settings.previews_per_second is not None:  # The operator has chosen the rate.
             return replace(rules, burst=PICTURE_BURST)
+        # At the default rate, keep nearly a whole page of pictures ready for a waiting user.
         return replace(rules, burst=PICTURE_BURST, reserve=PICTURE_RESERVE, starts_full=True)
+
     if settings.uses_cautious_rate:
+        # The default search rate is slow, so keep a small domain's searches ready for a user.
         return replace(rules, burst=SEARCH_BURST, reserve=SEARCH_RESERVE, starts_full=True)
-    is_fast = (limits.rates[kind] or 0) >= FULL_BUCKET_RATE
-    return replace(rules, starts_full=is_fast or limits.is_billed)
+    # For any other search rate, the burst size follows from the rate.
+    return replace(rules, starts_full=rate >= FULL_BUCKET_RATE or settings.is_billed)

@@ -159,6 +159,10 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             database_facts=examine_database,
             every=settings.schedule_every,
         )
+        send_mail, can_mail = None, None
+        if mail_server is not None:
+            send_mail = partial(send, mail_server)
+            can_mail = partial(_can_mail, writing, mail_server)
         yield Services(
             catalogue=Catalogue(reading, settings.limits.lease),
             # Accounts and signing in.
@@ -172,8 +176,8 @@ def open_site(settings: Settings, *, threads: int) -> Iterator[Services]:
             delete_user=partial(delete_user, writing, keep_an_operator=True),
             dismiss_restore_notice=partial(dismiss_user_notice, writing),
             read_own_data=partial(read_own_data, writing),
-            send_mail=None if mail_server is None else partial(send, mail_server),
-            can_mail=None if mail_server is None else partial(_can_mail, writing, mail_server),
+            send_mail=send_mail,
+            can_mail=can_mail,
             account_mail=AccountMail(writing),
             second_factors=SecondFactors(writing),
             address_changes=AddressChanges(writing),

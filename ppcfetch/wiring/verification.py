@@ -1,8 +1,13 @@
 """Set up verification: probes that detect changes in the responses of Google's ad archive.
 
-Workers run a `Verifier` in the background; `ppcfetch archive verify` and `record` call
-`open_session` directly. Each request needs a *permit* from the rate limiter of its kind
-(searches, pictures or scripts). The permit names the *egress*, the proxy or direct route to use.
+Google may change its responses without notice, for example by moving an ad's date to another field.
+To notice that, *probes* request a domain that is known to have ads, and test what comes back.
+
+Each request needs a *permit* from a rate limiter. The permit names the *egress*, the proxy or
+direct route to use. The permits come from one of two places:
+
+- A worker runs a `Verifier` in the background, which shares the rate limiters of the worker's jobs.
+- `ppcfetch archive verify` and `record` call `open_session` directly, and use its local limiter.
 """
 
 from collections.abc import Callable, Iterator
@@ -44,8 +49,8 @@ _MAX_PERMIT_WAIT = timedelta(minutes=5)
 class Verifier:
     """Verifies the archive's responses periodically, and after a job has failed permanently.
 
-    It uses the worker's rate limiters, and reports blocks to them. With a `gate`, its searches take
-    turns with those of jobs.
+    It uses the worker's rate limiters, and reports blocks to them. The `gate` decides who may send
+    the next search; with it, the probes' searches take turns with those of jobs.
     """
 
     def __init__(
@@ -88,7 +93,7 @@ class Verifier:
         search_limiter = self._limiters[RequestKind.SEARCHES]
         with open_session(self._settings, Journal(), limiter=search_limiter) as session:
             session.archive.only_country = country
-            # Send every probe's request through the worker's rate limiters.
+            # Replace the session's local limiter with the worker's shared rate limiters.
             session.paced = self._send
             _run_due_probes(due, session, self._database)
 
@@ -105,16 +110,21 @@ class Verifier:
 
     def _wait_for_permit(self, request_kind: RequestKind) -> Permit:
         """Wait for a permit. Raises: NotYet if that would take too long, or after `stop`."""
-        acquire = self._limiters[request_kind].acquire
-        gate = None if request_kind.is_preview else self._gate
         while not self._stopping.is_set():
-            permit_or_delay = gate.acquire_without_job(acquire) if gate else acquire(Pool.BULK)
+            permit_or_delay = self._request_permit(request_kind)
             if isinstance(permit_or_delay, Permit):
                 return permit_or_delay
             if permit_or_delay > _MAX_PERMIT_WAIT:
                 break
             self._clock.sleep(permit_or_delay.total_seconds())
         raise NotYet("not requested: the rate limit allows none at the moment")
+
+    def _request_permit(self, request_kind: RequestKind) -> Permit | timedelta:
+        """Return a permit, or the time to wait before asking again."""
+        limiter = self._limiters[request_kind]
+        if self._gate and not request_kind.is_preview:
+            return self._gate.acquire_without_job(limiter.acquire)
+        return limiter.acquire(Pool.BULK)
 
 
 def _find_permitted_verification(settings: Settings, database: Engine) -> DueVerification | None:
@@ -133,17 +143,22 @@ def _find_permitted_verification(settings: Settings, database: Engine) -> DueVer
         if is_closed_after_restore(connection):
             return None
         origin = read_origin(connection)
-    return due if origin.kind is None or origin.accepts(source) else None
+    # The origin is the source that the stored ads came from. A new database has none yet.
+    if origin.kind is not None and not origin.accepts(source):
+        return None
+    return due
 
 
 def _run_due_probes(due: DueVerification, session: ProbeContext, database: Engine) -> None:
-    """Run the due probes and store the result. A failed spot check leads to a full verification."""
+    """Run the due probes and store the result. If a test request fails, all probes are run."""
     if due is DueVerification.TEST_REQUEST and responds_as_expected(session):
         record_good_response(database)
         return
     probes = verify(session, with_one_search=due is DueVerification.FIRST_PAGE)
-    # If even the first probe was inconclusive (`holds` is None), there is nothing to store.
-    if probes[0].holds is not None:
+    # `holds` says whether a probe passed, and is None if the probe was inconclusive. If even the
+    # first probe was inconclusive, there is nothing to store.
+    first_probe = probes[0]
+    if first_probe.holds is not None:
         store_verification(database, probes)
 
 

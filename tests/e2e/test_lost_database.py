@@ -9,7 +9,8 @@ import pytest
 
 from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
 from ppcfetch.settings import load_settings
-from ppcfetch.wiring.local_stack import free_port, running_database
+from ppcfetch.wiring.local_stack import free_port
+from ppcfetch.wiring.running_database import running_database
 from tests.e2e.test_up import PATIENCE, SETTINGS, up
 from tests.support.archives.emulated import running_emulator
 from tests.support.archives.sources import environment_for

@@ -38,7 +38,7 @@ from ppcfetch.settings import PREFIX, Settings, settings_in_environment
 from ppcfetch.settings.parsing import data_folder
 from ppcfetch.wiring.addresses import DEMO_EMAIL, find_source
 from ppcfetch.wiring.connections import open_engine
-from ppcfetch.wiring.local_stack import running_database
+from ppcfetch.wiring.running_database import running_database
 
 _DEFAULT_FILE = Path(".env")
 _REAL_ADS_FOLDER = "ppcfetch-data"

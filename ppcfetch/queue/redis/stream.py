@@ -155,8 +155,10 @@ class RedisDeliveries:
                     raise
                 ensure_group(self._reader, self._stream)
                 return []
+        if not response:
+            return []
         # The response is [(stream, entries)]. A new message has the delivery count 1.
-        entries = response[0][1] if response else []
+        entries = response[0][1]
         return [
             self._delivery(message_id, 1, list(chain.from_iterable(fields.items())))
             for message_id, fields in entries
@@ -180,8 +182,9 @@ class RedisDeliveries:
         return [self._delivery(*row) for row in rows]
 
     def _read_group(self, count: int, block_ms: int) -> Any:
-        # BLOCK 0 would wait forever.
-        block: list[str | int] = ["BLOCK", block_ms] if block_ms > 0 else []
+        block: list[str | int] = []
+        if block_ms > 0:  # BLOCK 0 would wait forever.
+            block = ["BLOCK", block_ms]
         return command(
             self._reader, "XREADGROUP", "GROUP", CONSUMER_GROUP, self._consumer,
             "COUNT", count, *block,
@@ -240,8 +243,11 @@ class RedisAcknowledger:
             return 0
         arguments: list[Argument] = [pool.value]
         for delivery in deliveries:
-            # A payload that we cannot read may be a newer worker's: it is passed on unchanged.
-            payload = delivery.raw if delivery.job_id is None else encode(delivery.job_id)
+            if delivery.job_id is None:
+                # A payload that we cannot read may be a newer worker's, so pass it on unchanged.
+                payload = delivery.raw
+            else:
+                payload = encode(delivery.job_id)
             arguments += [*_delivery_arguments(delivery), payload]
         return int(self._scripts.run("move", self._keys.live_and_streams, arguments))
 

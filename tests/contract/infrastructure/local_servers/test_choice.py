@@ -20,7 +20,7 @@ from ppcfetch.infrastructure.local_servers.conda_forge import (
 from ppcfetch.infrastructure.local_servers.installed import Installed
 from ppcfetch.infrastructure.local_servers.postgres import EmbeddedPostgres
 from ppcfetch.settings import settings_from
-from ppcfetch.wiring.local_stack import running_database
+from ppcfetch.wiring.running_database import running_database
 from tests.e2e.test_make import executable
 from tests.support.servers.chosen import suits_the_tests
 from tests.support.servers.embedded import short_folder
