@@ -84,10 +84,8 @@ class EndingDetector:
 
         was_edited_out = any(not sighting.version.is_current for sighting in final_sightings)
         if not phrase.is_offer:
-            is_whole_headline_part = phrase.place is Place.HEADLINE and not ends_in_ellipsis(
-                phrase.text
-            )
-            if is_whole_headline_part and not was_edited_out:
+            is_truncated = ends_in_ellipsis(phrase.text)
+            if phrase.place is Place.HEADLINE and not is_truncated and not was_edited_out:
                 return CopyChangeKind.PHRASE_ENDED
             return None
 

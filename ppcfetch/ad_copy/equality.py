@@ -30,7 +30,7 @@ _SYMBOL_PATTERN = re.compile(r"\d+|[^\w\s.,:;!'’®™–—-]")
 """Matches numbers, and symbols such as "%" or "&", but not ordinary punctuation."""
 _LETTER = r"[^\W\d]"
 _NUMBER_PATTERN = re.compile(
-    rf"(?<!{_LETTER}{{2}})\d+(?!{_LETTER}{{2}})"  # Digits without two letters on either side.
+    rf"(?<!{_LETTER}{{2}})\d+(?!{_LETTER}{{2}})"  # Digits, unless beside two letters.
     r"|\d\d+"  # Two or more digits anywhere.
     r"|\+"
 )
@@ -45,9 +45,9 @@ def are_equal_ads(history: PhraseHistory, new: Sighting, old: Sighting) -> bool:
         return False
     new_ad = history.phrases_in(new.version)
     old_ad = history.phrases_in(old.version)
-    if _is_product_unclear(new.phrase, new_ad) or _may_be_reversed_route(
-        new.phrase, new_ad, old_ad
-    ):
+    if _is_product_unclear(new.phrase, new_ad):
+        return False
+    if _may_be_reversed_route(new.phrase, new_ad, old_ad):
         return False
 
     # Ignore the order, unless it assigns prices to products: "Sofas - £399 - Beds - £199".

@@ -1,8 +1,10 @@
 """Notice that an old price is back because a paused ad runs again.
 
 "Tents $80" paused in May, and a new ad said "Tents $60", which was reported as a cut. In June, the
-$60 ad stops and the $80 ad resumes. No ad is new or edited, so `offer_changes` sees nothing, but
-the price has risen again. Below, "old" and "new" are the amounts of the original change: $80, $60.
+$60 ad stops and the $80 ad resumes. No ad is new or edited, so there is no new text to evaluate,
+but the price has risen again.
+
+Below, "old" and "new" are the amounts of the original change: $80 and $60.
 """
 
 from dataclasses import replace

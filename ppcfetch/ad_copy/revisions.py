@@ -141,7 +141,7 @@ class EventReviser:
 
     @cached_property
     def _family_by_topic(self) -> Mapping[int, int]:
-        """A family's ID is the topic of its first phrase, unless that phrase has a stored ID."""
+        """Family IDs: the one that the first phrase's event has, or else that phrase's topic."""
         family_by_topic = {}
         for topic, first_topic in find_families(self._history).items():
             first_event = self._log.began.get(first_topic)

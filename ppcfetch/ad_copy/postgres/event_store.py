@@ -62,8 +62,8 @@ def read_topic_events(
     # Only the indexes by topic match `domain || ''`, so stale statistics cannot favour another.
     to_topic = t"domain || '' = {domain} AND CAST(move ->> 'topic' AS integer) = topic"
     from_topic = t"domain || '' = {domain} AND CAST(move ->> 'old_topic' AS integer) = topic"
-    # A variant is a known phrase for another product. It replaces nothing, and only counts as a
-    # start if it belongs to the family (group of similar changes) of another topic.
+    # A variant is a known phrase for another product. It replaces nothing. Nor does it count as a
+    # start if its family (group of similar changes) has the ID of its own topic.
     is_not_variant = t"move ->> 'kind' <> {CopyChangeKind.VARIANT}"
 
     latest_start = t"""

@@ -84,14 +84,15 @@ class Coverage(NamedTuple):
 def read_coverage(connection: Connection, older: OlderAds) -> Coverage:
     """Find out whether enough of the older ads are read."""
     # An ad counts as read if it has text (`wording`), or awaits neither its download nor OCR
-    # (`to_transcribe`), as after a failed preview or a deleted picture.
+    # (`to_transcribe`), as after a failed preview or a deleted picture. `is_ad_read` waits for OCR
+    # only in text ads.
     has_read_most_of_limit = t"""EXISTS (
         SELECT FROM ad_content
         WHERE domain = cutoffs.domain AND (
             wording IS NOT NULL
             OR (state <> 'waiting' AND (NOT to_transcribe OR picture IS NULL))
         )
-        -- A row is left after skipping n - 1 rows if there are n. This avoids counting them all.
+        -- Testing for a row at this offset avoids counting all the rows.
         OFFSET greatest(previews.max_ads * 9 / 10 - 1, 0)
     )"""
     is_ad_read = t"""EXISTS (

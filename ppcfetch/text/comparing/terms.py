@@ -160,7 +160,8 @@ def _word_regex(part: str, letter_regex: LetterRegex) -> str:
     """Return a regex for a word that allows hyphens and invisible characters inside it."""
     if is_spaced(part):
         return WORD_JOINERS.join(map(letter_regex, part))
-    # A syllable is a letter with its vowel marks. A further mark would make the last another one.
+    # A syllable is a letter with its vowel marks. No further mark may follow the last syllable,
+    # because that would make it a different syllable.
     syllables = []
     for syllable in SYLLABLE.findall(part):
         letter, vowel_marks = syllable[0], syllable[1:]
