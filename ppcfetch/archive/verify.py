@@ -25,8 +25,6 @@ from ppcfetch.errors import (
     Retryable,
 )
 
-__all__ = ["ARCHIVE_PROBES", "ProbeContext", "ProbeResult", "responds_as_expected", "verify"]
-
 
 @dataclass(frozen=True, slots=True)
 class ProbeResult:

@@ -11,9 +11,10 @@ import click
 
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.postgres.origin import read_origin
+from ppcfetch.archive.probes import ProbeContext
 from ppcfetch.archive.recording.journal import Journal
 from ppcfetch.archive.sources.source import Source
-from ppcfetch.archive.verify import ProbeContext, ProbeResult, verify
+from ppcfetch.archive.verify import ProbeResult, verify
 from ppcfetch.cli.recording import refuse_other_file
 from ppcfetch.cli.terminal import prefix_errors, print_json, print_rows, print_unknown_settings
 from ppcfetch.cli.volumes import require_lasting_folder

@@ -20,10 +20,11 @@ from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.postgres.country import read_only_country
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.preview.client import PreviewClient
+from ppcfetch.archive.probes import ProbeContext
 from ppcfetch.archive.rate_limit.local import LocalRateLimiter
 from ppcfetch.archive.rate_limit.polite import PoliteRateLimiter
 from ppcfetch.archive.recording.journal import Journal
-from ppcfetch.archive.verify import ProbeContext, responds_as_expected, verify
+from ppcfetch.archive.verify import responds_as_expected, verify
 from ppcfetch.checks.permits.gate import Gate
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotYet, Retryable

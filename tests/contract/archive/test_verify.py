@@ -10,11 +10,10 @@ from fixtures.emulator.server import EmulatorServer
 from ppcfetch.archive.client import DEFAULT_CONTROL_DOMAIN, ArchiveClient
 from ppcfetch.archive.egress import DIRECT
 from ppcfetch.archive.preview.client import PreviewClient
-from ppcfetch.archive.probes import DOMAIN_WITHOUT_ADS
+from ppcfetch.archive.probes import DOMAIN_WITHOUT_ADS, ProbeContext
 from ppcfetch.archive.recording.journal import MAX_REQUESTS, Journal
 from ppcfetch.archive.verify import (
     ARCHIVE_PROBES,
-    ProbeContext,
     ProbeResult,
     verify,
 )
