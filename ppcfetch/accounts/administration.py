@@ -1,9 +1,9 @@
 """Account management for the console and the CLI: list, create, promote, disable and delete.
 
 Operators are the site's administrators. Operators and colleagues together form the *team*, whose
-members share domain lists, and *verdicts* on who is behind each advertiser. So when an operator
-disables the account of Ada, who has left the agency, she is signed out and her own checks stop, but
-her lists for the team pass to another member.
+members share their domain lists and their *verdicts* on who is behind each advertiser. Suppose that
+Ada leaves the agency, and an operator disables her account. She is signed out and her own checks
+stop, but her lists for the team pass to another member.
 
 An `OperatorAction` says who does what, for the audit log. Its field `action` is the kind of change,
 such as `AuditAction.DISABLE_USER`.

@@ -39,7 +39,6 @@ RATE_LIMITED_PREFIX = "the archive may be asked again in"
 DEFAULT_SEARCH_CEILING = 20
 """The default number of paid searches that a job may use without a user's agreement."""
 
-
 _SEARCH_BUDGET_PERCENT = {Pool.BULK: 80, Pool.INTERACTIVE: 100}
 _PREVIEW_BUDGET_PERCENT = {Pool.BULK: 60, Pool.INTERACTIVE: 90}
 _ADVICE_BY_PAUSE = {

@@ -206,7 +206,7 @@ def send(server: MailServer, mail: Mail, *, within: timedelta = DEADLINE) -> Non
 class _HeaderPolicy(EmailPolicy):
     """Folds each header, that is, breaks it into lines, with options that suit that header."""
 
-    # These call the base class on the adjusted policy. Its own methods would recurse for ever.
+    # Call the base class explicitly: the adjusted policy is a `_HeaderPolicy`, and would recurse.
     def fold(self, name: str, value: Any) -> str:
         folded: str = EmailPolicy.fold(self._for_header(name), name, value)
         return folded

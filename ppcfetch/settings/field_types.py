@@ -15,9 +15,7 @@ from ppcfetch.archive.egress import parse_proxies
 from ppcfetch.archive.placements import parse_countries, parse_platform
 from ppcfetch.archive.sources import SOURCES
 from ppcfetch.infrastructure.mail import parse_address
-from ppcfetch.settings.parsing import (
-    mail_addresses,
-)
+from ppcfetch.settings.parsing import mail_addresses
 
 MIN_SECRET_LENGTH = 32
 MAX_COUNTRIES = 20

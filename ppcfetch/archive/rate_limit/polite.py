@@ -219,8 +219,8 @@ class PoliteRateLimiter:
     def _clear_request(self, egress: str, pool: Pool) -> _Clearance:
         """Test a request against the stored blocks and the daily budget.
 
-        Only a request that may be sent is committed. Every earlier return rolls back, so that a
-        request that must wait is not counted and does not keep the egress's trial.
+        The transaction commits only if the request may be sent. Every earlier return rolls back, so
+        that a request that must wait is not counted and does not keep the egress's trial.
         """
         of_previews = self._request_kind.is_preview
         with translate_db_errors(), self._database.connect() as connection:

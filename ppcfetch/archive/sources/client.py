@@ -5,12 +5,12 @@ requests that `ArchiveClient` would send freely. Suppose that a search for shop.
 
 - If the domain had ads before, the client repeats the search. If that is empty too, it sends the
   *control query*, a search for a domain known to have ads. Both bypass SerpApi's cache.
-- If the domain is new to us, the control query is sent only if no search over the same egress has
-  found ads within the last hour.
+- If no ads were expected, the control query is sent only if none of this worker's searches over
+  the same egress has found ads within the last hour.
 
 A response that is not recognised is always an error, never "no ads".
 
-`ArchiveClient.page` calls the three methods that are overridden here: `_fetch_verified_page`,
+`ArchiveClient.page` calls three methods that are overridden here: `_fetch_verified_page`,
 `_fetch_page` and `_run_control_query`. Each provider's subclass supplies the abstract methods.
 
 Providers echo the API key, so the transport strips it from every response before parsing. Redirects

@@ -44,7 +44,8 @@ class _PlanMode(Enum):
 class _Cursor(psycopg.Cursor[Any]):
     """Prepares only the statements with the marker; any other is planned for its values.
 
-    Every statement of a web page passes through here, so it also has two shortcuts for speed.
+    Every statement of a web page passes through here, so the cursor also formats lists of strings
+    and describes columns itself, which is faster than psycopg's way.
     """
 
     def execute(self, query: Any, params: Any = None, **options: Any) -> Self:
@@ -61,7 +62,7 @@ class _Cursor(psycopg.Cursor[Any]):
 
     @property
     def description(self) -> Any:
-        """Each column's name and type. SQLAlchemy uses no more, so psycopg's details are waste."""
+        """The name and type of each column, which is all that SQLAlchemy uses."""
         result = self.pgresult
         if result is None or not result.nfields:
             return super().description

@@ -1,7 +1,7 @@
 """Remember which PostgreSQL hosts have failed this process, and which keep it waiting.
 
 A database address may list several hosts, such as a primary and its standby. Trying a frozen host
-costs seconds, so all connection pools share this record, and try a host that has failed last.
+costs seconds, so all connection pools share this record, and try the other hosts first.
 """
 
 from collections.abc import Mapping
@@ -31,7 +31,10 @@ def record_failure(*hosts: Host) -> None:
 
 
 def hosts_to_try(parameters: Mapping[str, Any]) -> list[Host]:
-    """Return the hosts in libpq's parameters, the last to fail last; [] if there is no choice."""
+    """Return the hosts in libpq's parameters, or [] if there is nothing to reorder.
+
+    Hosts that have never failed come first, and the host with the latest failure comes last.
+    """
     names = str(parameters.get("host", "")).split(",")
     ports = str(parameters.get("port", "")).split(",")
     if len(names) == 1 or len(names) != len(ports) or "hostaddr" in parameters:
