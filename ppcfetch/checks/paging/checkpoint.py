@@ -1,7 +1,14 @@
-"""The saved state of a check's job, which pages through the archive's listing of a domain's ads.
+"""The saved state of a check's job, from which any worker can continue the check.
 
-A check reads the listing in one or more passes (`lap`). The module `passes` explains why, and
-computes the checkpoint after each page. The top is the listing's first page.
+A check of a domain with 250 ads reads three pages of the archive's listing. If its worker dies
+after the second, the checkpoint tells the next worker which cursor leads to the third.
+
+The listing has the most recently shown ads first, and its first page is called the *top*. An ad
+that is shown during the check moves to the top, so the check may read the top again. Each reading
+that begins at the top is a *pass*: pass 0 reads the requested range, and each later pass *catches
+up* with the ads that have moved meanwhile. The module `passes` computes the next checkpoint.
+
+The fields' names are keys of stored JSON, so they cannot change. In them, a pass is called a `lap`.
 """
 
 from collections.abc import Mapping
@@ -29,7 +36,7 @@ class Checkpoint:
     cursor: str | None = None
     """The cursor of the next page; None for the first page."""
     mark: str | None = None
-    """An earlier cursor of this pass, kept to detect cycles."""
+    """An earlier cursor of this pass. If the archive returns it again, its pages form a cycle."""
     oldest: datetime | None = None
     """The oldest last-shown time that this pass has reached."""
     newest: datetime | None = None
@@ -45,9 +52,9 @@ class Checkpoint:
 
     # What has happened so far.
     reading: Reading = Reading()  # noqa: RUF009 - it is frozen
-    """How pass 0 went, dated by the latest pass that has caught up with the one before it."""
+    """How far pass 0 got, and what ended it. A later pass that catches up replaces its times."""
     rereading: Reading = Reading()  # noqa: RUF009 - it is frozen
-    """How the current pass is going, unless it is pass 0."""
+    """The same record for the current pass, from pass 1 on."""
     whole: bool = False
     """Whether pass 0 reads, or has read, to the end of the listing."""
     dirty: bool = False
@@ -65,13 +72,14 @@ class Checkpoint:
     is_repeat: bool = False
     """Whether the next page is requested a second time, because it came without a cursor."""
     identifies: bool = False
-    """Whether the next request asks if the advertiser exists, because its listing was empty."""
+    """Whether an advertiser's listing was empty, so the next request asks if it exists."""
     provider: str | None = None
     """The provider that issued the cursor; None if the archive itself did."""
     leaves_top: bool = False
     """Whether to save billed requests by not rereading the top after a short pass."""
     is_held_up: bool = False
-    """Whether the check was interrupted, so that further passes may read only a few pages."""
+    """Whether passes after pass 0 may read only a few pages. It is set when the check was
+    interrupted, and when it has to reread the top in spite of `leaves_top`."""
     is_old: bool = False
     """Whether the cursor may have expired, because the check was interrupted for a while."""
 
@@ -99,8 +107,14 @@ class Checkpoint:
     @property
     def saw_all(self) -> bool:
         """Whether this finished check is certain to have found every ad in the listing."""
-        has_caught_up = not self.lap or self.reading.top_read_at == self.rereading.top_read_at
-        return self.whole and not self.dirty and self.lap_pages == 1 and has_caught_up
+        if not self.whole or self.dirty:
+            return False
+        if self.lap_pages != 1:  # Ads can move between two pages. Only one page is a snapshot.
+            return False
+        if self.lap == 0:
+            return True
+        # A later pass that has caught up has copied its start time to `reading`.
+        return self.reading.top_read_at == self.rereading.top_read_at
 
     @property
     def may_restart(self) -> bool:
@@ -108,31 +122,40 @@ class Checkpoint:
 
         A second rejection at the same page must have another cause, so restarting would not help.
         """
-        is_other_page = not self.restarted or self.lap_pages != self.rejected_after
-        return self.cursor is not None and is_other_page and self.restarts < MAX_RESTARTS
+        if self.cursor is None:
+            return False
+        if self.restarted and self.lap_pages == self.rejected_after:
+            return False
+        return self.restarts < MAX_RESTARTS
 
     def restart(self) -> Checkpoint:
-        """Return the start of the same pass, after the archive has rejected its cursor."""
-        return Checkpoint(
+        """Return the start of the same pass, after the archive has rejected its cursor.
+
+        The pass keeps its number and its range, and forgets its position and its record.
+        """
+        start = Checkpoint(
             until=self.until,
             lap=self.lap,
-            reading=self.reading if self.lap else Reading(),
-            is_held_up=self.is_held_up and self.lap > 0,
             whole=self.whole,
             dirty=self.dirty,
             restarted=True,
             restarts=self.restarts + 1,
             rejected_after=self.lap_pages,
         )
+        if self.lap == 0:
+            return start
+        # Restarting a later pass does not undo what happened in pass 0.
+        return replace(start, reading=self.reading, is_held_up=self.is_held_up)
 
     def from_the_top(self) -> Checkpoint:
-        """Return the start of the same pass after a change of provider, counting no restart."""
+        """Like `restart`, but after a change of provider, which does not count as a restart."""
         return replace(self.restart(), restarts=self.restarts, rejected_after=0)
 
     def finish(self, *, has_fault: bool = False) -> Checkpoint:
         """Return the checkpoint that ends the check here. A fault in pass 0 leaves a gap."""
-        has_gap = has_fault and not self.lap
-        reading = replace_struct(self.reading, end=ListingEnd.FAULT) if has_gap else self.reading
+        reading = self.reading
+        if has_fault and self.lap == 0:
+            reading = replace_struct(reading, end=ListingEnd.FAULT)
         return replace(self, cursor=None, ended=True, reading=reading)
 
     def is_cycle(self, next_cursor: str | None) -> bool:

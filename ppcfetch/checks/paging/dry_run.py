@@ -45,6 +45,9 @@ def dry_run(
         checkpoint={},
     )
     run = _RunInMemory(Lease(job, job.fence, LeaseHolder("", ""), lease_id=""))
+    provider = None
+    if source.is_billed:
+        provider = Provider(source.name, lambda _task: CheckHistory())
     for _progress in run_job(
         run,
         archive=archive,
@@ -52,7 +55,7 @@ def dry_run(
         rate_limiter=_BlockingRateLimiter(take_turn),
         clock=SystemClock(),
         max_wait=timedelta(0),
-        provider=Provider(source.name, lambda _task: CheckHistory()) if source.is_billed else None,
+        provider=provider,
     ):
         pass
 
@@ -75,7 +78,10 @@ class _RunInMemory:
     def write_page(self, lease: Lease, page: ArchivePage, checkpoint: Checkpoint) -> Progress:
         new_ids = {ad.creative_id for ad in page.ads} - self.found
         self.found |= new_ids
-        self.barren = 0 if new_ids else self.barren + 1
+        if new_ids:
+            self.barren = 0
+        else:
+            self.barren += 1
         job = lease.job.advanced(checkpoint.to_json(), ended=checkpoint.ended)
         return Progress(job, len(new_ids), changed=0, found=len(self.found), barren=self.barren)
 

@@ -2,6 +2,9 @@
 
 Each request needs a permit from the rate limiter, which names the egress (a proxy or the direct
 connection) to use. The limiter is also a circuit breaker: after failures it imposes a cooldown.
+
+The functions that wait are generators. They yield None wherever the worker may stop the job, and
+return their result, so call them with `yield from`.
 """
 
 from collections.abc import Callable, Generator
@@ -79,6 +82,12 @@ class ArchiveAccess:
             return self.rate_limiter.acquire(job.pool)
         return self.gate.acquire(job, self.rate_limiter.acquire)
 
+    def charging(self, job: Job) -> AbstractContextManager[None]:
+        """Charge the job with the requests that are sent inside the block, unless they are free."""
+        if self.meter is None:
+            return nullcontext()
+        return self.meter.charging(job)
+
 
 def fetch_page(
     run: JobRun, query: Query, cursor: str | None, *, access: ArchiveAccess
@@ -101,23 +110,22 @@ def ask_archive[T](
     while True:
         permit = yield from _wait_for_permit(run, access=access)
         try:
-            with access.meter.charging(run.lease.job) if access.meter else nullcontext():
+            with access.charging(run.lease.job):
                 response = _call_with_metrics(partial(request, via=permit.egress), access.clock)
         except Retryable as failure:
             cooldown = access.rate_limiter.failed(permit, failure)
-            # None leaves the retry to the job queue; zero allows another try right away.
-            if cooldown is None:
+            if cooldown is None:  # The limiter leaves the retry to the job queue.
                 raise
             if cooldown or _elapsed(started_at, access) > access.max_wait:
                 # The breaker is open: an outage must not use up the job's attempts.
                 raise ArchiveThrottled(str(failure), retry_after=cooldown) from failure
-            yield None
+            yield None  # The cooldown is zero, so try again right away.
+        # The next three errors are permanent, and each is a subclass of the one below it.
         except ArchiveUnreadable as failure:
-            # The egress may have damaged the response, unless a retry over another fails too.
-            if run.lease.job.attempts:
-                _postpone_if_widespread(permit, failure, access)
-            else:
+            if run.lease.job.attempts == 0:  # The egress may have damaged the response.
                 access.rate_limiter.suspect(permit, failure)
+            else:  # A retry has failed too, so the archive's format may have changed.
+                _postpone_if_widespread(permit, failure, access)
             raise
         except ArchiveChanged as failure:
             _postpone_if_widespread(permit, failure, access)
@@ -157,8 +165,9 @@ def _call_with_metrics[T](request: Callable[[], T], clock: Clock) -> T:
 
 
 def _outcome_label(error: PpcFetchError) -> str:
-    cause = error.__cause__ if isinstance(error.__cause__, ArchiveChanged) else error
-    match cause:
+    if isinstance(error.__cause__, ArchiveChanged):
+        error = error.__cause__
+    match error:
         case ProxyFailed():
             return "proxy_failed"
         case ArchiveBlocked():
@@ -178,16 +187,19 @@ def _wait_for_permit(run: JobRun, *, access: ArchiveAccess) -> Generator[None, N
         access.meter.require(run.lease.job)
     clock = access.clock
     started_at = clock.monotonic()
-    # Until a permit is granted, `permit` holds the time to wait.
-    while not isinstance(permit := access.acquire(run.lease.job), Permit):
+    while True:
+        permit_or_delay = access.acquire(run.lease.job)
+        if isinstance(permit_or_delay, Permit):
+            run.check()  # The lease may have been lost during the wait.
+            return permit_or_delay
+
         run.check()
-        if _elapsed(started_at, access) + permit > access.max_wait:
-            message = f"{RATE_LIMITED_PREFIX} {permit.total_seconds():.0f} s"
-            raise ArchiveThrottled(message, retry_after=permit, reason=WaitReason.RATE_LIMIT)
-        clock.sleep(min(max(permit.total_seconds(), MIN_SLEEP_SECONDS), MAX_SLEEP_SECONDS))
+        delay = permit_or_delay
+        if _elapsed(started_at, access) + delay > access.max_wait:
+            message = f"{RATE_LIMITED_PREFIX} {delay.total_seconds():.0f} s"
+            raise ArchiveThrottled(message, retry_after=delay, reason=WaitReason.RATE_LIMIT)
+        clock.sleep(min(max(delay.total_seconds(), MIN_SLEEP_SECONDS), MAX_SLEEP_SECONDS))
         yield None
-    run.check()
-    return permit
 
 
 def _elapsed(since: float, access: ArchiveAccess) -> timedelta:

@@ -1,11 +1,17 @@
-"""Decide what a job does with a response of the ad archive: store it, retry, restart or fail.
+"""Decide what a check does with a response of the ad archive: store it, retry, restart or fail.
 
-`run_job` calls the pure function `decide_next_step` as it pages through a domain's ads. The top is
-the listing's first page. A provider is a paid service that reads the archive for us.
+Say that a check has read two pages, and the cursor for page 3 returns nothing. The listing may have
+ended, the archive may have had a glitch, or the cursor may have expired. To believe the response at
+once could lose ads, so the check asks again first. `run_job` calls the pure function
+`decide_next_step` for every response.
 
-A response that would lose pages is accepted only when it comes a second time. A run may send just
-one request, so the first time is recorded in the job's row: in its checkpoint if the response had
-ads to store, and otherwise in its `wait_reason`.
+A run of a job may send just one request, so earlier responses are remembered in the job's row:
+
+- `checkpoint.is_repeat`: a full page came without a cursor. Its ads were stored.
+- `job.wait_reason`: what was wrong with the last response, if it had nothing to store.
+- `checkpoint.is_old`: the check has paused for so long that its cursor may have expired.
+
+The *top* is the listing's first page. A *provider* is a paid service that reads the archive for us.
 """
 
 from dataclasses import dataclass, replace
@@ -61,13 +67,16 @@ class PagingState:
 
     @property
     def was_interrupted(self) -> bool:
-        """Whether the check has waited long between pages. Billed pages justify a lower limit."""
+        """Whether the check has waited long between pages. At a provider, a shorter wait counts."""
         if self.checkpoint.is_held_up:
             return True
-        since = self.checkpoint.read_at or self.times.sent_at
-        now = self.times.received_at
-        max_pause = MAX_READING_TIME if self.provider else REREAD_TOP_AFTER
-        return since is not None and now is not None and now - since > max_pause
+        paused_at = self.checkpoint.read_at or self.times.sent_at
+        if paused_at is None or self.times.received_at is None:
+            return False
+        pause = self.times.received_at - paused_at
+        if self.provider:
+            return pause > MAX_READING_TIME
+        return pause > REREAD_TOP_AFTER
 
     @property
     def has_foreign_cursor(self) -> bool:
@@ -114,10 +123,10 @@ class Fail:
     error: Permanent
 
 
-type _Step = Store | AskAgain | StartFromTop | Fail
+type Step = Store | AskAgain | StartFromTop | Fail
 
 
-def decide_next_step(state: PagingState, response: Response) -> _Step:
+def decide_next_step(state: PagingState, response: Response) -> Step:
     """Return the check's next step, given the page or error that it has received."""
     if not isinstance(response, ArchivePage):
         return _after_failure(state, response)
@@ -125,8 +134,10 @@ def decide_next_step(state: PagingState, response: Response) -> _Step:
         message = "the archive answers, so the check tries once more to go on where it stopped"
         return AskAgain(NotYet(message, reason=WaitReason.TOP_ANSWERS))
     # Some sources accept each other's cursors, but only ads that continue the listing prove it.
-    if state.has_foreign_cursor and not (response.ads and keeps_order(state.checkpoint, response)):
-        return StartFromTop(state.checkpoint.from_the_top())
+    if state.has_foreign_cursor:
+        continues_listing = response.ads and keeps_order(state.checkpoint, response)
+        if not continues_listing:
+            return StartFromTop(state.checkpoint.from_the_top())
     if is_empty(response):
         return _after_empty_page(state, response)
     # A full page that should have a cursor, but has none, is requested once more.
@@ -157,34 +168,38 @@ def _accept_page(state: PagingState, page: ArchivePage) -> Store:
         times=state.times,
         searches_left=state.searches_left,
     )
-    return Store(page, replace(after, provider=state.provider) if after.cursor else after)
+    if after.cursor:  # Remember which source has issued it.
+        after = replace(after, provider=state.provider)
+    return Store(page, after)
 
 
 def _store_and_repeat(state: PagingState, page: ArchivePage) -> Store:
     """Store a page's ads, but request the page again. Its warnings are left to the repeat."""
-    # The newest time on the first stored page decides how far back the next check must read.
-    newest = state.checkpoint.newest if state.checkpoint.lap_pages else newest_on(page)
-    issuer = state.provider if state.checkpoint.cursor else None
-    checkpoint = replace(
-        state.checkpoint, is_repeat=True, newest=newest, is_old=False, provider=issuer
-    )
+    checkpoint = replace(state.checkpoint, is_repeat=True, is_old=False, provider=None)
+    if checkpoint.cursor:
+        checkpoint = replace(checkpoint, provider=state.provider)
+    if checkpoint.lap_pages == 0:
+        # The newest time on the first stored page decides how far back the next check must read.
+        checkpoint = replace(checkpoint, newest=newest_on(page))
     return Store(replace(page, warnings=()), checkpoint)
 
 
-def _after_empty_page(state: PagingState, page: ArchivePage) -> _Step:
+def _after_empty_page(state: PagingState, page: ArchivePage) -> Step:
     """Handle an empty page, which may mean the listing's end, a glitch or an expired cursor."""
     job, before = state.job, state.checkpoint
-    # Retry once first.
+    # The first empty page may be a glitch, so retry before drawing any conclusion.
     if before.cursor is not None and not is_retrying(job):
         return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
     if before.cursor is None and _should_retry_empty_top(state):
         message = "the archive lists none of the known ads"
         return AskAgain(ArchiveUnavailable(message, reason=WaitReason.EMPTY_TOP))
+
     # An old cursor has probably expired: restart if that is still allowed, and otherwise fail.
     if state.may_have_expired:
         return StartFromTop(before.restart())
     if before.is_old and before.cursor is not None:
         return Fail(ArchiveRejected(EMPTY_PAGE_ERROR))
+
     # A recent cursor gets three tries before its empty page counts as the listing's end.
     if is_suspicious_end(job, before, page):
         return AskAgain(ArchiveUnavailable(EMPTY_PAGE_ERROR, reason=WaitReason.EMPTY_PAGE))
@@ -200,12 +215,16 @@ def _should_retry_empty_top(state: PagingState) -> bool:
         return False  # A provider's client has already retried the first page.
     if state.checkpoint.restarted:  # Any other wait reason refers to the discarded cursor.
         return state.job.wait_reason is not WaitReason.EMPTY_TOP
-    return (state.had_ads or state.job.pages > 0) and not is_retrying(state.job)
+    expects_ads = state.had_ads or state.job.pages > 0
+    return expects_ads and not is_retrying(state.job)
 
 
-def _after_failure(state: PagingState, error: Failure) -> _Step:
-    # While the circuit breaker is open, a failure arrives as the cause of ArchiveThrottled.
-    cause = error.__cause__ if isinstance(error, ArchiveThrottled) else error
+def _after_failure(state: PagingState, error: Failure) -> Step:
+    """Restart if the cursor is to blame for a failed request. Otherwise retry or fail."""
+    cause: BaseException | None = error
+    if isinstance(error, ArchiveThrottled):  # An open circuit breaker wraps the real failure.
+        cause = error.__cause__
+
     if state.has_foreign_cursor and isinstance(cause, Permanent | ArchiveUnavailable):
         return StartFromTop(state.checkpoint.from_the_top())
     if isinstance(error, ArchiveRejected) and state.checkpoint.may_restart:
@@ -213,10 +232,13 @@ def _after_failure(state: PagingState, error: Failure) -> _Step:
     may_blame_cursor = state.may_have_expired and not state.probes_top
     if may_blame_cursor and isinstance(cause, ArchiveUnavailable | ArchiveChanged):
         return _after_old_cursor_failed(state, error)
-    return Fail(error) if isinstance(error, Permanent) else AskAgain(error)
+
+    if isinstance(error, Permanent):
+        return Fail(error)
+    return AskAgain(error)
 
 
-def _after_old_cursor_failed(state: PagingState, error: Failure) -> _Step:
+def _after_old_cursor_failed(state: PagingState, error: Failure) -> Step:
     """Distinguish an expired cursor from an outage, which must not discard the check's progress.
 
     1. The cursor fails, and is tried again.
@@ -227,15 +249,20 @@ def _after_old_cursor_failed(state: PagingState, error: Failure) -> _Step:
     Unreadable responses are billed, so the cursor is given up at the second, without a probe.
     """
     if isinstance(error, Permanent) and not is_retrying(state.job):
-        # The same message twice in a row fails a job. Vary it, so that the top gets a retry too.
+        # The queue fails a job that has the same message twice in a row. If the first page is
+        # unreadable too after a restart, its message must differ, or it would get no retry.
         message = f"{error}, at the page where the check had stopped"
         return AskAgain(ArchiveUnavailable(message, reason=WaitReason.UNREADABLE))
     if isinstance(error, Permanent) or state.job.wait_reason is WaitReason.TOP_ANSWERS:
         return StartFromTop(state.checkpoint.restart())
-    is_first_failure = not state.job.error  # An open breaker counts no attempts.
+    is_first_failure = not state.job.error  # `attempts` does not grow while the breaker is open.
     if is_first_failure:
         return AskAgain(error)
-    error_type = ArchiveThrottled if isinstance(error, ArchiveThrottled) else ArchiveUnavailable
-    return AskAgain(
-        error_type(str(error), retry_after=error.retry_after, reason=WaitReason.CURSOR_FAILS)
-    )
+
+    # Step 2: report the same failure, with the reason that makes the next request probe the top.
+    message, delay = str(error), error.retry_after
+    if isinstance(error, ArchiveThrottled):
+        return AskAgain(
+            ArchiveThrottled(message, retry_after=delay, reason=WaitReason.CURSOR_FAILS)
+        )
+    return AskAgain(ArchiveUnavailable(message, retry_after=delay, reason=WaitReason.CURSOR_FAILS))

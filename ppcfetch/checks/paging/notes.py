@@ -1,11 +1,14 @@
-"""Record how a check's passes are going, for `lifecycle.coverage` to decide what it has covered.
+"""Record how far a check has read, so that `lifecycle.coverage` can tell whether it missed ads.
 
-A pass is one reading of the archive's listing from its first page (the top), and `Checkpoint.lap`
-is its number. `passes` explains why there are several, and calls this module for each page.
+A check reads the archive's listing from its first page (the *top*) in one or more *passes*, because
+ads move to the top while it reads. `passes` calls `note_page` for each page.
 
-A `Reading` is the record of one pass: when it began, how far back it got, and what ended it. That
-of pass 0 shows how far back the check has read. If pass 0 began at 10:00, and a pass that began at
-10:05 catches up with it, the check's result describes 10:05.
+The record of a pass is a `Reading`: when it began, how far back it got, and what ended it. The
+checkpoint keeps the record of pass 0 in `reading`, and that of the current later pass in
+`rereading`. If pass 0 began at 10:00, and a pass that began at 10:05 catches up with the ads that
+have moved, the check's result describes 10:05. So `reading` then gets that time.
+
+Throughout, `before` and `after` are the checkpoints before and after the page.
 """
 
 from dataclasses import dataclass, replace
@@ -29,29 +32,38 @@ class RequestTimes:
 def note_page(
     before: Checkpoint, after: Checkpoint, page: ArchivePage, times: RequestTimes, *, found: int
 ) -> Checkpoint:
-    """Return the checkpoint `after` with the page recorded. Earlier pages have `found` ads."""
-    reading = _reading_of_pass(before, after, page, times)
-    if reading.end in {ListingEnd.EMPTY_PAGE, ListingEnd.ABRUPT} and not page.ads:
-        reading = replace_struct(reading, found_before_empty_page=found)
+    """Return the checkpoint `after` with the page recorded. Earlier pages had `found` ads."""
+    record = _record_of_pass(before, after, page, times)
+    if record.end in {ListingEnd.EMPTY_PAGE, ListingEnd.ABRUPT} and not page.ads:
+        record = replace_struct(record, found_before_empty_page=found)
     if after.lap == 0:
-        return replace(after, reading=reading)
-    return replace(after, reading=_redate_first_pass(before, after, reading), rereading=reading)
+        return replace(after, reading=record)
+    first_pass = _redate_first_pass(before, after, later_pass=record)
+    return replace(after, reading=first_pass, rereading=record)
 
 
-def _reading_of_pass(
+def _record_of_pass(
     before: Checkpoint, after: Checkpoint, page: ArchivePage, times: RequestTimes
 ) -> Reading:
-    """Return the reading of the current pass, after one more page."""
+    """Return the record of the current pass, after one more page."""
     so_far = before.reading if before.lap == 0 else before.rereading
     is_first_page = before.lap_pages == 0
-    top_read_at = times.sent_at if is_first_page else so_far.top_read_at
-    delayed_from = None if is_first_page else _delay_position(before, so_far, times.received_at)
+    if is_first_page:
+        top_read_at = times.sent_at
+        delayed_from = None
+    else:
+        top_read_at = so_far.top_read_at
+        delayed_from = _delay_position(before, so_far, times.received_at)
 
     end = _end_of_pass(before, after, page, is_delayed=delayed_from is not None)
     if not is_first_page and so_far.end is ListingEnd.FAULT:  # No later page mends a fault.
         end = ListingEnd.FAULT
-    is_intact = end is not ListingEnd.FAULT and not after.dirty
-    read_back_to = after.oldest if is_intact else so_far.read_back_to
+
+    # After a fault, or a page out of order, further pages do not extend the range that is covered.
+    if end is ListingEnd.FAULT or after.dirty:
+        read_back_to = so_far.read_back_to
+    else:
+        read_back_to = after.oldest
     return Reading(top_read_at, read_back_to, delayed_from, end)
 
 
@@ -73,22 +85,26 @@ def _delay_position(
 def _end_of_pass(
     before: Checkpoint, after: Checkpoint, page: ArchivePage, *, is_delayed: bool
 ) -> ListingEnd:
-    """Return how a page ends the part of its pass that has no gap."""
+    """Return why the pass ends at this page, UNFINISHED if it goes on, or FAULT at a gap."""
     if page.is_mostly_unusable:
         return ListingEnd.FAULT
-    has_rows = bool(page.ads or page.dropped_rows)
-    # Only pass 0 may find an empty page, and only at the end of the listing.
-    if not has_rows and (before.lap or page.next_cursor):
-        return ListingEnd.FAULT
-    if not has_rows and before.cursor:
-        # During a delay, all remaining ads may well have moved to the top.
-        return ListingEnd.ABRUPT if is_delayed else ListingEnd.EMPTY_PAGE
-    if after.until and after.oldest and after.oldest < after.until:
+
+    if not page.ads and not page.dropped_rows:
+        # Only pass 0 may find an empty page, and only at the end of the listing.
+        if before.lap > 0 or page.next_cursor:
+            return ListingEnd.FAULT
+        if before.cursor and is_delayed:  # All remaining ads may well have moved to the top.
+            return ListingEnd.ABRUPT
+        if before.cursor:
+            return ListingEnd.EMPTY_PAGE
+
+    if after.until and after.oldest and after.oldest < after.until:  # The wanted range is read.
         return ListingEnd.FAR_ENOUGH
     if page.next_cursor is not None:
         return ListingEnd.UNFINISHED
     if not page.is_full:
         return ListingEnd.LAST_PAGE
+
     # A full page has no cursor. `assess` compares the ads of pass 0 with the archive's total, but
     # for a later pass only the number of its pages can show that the listing has broken off.
     if before.lap > 0 and page.total and after.lap_pages * PAGE_SIZE < page.total.lower:
@@ -97,7 +113,7 @@ def _end_of_pass(
 
 
 def _redate_first_pass(before: Checkpoint, after: Checkpoint, later_pass: Reading) -> Reading:
-    """Return the reading of pass 0, with the times of `later_pass` if that has caught up."""
+    """Return the record of pass 0. Once `later_pass` has caught up, the record gets its times."""
     first_pass = before.reading
     if later_pass.end is ListingEnd.FAULT:
         return first_pass

@@ -110,7 +110,11 @@ class PageChanges:
 
     def _adjust_counters(self, ad: Ad, delta: int) -> None:
         self.formats[ad.format] += delta
-        first, last = (shown and archive_day(shown) for shown in (ad.first_shown, ad.last_shown))
+        first = last = None
+        if ad.first_shown:
+            first = archive_day(ad.first_shown)
+        if ad.last_shown:
+            last = archive_day(ad.last_shown)
         for advertiser in (ad.advertiser_id, ALL_ADVERTISERS):
             self.days[advertiser, ad.format, first].started += delta
             self.days[advertiser, ad.format, last].ended += delta
@@ -123,11 +127,10 @@ def compute_changes(ads: Iterable[Ad], known: StoredPageData, check_id: int) -> 
         before = known.ads.get((ad.advertiser_id, ad.creative_id))
         changes.add(before, _updated_row(before, ad, check_id))
     changes.new_advertisers = len(changes.advertisers.keys() - set(known.in_domain))
-    changes.names = {
-        advertiser: change.name
-        for advertiser, change in changes.advertisers.items()
-        if advertiser not in known.names or change.name not in {None, known.names[advertiser]}
-    }
+    for advertiser_id, change in changes.advertisers.items():
+        is_new = advertiser_id not in known.names
+        if is_new or change.name not in {None, known.names[advertiser_id]}:
+            changes.names[advertiser_id] = change.name
     return changes
 
 
@@ -136,7 +139,10 @@ def deduplicate_ads(ads: Iterable[Ad]) -> Iterable[Ad]:
     ads_by_key: dict[AdKey, Ad] = {}
     for ad in ads:
         key = (ad.advertiser_id, ad.creative_id)
-        ads_by_key[key] = merge_ad(ads_by_key[key], ad) if key in ads_by_key else ad
+        if key in ads_by_key:
+            ads_by_key[key] = merge_ad(ads_by_key[key], ad)
+        else:
+            ads_by_key[key] = ad
     return ads_by_key.values()
 
 
@@ -146,21 +152,28 @@ def merge_ad(earlier: Ad, later: Ad) -> Ad:
     The date range only widens. Otherwise the later record wins, except where it omits something, as
     providers do with fractions of a second and with the sizes of some pictures.
     """
-    keeps_preview = _has_less_detail(later.preview, earlier.preview)
+    ad_format = later.format
+    if ad_format is AdFormat.UNKNOWN:
+        ad_format = earlier.format
+    preview = later.preview
+    if _has_less_detail(preview, earlier.preview):
+        preview = earlier.preview
     return replace(
         later,
         advertiser_name=later.advertiser_name or earlier.advertiser_name,
-        format=earlier.format if later.format is AdFormat.UNKNOWN else later.format,
+        format=ad_format,
         first_shown=_pick(_earlier_second, earlier.first_shown, later.first_shown),
         last_shown=_pick(max, earlier.last_shown, later.last_shown),
         days_shown=_pick(max, earlier.days_shown, later.days_shown),
-        preview=earlier.preview if keeps_preview else later.preview,
+        preview=preview,
     )
 
 
 def _earlier_second(stored: datetime, other: datetime) -> datetime:
     """Return the earlier time; within the same second, the stored one."""
-    return other if other < stored.replace(microsecond=0) else stored
+    if other < stored.replace(microsecond=0):
+        return other
+    return stored
 
 
 def _has_less_detail(preview: Preview, stored: Preview) -> bool:
@@ -176,12 +189,14 @@ def _updated_row(before: AdRow | None, ad: Ad, check_id: int) -> AdRow:
     if old.preview == Preview(new.preview.kind, new.preview.url):  # Learning its size is no change.
         old = replace(old, preview=new.preview)
     # An ad that is new in this check does not count as changed as well.
-    changed = before.first_check_id != check_id and _compared_fields(new) != _compared_fields(old)
+    changed_check_id = before.changed_check_id
+    if before.first_check_id != check_id and _compared_fields(new) != _compared_fields(old):
+        changed_check_id = check_id
     return AdRow(
         new,
         first_check_id=before.first_check_id,
         last_check_id=check_id,
-        changed_check_id=check_id if changed else before.changed_check_id,
+        changed_check_id=changed_check_id,
     )
 
 
@@ -199,6 +214,8 @@ def _pick[Value: (int, datetime)](
     choose: Callable[[Value, Value], Value], first: Value | None, second: Value | None
 ) -> Value | None:
     """Return `choose(first, second)`, or the other value if one of them is None."""
-    if first is None or second is None:
-        return second if first is None else first
+    if first is None:
+        return second
+    if second is None:
+        return first
     return choose(first, second)

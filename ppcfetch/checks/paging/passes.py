@@ -1,12 +1,15 @@
 """Advance a check's checkpoint by one page, and decide whether it needs another pass.
 
-The listing has the most recently shown ads first, so an ad that is shown during a check moves to
-the top, which was already read. A check therefore makes several passes (`lap`). Pass 0 reads the
-requested range, and each later pass reads from the top down to where the previous pass began. The
-check ends once a pass fits on one page, which is a consistent snapshot.
+The archive lists the most recently shown ads first. Say that a check reads page 1 at 10:00, and an
+ad from page 5 is shown at 10:01. That ad moves to page 1, the *top*, which was already read.
 
-Only after such a pass are stored ads reported as unseen. If ads move as fast as the check reads, it
-gives up. The ads that it missed were shown after it began, so the domain's next check finds them.
+A check therefore makes several *passes*, numbered by `Checkpoint.lap`. Pass 0 reads the requested
+range. Each later pass reads from the top down to where the previous pass began. The check has
+*caught up* once a pass fits on one page, because one page is a consistent snapshot. Only then are
+stored ads reported as unseen.
+
+If ads move as fast as the check reads, it gives up. The ads that it missed were shown after it
+began, so the domain's next check finds them.
 
 An interrupted check (`is_held_up`) may have missed hours or weeks of showings. It reads the first
 page again, and goes on only if that page shows that a few more will catch up.
@@ -30,8 +33,9 @@ _LONG_PASS_PAGES = 20
 _GIVE_UP_FACTOR = 4
 """A check may give up only after reading this many times the pages that its ads fill.
 
-Catching up with two million ads at Google's pace takes up to 1.7 times their pages, and twice that
-if all the ads move during an outage.
+The factor must leave room for checks that would succeed. At Google's pace, a check of two million
+ads reads up to 1.7 times their pages before it catches up, and twice as many if all the ads move
+during an outage.
 """
 _GIVE_UP_EXTRA_PAGES = 20
 """The fewest pages that a check reads beyond those that its ads fill, before it may give up."""
@@ -53,57 +57,88 @@ def checkpoint_after(
 ) -> Checkpoint:
     """Return the checkpoint after a page that is about to be stored.
 
-    Ads without a date, and single rows out of order, are ignored.
-
     `total_pages` counts the pages of all passes, including this page, and `found` the distinct ads
     so far. With both, a check that cannot catch up with the top ends before `MAX_EXTRA_PASSES`.
     `searches_left` is how many more searches the check may use at a provider.
     """
-    is_first_pass = before.lap == 0
-    pages_in_pass = before.lap_pages + 1
-    is_listing_end = page.next_cursor is None
-    oldest = min(_ordered_times(page), default=None) if is_listing_end else listed_back_to(page.ads)
-
-    # `until` is the time back to which the pass reads. None means the end of the listing.
-    is_unsorted = before.dirty or not keeps_order(before, page)
-    until = None if is_unsorted else before.until
-    is_far_enough = until is not None and oldest is not None and oldest < until
-    if is_first_pass and is_listing_end and not is_far_enough:  # The check has read everything.
-        until = None
-
-    # Brent's cycle detection: a cursor is remembered whenever the page count is a power of two. Any
-    # cycle of cursors then meets that cursor within two rounds, however long the listing is.
-    remembers_cursor = pages_in_pass.bit_count() == 1
-    after = Checkpoint(
-        cursor=page.next_cursor,
-        mark=page.next_cursor if remembers_cursor else before.mark,
-        oldest=oldest or before.oldest,
-        newest=newest_on(page) if pages_in_pass == 1 else before.newest,
-        until=until,
-        lap=before.lap,
-        lap_pages=pages_in_pass,
-        whole=(until is None) if is_first_pass else before.whole,
-        dirty=is_unsorted,
-        restarted=before.restarted,
-        restarts=before.restarts,
-        rejected_after=before.rejected_after,
-        ended=is_listing_end or is_far_enough,
-        leaves_top=before.leaves_top,
-        is_held_up=before.is_held_up,
-        read_at=times.received_at,
-    )
+    after = _advance_within_pass(before, page, read_at=times.received_at)
     after = note_page(before, after, page, times, found=found)
-    if after.is_held_up and not is_first_pass and not after.ended:
+
+    # A limited later pass goes on only while it is useful, and its end is within reach.
+    if after.is_held_up and after.lap > 0 and not after.ended:
         ad_count = found
         if after.whole and page.total:  # Most ads may have moved to the top before they were found.
             ad_count = max(found, page.total.middle)
         affordable_pages = min(_catch_up_pages_left(total_pages, ad_count), searches_left)
         is_worthwhile = after.reading.may_lack_running_ads and not after.dirty
         is_in_reach = _estimate_pages_left(after, page) <= affordable_pages
-        return replace(after, ended=not (is_worthwhile and is_in_reach))
-    if _cannot_catch_up(after, total_pages, found) or not _needs_another_pass(after):
+        if is_worthwhile and is_in_reach:
+            return after
+        return replace(after, ended=True)
+
+    if _cannot_catch_up(after, total_pages, found):
         return after
-    return _start_next_pass(after)
+    if _needs_another_pass(after):
+        return _start_next_pass(after)
+    return after
+
+
+def _advance_within_pass(
+    before: Checkpoint, page: ArchivePage, *, read_at: datetime | None
+) -> Checkpoint:
+    """Move the position past a page. In the result, `ended` means only that this pass has ended.
+
+    Ads without a date, and single rows out of order, are ignored.
+    """
+    pages_in_pass = before.lap_pages + 1
+    is_listing_end = page.next_cursor is None
+
+    newest = before.newest
+    if pages_in_pass == 1:
+        newest = newest_on(page)
+    if is_listing_end:
+        oldest = min(_ordered_times(page), default=None)
+    else:
+        oldest = listed_back_to(page.ads)
+
+    # `until` is the time back to which the pass reads. None means the end of the listing.
+    until = before.until
+    is_unsorted = before.dirty or not keeps_order(before, page)
+    if is_unsorted:  # A wanted ad could be on any page.
+        until = None
+    is_far_enough = until is not None and oldest is not None and oldest < until
+
+    reads_whole_listing = before.whole
+    if before.lap == 0:
+        if is_listing_end and not is_far_enough:  # The check has read everything.
+            until = None
+        reads_whole_listing = until is None
+
+    # Brent's cycle detection: a cursor is remembered whenever the page count is a power of two. Any
+    # cycle of cursors then meets that cursor within two rounds, however long the listing is.
+    remembered_cursor = before.mark
+    if pages_in_pass.bit_count() == 1:
+        remembered_cursor = page.next_cursor
+
+    return Checkpoint(
+        cursor=page.next_cursor,
+        mark=remembered_cursor,
+        oldest=oldest or before.oldest,
+        newest=newest,
+        until=until,
+        lap_pages=pages_in_pass,
+        read_at=read_at,
+        whole=reads_whole_listing,
+        dirty=is_unsorted,
+        ended=is_listing_end or is_far_enough,
+        # A page does not change these fields.
+        lap=before.lap,
+        restarted=before.restarted,
+        restarts=before.restarts,
+        rejected_after=before.rejected_after,
+        leaves_top=before.leaves_top,
+        is_held_up=before.is_held_up,
+    )
 
 
 def newest_on(page: ArchivePage) -> datetime | None:
@@ -145,15 +180,20 @@ def _catch_up_pages_left(total_pages: int, ad_count: int) -> int:
 def _cannot_catch_up(after: Checkpoint, total_pages: int, found: int) -> bool:
     """Return whether a check has read its ads several times over, and its passes do not shrink.
 
-    For 1,500 ads, a pass of 15 pages and four of 13 end the check. Neither sign is enough alone: a
-    check that catches up slowly reads many pages too, and a single outage makes one pass long.
+    Say that 1,500 ads fill 15 pages. If pass 0 reads 15 pages, and the next four passes read 13
+    each, the check gives up: 67 pages exceed its budget of 60, and the last pass was barely shorter
+    than the average.
+
+    Neither sign is enough alone. A check that catches up slowly reads many pages too, and a single
+    outage makes one pass long.
     """
     if not found:
         return False
     filled_pages = ceil(found / PAGE_SIZE)
     page_budget = max(_GIVE_UP_FACTOR * filled_pages, filled_pages + _GIVE_UP_EXTRA_PAGES)
     average_pass = total_pages / (after.lap + 1)
-    return total_pages >= page_budget and after.lap_pages >= _CATCH_UP_RATIO * average_pass
+    is_shrinking = after.lap_pages < _CATCH_UP_RATIO * average_pass
+    return total_pages >= page_budget and not is_shrinking
 
 
 def _needs_another_pass(after: Checkpoint) -> bool:
@@ -168,7 +208,7 @@ def _needs_another_pass(after: Checkpoint) -> bool:
         return False
     if _may_skip_top(after) and not after.reading.may_lack_running_ads:
         return False
-    if after.lap == 0:
+    if after.lap == 0:  # The next pass needs a time back to which it reads.
         return after.newest is not None or after.until is not None
     # Many ads may share the newest time and fill several pages. If that time is unchanged, the last
     # pass saw them all. A top without dates counts as unchanged, or passes would never end.
@@ -181,12 +221,15 @@ def _may_skip_top(after: Checkpoint) -> bool:
 
 
 def _start_next_pass(after: Checkpoint) -> Checkpoint:
+    """Return the start of a pass that reads back to where the finished pass began."""
+    # If the top is reread although the check wanted to save that cost, the pass is limited too.
+    is_limited = after.is_held_up or _may_skip_top(after)
     return Checkpoint(
         until=after.newest or after.until,
         lap=after.lap + 1,
         read_at=after.read_at,
         reading=after.reading,
-        is_held_up=after.is_held_up or _may_skip_top(after),
+        is_held_up=is_limited,
         whole=after.whole,
         restarted=after.restarted,
         restarts=after.restarts,

@@ -1,13 +1,16 @@
 """The main loop of a check's job: page through a domain's ads in Google's ad archive.
 
-Workers call `run_job`. It requests a page, lets `decide_next_step` evaluate the response, and
-stores the page with a checkpoint before requesting the next. Prefetching would hide the write time,
-but a crash would then repeat two requests.
+When a user looks up a domain with 250 ads, a worker calls `run_job`. It requests a page, lets
+`decide_next_step` evaluate the response, and stores the page with a checkpoint, until all three
+pages are read. Prefetching would hide the write time, but a crash would then repeat two requests.
+
+Ads move to the listing's first page (the *top*) while a check reads, so the check may read from the
+top more than once. Each such reading is a *pass*, and `Checkpoint.lap` is its number, from 0.
 """
 
 from collections.abc import Callable, Generator, Iterator
 from dataclasses import dataclass, replace
-from datetime import timedelta
+from datetime import datetime, timedelta
 from functools import partial
 from typing import Protocol
 
@@ -29,6 +32,7 @@ from ppcfetch.checks.paging.next_step import (
     PagingState,
     Response,
     StartFromTop,
+    Step,
     Store,
     decide_next_step,
 )
@@ -118,59 +122,62 @@ def run_job(  # noqa: PLR0913 - all but one are keyword-only
     Raises: LeaseLost, Retryable, Permanent; `queue.outcome.outcome_for_error` says what each means.
     """
     access = ArchiveAccess(archive, rate_limiter, clock, max_wait, gate, meter)
-    task, before = _parse_job(run.lease.job)
+    task, checkpoint = _parse_job(run.lease.job)
     max_pages = _page_limit(task, first_check_limit, is_billed=meter is not None)
-    _enforce_page_limit(run.lease.job, before, max_pages)  # The last run may have been killed.
-    provider_name = provider.name if provider else None
-    history_of = provider.read_history if provider else read_history
+    _enforce_page_limit(run.lease.job, checkpoint, max_pages)  # The last run may have been killed.
 
-    def latest_history() -> CheckHistory:
-        return retry_while_leased(run, clock, partial(history_of, task))
+    if provider:
+        read_history = provider.read_history
+    load_history = partial(retry_while_leased, run, clock, partial(read_history, task))
+    history = load_history()
+    query = Query(task.domain, expects_ads=checkpoint.until is not None)
+    checkpoint = _adapt_checkpoint(checkpoint, provider, history)
 
-    history = latest_history()
-    query = Query(task.domain, expects_ads=before.until is not None)
-
-    # `before` is the checkpoint before each request.
-    before = _adapt_checkpoint(before, provider, history)
     while True:
-        job, sent_at = run.lease.job, history.now
-        state = PagingState(
-            job,
-            before,
-            provider=provider_name,
-            history=history if provider else None,
-            is_advertiser=bool(task.domain.advertiser_id),
-        )
+        job = run.lease.job
+        state = PagingState(job, checkpoint, is_advertiser=bool(task.domain.advertiser_id))
+        if provider:
+            state = replace(state, provider=provider.name, history=history)
         is_first_request = not (history.was_checked or history.had_ads or job.pages)
         request = replace(query, repeats_if_empty=is_first_request)
-        response = yield from _send_request(run, request, state, access)
-        history = latest_history()
-        times = RequestTimes(sent_at, history.now)
-        state = replace(state, had_ads=history.had_ads, found=history.found, times=times)
-        if provider:
-            state = replace(state, searches_left=provider.searches_left(history))
 
-        step = (
-            Store(_NO_PAGE, before.finish())
-            if response is None
-            else decide_next_step(state, response)
-        )
+        sent_at = history.now
+        response = yield from _send_request(run, request, state, access)
+        history = load_history()
+
+        if response is None:  # The check cannot afford its optional last pass, so it ends here.
+            step: Step = Store(_NO_PAGE, checkpoint.finish())
+        else:
+            state = _state_after_response(state, history, provider, sent_at)
+            step = decide_next_step(state, response)
+
         match step:
             case AskAgain(error) | Fail(error):
-                raise error
+                raise error  # The queue decides from the error whether the job runs again.
             case StartFromTop(top):
-                before = top
+                checkpoint = top
             case Store(page, after):
                 progress = _store_page(run, page, after, pages=pages, clock=clock)
-                if not progress.ended and _is_endless(before, after, progress):
+                if not progress.ended and _is_endless(checkpoint, after, progress):
                     end = after.finish(has_fault=True)
                     progress = _store_page(run, _NO_PAGE, end, pages=pages, clock=clock)
                 if progress.ended:
                     yield progress
                     return
                 _enforce_page_limit(progress.job, after, max_pages)
-                before = after
+                checkpoint = after
                 yield progress
+
+
+def _state_after_response(
+    state: PagingState, history: CheckHistory, provider: Provider | None, sent_at: datetime | None
+) -> PagingState:
+    """Add the times and counts from a `history` that was read after the response arrived."""
+    times = RequestTimes(sent_at, received_at=history.now)
+    state = replace(state, had_ads=history.had_ads, found=history.found, times=times)
+    if provider:
+        return replace(state, searches_left=provider.searches_left(history))
+    return state
 
 
 def _page_limit(task: CheckTask, first_check_limit: int | None, *, is_billed: bool) -> int | None:
@@ -179,12 +186,15 @@ def _page_limit(task: CheckTask, first_check_limit: int | None, *, is_billed: bo
         return 1
     if is_billed:  # The meter enforces the ceiling instead.
         return None
-    return first_check_limit if task.is_unconfirmed else task.max_pages
+    if task.is_unconfirmed:
+        return first_check_limit
+    return task.max_pages
 
 
 def _adapt_checkpoint(
     stored: Checkpoint, provider: Provider | None, history: CheckHistory
 ) -> Checkpoint:
+    """Adjust a stored checkpoint to what has changed since the job last ran."""
     if provider is None:  # After a change to a free source, skipping the top saves nothing.
         return replace(stored, leaves_top=False)
     if history.has_waited:  # The cursor may have expired.
@@ -197,6 +207,7 @@ def _send_request(
 ) -> Generator[None, None, Response | None]:
     """Send the check's next request with a permit; return the page, or how the request failed.
 
+    A failure is returned, not raised, because `decide_next_step` may answer it with a restart.
     Return None if an interrupted check cannot afford to reread the top, which is optional.
     """
     if state.history:
@@ -214,7 +225,7 @@ def _send_request(
         # Pass the checkpoint along, because a restart from the first page has not been stored yet.
         raise NoPermit(state.checkpoint.to_json()) from None
     except AgreementNeeded, AllowanceUsed:
-        if state.checkpoint.is_held_up and state.checkpoint.lap:
+        if state.checkpoint.is_held_up and state.checkpoint.lap > 0:
             return None
         raise
     except (Permanent, ArchiveUnavailable, ArchiveThrottled) as failure:
@@ -246,11 +257,14 @@ def _is_endless(before: Checkpoint, after: Checkpoint, progress: Progress) -> bo
     endless. The counts come from the database, because a run may end after any page.
     """
     is_cycle = before.is_cycle(after.cursor) and not after.is_repeat
-    is_barren = after.lap_pages >= progress.job.pages - progress.barren + MAX_BARREN_PAGES
-    if (is_cycle or is_barren) and not progress.found:
+    page_of_last_new_ad = progress.job.pages - progress.barren
+    is_barren = after.lap_pages >= page_of_last_new_ad + MAX_BARREN_PAGES
+    if not is_cycle and not is_barren:
+        return False
+    if not progress.found:
         # Field "2" of the archive's response is the cursor.
         raise ArchiveChanged("the archive's pages have cursors, but no ads", field="2")
-    return is_cycle or is_barren
+    return True
 
 
 def _enforce_page_limit(job: Job, checkpoint: Checkpoint, max_pages: int | None) -> None:

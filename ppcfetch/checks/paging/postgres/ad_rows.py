@@ -11,6 +11,7 @@ from ppcfetch.archive.ad_codes import (
     PREVIEW_KINDS_BY_CODE,
 )
 from ppcfetch.checks.paging.page_changes import AdRow
+from ppcfetch.infrastructure.database.sql import verbatim_sql
 
 _COLUMNS: Mapping[str, Callable[[AdRow], object]] = {
     "advertiser_id": lambda stored: stored.ad.advertiser_id,
@@ -28,11 +29,10 @@ _COLUMNS: Mapping[str, Callable[[AdRow], object]] = {
     "changed_fetch_id": lambda stored: stored.changed_check_id,
 }
 _IMMUTABLE_COLUMNS = {"advertiser_id", "creative_id", "first_fetch_id"}
+_MUTABLE_COLUMNS = [column for column in _COLUMNS if column not in _IMMUTABLE_COLUMNS]
 
-AD_COLUMNS = ", ".join(_COLUMNS)
-AD_UPDATES = ", ".join(
-    f"{column} = excluded.{column}" for column in _COLUMNS if column not in _IMMUTABLE_COLUMNS
-)
+AD_COLUMNS = verbatim_sql(", ".join(_COLUMNS))
+AD_UPDATES = verbatim_sql(", ".join(f"{name} = excluded.{name}" for name in _MUTABLE_COLUMNS))
 """The assignments for the `ON CONFLICT DO UPDATE SET` clause of an upsert."""
 
 

@@ -1,23 +1,9 @@
 """Store an advertiser's profile: what the archive says about the account itself."""
 
-from dataclasses import asdict
-
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.ad import Advertiser
-
-_UPSERT_PROFILE = text("""
-INSERT INTO advertisers AS stored
-    (advertiser_id, name, legal_name, country, verified, political, profile_at)
-VALUES (:advertiser_id, :name, :legal_name, :country, :is_verified, :is_political, now())
-ON CONFLICT (advertiser_id) DO UPDATE SET
-    name = coalesce(excluded.name, stored.name),
-    legal_name = coalesce(excluded.legal_name, stored.legal_name),
-    country = coalesce(excluded.country, stored.country),
-    verified = coalesce(excluded.verified, stored.verified),
-    political = excluded.political OR excluded.verified IS NULL AND stored.political,
-    profile_at = excluded.profile_at
-""")
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 def store_profile(connection: Connection, advertiser: Advertiser) -> None:
@@ -25,4 +11,19 @@ def store_profile(connection: Connection, advertiser: Advertiser) -> None:
 
     A source that omits `is_verified` does not report `is_political` either, so that is kept too.
     """
-    connection.execute(_UPSERT_PROFILE, asdict(advertiser))
+    upsert_profile = t"""
+        INSERT INTO advertisers AS stored
+            (advertiser_id, name, legal_name, country, verified, political, profile_at)
+        VALUES (
+            {advertiser.advertiser_id}, {advertiser.name}, {advertiser.legal_name},
+            {advertiser.country}, {advertiser.is_verified}, {advertiser.is_political}, now()
+        )
+        ON CONFLICT (advertiser_id) DO UPDATE SET
+            name = coalesce(excluded.name, stored.name),
+            legal_name = coalesce(excluded.legal_name, stored.legal_name),
+            country = coalesce(excluded.country, stored.country),
+            verified = coalesce(excluded.verified, stored.verified),
+            political = excluded.political OR (excluded.verified IS NULL AND stored.political),
+            profile_at = excluded.profile_at
+    """
+    run_sql(connection, upsert_profile)
