@@ -2,8 +2,9 @@
 
 Every request to Google's ad archive needs a permit from a token bucket. A forecast counts the
 permits granted until the job is done, if no new jobs arrive, and divides them by the request rate.
-If a paid provider such as SerpApi relays the requests, its hourly limit and its plan can add to the
-wait.
+
+If a paid provider such as SerpApi relays the requests, the job must also wait for *room*: searches
+that are left in the provider's hourly limit, and in its monthly plan.
 """
 
 from dataclasses import dataclass, replace
@@ -45,7 +46,7 @@ class Forecast:
     pause: timedelta = timedelta(0)
     """The time until the hourly limit allows any job of the same requester a search."""
     needs_room_for: int = 0
-    """The searches that the job needs, if it waits because only fewer are free."""
+    """If the job waits because too few searches are free for all of it, how many it needs."""
     waits_for_plan: bool = False
     """Whether the job's next request waits for the plan to renew, so that no time applies."""
 
@@ -83,49 +84,69 @@ def read_forecast(connection: Connection, job_id: int) -> Forecast | None:
     forecast = _add_provider_waits(forecast, waits, queue.room, queue.needs[job_id])
     waits_for_room = forecast.hourly_limit or forecast.waits_for_plan
     waits_for_worker = job.state == "queued" and not (job.needs_permit or waits_for_room)
-    return None if waits_for_worker else forecast
+    if waits_for_worker:
+        return None
+    return forecast
 
 
 def _is_rate_limited(job_id: int, queue: PermitQueue, limits: PaceLimits) -> bool:
     if not any(request.job == job_id for request in queue.requests):
         return False  # The job has ended, or waits for something else, such as tomorrow's budget.
-    is_low_rate = limits.total_search_rate <= _HIGH_RATE
-    return is_low_rate or queue.jobs[job_id].needs_permit or queue.room is not None
+    if limits.total_search_rate <= _HIGH_RATE:
+        return True
+    # A high rate delays only the jobs that have had to queue, unless a provider adds its limits.
+    return queue.jobs[job_id].needs_permit or queue.room is not None
 
 
 def _time_for(count: PermitCount, queue: PermitQueue, pace: Pace, token_time: float) -> timedelta:
-    """Return the wait for tokens: 3 at 5 s each take 13 s, 2 s after the bucket ran dry."""
+    """Return how long the bucket needs to produce the tokens for `count`.
+
+    At 5 s a token, 3 tokens take 15 s. If the bucket was last empty 2 s ago, it has been filling
+    since then, so only 13 s remain.
+    """
     # The bucket was empty at the last permit, and when the first job had to queue.
     first_queued_at = min(job.due_at.timestamp() for job in queue.jobs.values())
-    seconds_since_empty = max(queue.now - max(queue.turns.last, first_queued_at), 0)
-    # It cannot hold more than the refill and one token, or it would have granted a permit.
-    seconds_earned = min(seconds_since_empty, (count.refill + 1) * token_time)
-    wait = pace.time_for(count.granted + count.refill) - timedelta(seconds=seconds_earned)
+    empty_at = max(queue.turns.last, first_queued_at)
+    seconds_since_empty = max(queue.now - empty_at, 0)
+
+    # `refill` tokens restore the reserve for look-ups, and only further tokens become permits. So
+    # the bucket holds at most one token more than that, or it would have granted a permit.
+    tokens_needed = count.refill + count.granted
+    seconds_filled = min(seconds_since_empty, (count.refill + 1) * token_time)
+    wait = pace.time_for(tokens_needed) - timedelta(seconds=seconds_filled)
     return max(wait, pace.wait)  # Nothing is sent before a block or other suspension has ended.
 
 
 def _add_provider_waits(forecast: Forecast, waits: RoomWaits, room: Room, need: Need) -> Forecast:
     """Add a provider's response times, and the waits for its hourly limit and its plan."""
-    searches, next_wait, last_wait = waits.searches, waits.next, waits.end
-    if last_wait is None:  # The end is too distant, so assume that no job passes another.
-        searches = max(forecast.requests, waits.searches)
+    # `waits` comes from a simulation, which stops early if the queue is long or the plan runs out.
+    # For a search that it has not reached, assume that no job passes another.
+    next_wait = waits.next
+    if next_wait is None:
+        next_wait = room.hour.wait_for(forecast.ahead + 1, need.urgency)
+
+    searches = waits.searches
+    last_wait = waits.end
+    if last_wait is None:
+        searches = max(searches, forecast.requests)
         if waits.exceeds_plan:
             searches = max(searches, room.plan_left + 1)
         last_wait = room.hour.wait_for(searches, Urgency.BACKGROUND)
-    if next_wait is None:
-        next_wait = room.hour.wait_for(forecast.ahead + 1, need.urgency)
-    waits_for_plan = waits.exceeds_plan and waits.next is None
-    pause = waits.requester
-    if pause is None or waits_for_plan:
-        pause = timedelta(0)
-    is_too_large = room.is_worth_waiting(need) and 0 < room.free_for(need.urgency) < need.searches
-    return replace(
+
+    forecast = replace(
         forecast,
         next=max(forecast.next, next_wait, forecast.ahead * _PROVIDER_REQUEST_TIME),
         end=max(forecast.end, last_wait, searches * _PROVIDER_REQUEST_TIME),
         requests=searches,
-        hourly_limit=room.hour.limit if last_wait and not waits_for_plan else None,
-        pause=pause,
-        needs_room_for=need.searches if is_too_large else 0,
-        waits_for_plan=waits_for_plan,
     )
+
+    # Add the reasons for the wait, so that the site can explain it.
+    if room.is_worth_waiting(need) and 0 < room.free_for(need.urgency) < need.searches:
+        forecast = replace(forecast, needs_room_for=need.searches)
+    if waits.exceeds_plan and waits.next is None:  # The plan runs out before the job's next search.
+        return replace(forecast, waits_for_plan=True)
+    if last_wait:
+        forecast = replace(forecast, hourly_limit=room.hour.limit)
+    if waits.requester is not None:
+        forecast = replace(forecast, pause=waits.requester)
+    return forecast

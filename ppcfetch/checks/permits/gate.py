@@ -1,18 +1,23 @@
 """Decide which job may call Google's ad archive next, when more want to than the limit allows.
 
-A worker calls `Gate.acquire` for a permit just before each search, so a late start never causes a
-burst. If it is not the job's turn, the job frees its thread and joins the permit queue, from which
-`Gate.wake_next` wakes it. That wait counts neither as an attempt nor as running time.
+Say that the limit is one search every five seconds, and a user looks up a domain while a list of
+500 is being checked. Just before each search, a worker asks `Gate.acquire` for a *permit*, so a
+late start never causes a burst. If it is not the job's turn, the job frees its thread and joins the
+permit queue. That wait counts neither as an attempt nor as running time. `Gate.wake_next` wakes the
+job when its turn has come, and `rule` puts the user's look-up first.
 
-At a provider, running jobs keep their threads for the short gaps between searches, unless a job in
-the queue goes before them. Otherwise more checks would start, and all be slow and cost more.
+Permits come from token buckets in Redis. The interactive pool may use all tokens, while the bulk
+pool must leave a reserve. Without Redis no job can be woken, so jobs wait in their threads.
 
 Jobs keep their positions while the archive blocks us. A priority class whose daily request budget
-is used up is skipped, and so is a job for which a provider has no `room`. Without Redis no job can
-be woken, so jobs wait in their threads.
+is used up is skipped.
 
-`buckets.free()` gives the permits available to each pool, or None without Redis. The interactive
-pool may use them all, while the bulk pool must leave a reserve.
+A *provider* is a paid service that searches for us. Two further rules apply there:
+
+- A job is skipped unless the provider's limits have *room* for its searches; see `room`.
+- A running job sleeps through the short gap between two searches in its thread, unless a job in the
+  queue goes before it. If it freed the thread, more checks would start, and all would be slow and
+  cost more.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -48,7 +53,10 @@ type Acquire = Callable[[Pool], Permit | timedelta]
 POLL_DELAY_AFTER_WAKE = timedelta(seconds=0.1)
 """A woken job has usually taken its permit within this time."""
 _POLL_DELAY_BEHIND_CHECK = timedelta(seconds=0.25)
+"""The poll delay while a running check holds a provider's room, which it may soon release."""
 _MAX_GAP_IN_THREAD = timedelta(seconds=1)
+"""At a provider, a job keeps its thread if its next permit is due within this time."""
+_REDIS_DOWN_DELAY = DATABASE_DOWN_DELAY
 MAX_POLL_DELAY = timedelta(seconds=5)
 """The queue is polled at least this often, since a cooldown can be lifted or a pool can resume."""
 WAKE_BATCH_SIZE = 32
@@ -71,24 +79,31 @@ class Gate:
     def acquire(self, job: Job, acquire: Acquire) -> Permit | timedelta:
         """Return the job's permit, or how long to wait in its thread.
 
+        The gate only decides on the turn. The permit itself comes from the rate limiter, whose
+        method is passed as `acquire`.
         Raises: NoPermit if the job has to wait in the permit queue.
         """
         try:
             with translate_db_errors():
                 # Billed searches always use the queue, which applies the provider's quota.
-                uses_queue = self._limits.is_billed or has_waiting_jobs(self._database)
-                if uses_queue and (free := self.buckets.free()):
-                    if self._needs_long_wait(free[Pool.INTERACTIVE]):
-                        raise NoPermit
-                    return self._acquire_in_turn(self._read_queue([job.id]), job.id, free, acquire)
+                if self._limits.is_billed or has_waiting_jobs(self._database):
+                    free = self.buckets.free()  # None if Redis is unavailable.
+                    if free:
+                        if self._needs_long_wait(free[Pool.INTERACTIVE]):
+                            raise NoPermit
+                        queue = self._read_queue([job.id])
+                        return self._acquire_in_turn(queue, job.id, free, acquire)
         except DatabaseUnavailable:
             return DATABASE_DOWN_DELAY
+
+        # Either nobody else waits, or Redis is unavailable.
         if self._limits.is_billed:
-            return DATABASE_DOWN_DELAY  # Only Redis keeps all workers' searches apart.
-        # The queue is empty, or no job can be woken because Redis is unavailable.
-        permit = acquire(job.pool)
-        if isinstance(permit, Permit) or self.buckets.free() is None:
-            return permit
+            return _REDIS_DOWN_DELAY  # Only Redis keeps all workers' searches apart.
+        permit_or_delay = acquire(job.pool)
+        if isinstance(permit_or_delay, Permit):
+            return permit_or_delay
+        if self.buckets.free() is None:  # Without Redis, nothing could wake the job from the queue.
+            return permit_or_delay
         raise NoPermit
 
     def acquire_without_job(self, acquire: Acquire) -> Permit | timedelta:
@@ -114,27 +129,41 @@ class Gate:
             if not has_waiting_jobs(self._database):
                 return None
             free = self.buckets.free()
-            if free is None:
+            if free is None:  # Redis is unavailable.
                 return MAX_POLL_DELAY
-            if not free[Pool.INTERACTIVE].permits:
-                self.buckets.record_waiting(Pool)  # All pools.
+            if not free[Pool.INTERACTIVE].permits:  # No pool has a permit, so all of them wait.
+                self.buckets.record_waiting(list(Pool))
                 return min(free[Pool.INTERACTIVE].wait, MAX_POLL_DELAY)
             queue = self._read_queue()
             if _is_front_too_large(queue):
                 queue = self._read_queue(depth=_MAX_PASSED_JOBS)
-        waiting = [request for request in queue.requests if queue.jobs[request.job].needs_permit]
-        self.buckets.record_waiting({Pool(queue.jobs[request.job].pool) for request in waiting})
+        return self._wake_front(queue, free, publisher)
+
+    def _wake_front(
+        self, queue: PermitQueue, free: Mapping[Pool, FreePermits], publisher: Publisher
+    ) -> timedelta:
+        """Wake the jobs that can get the free permits, and return the delay until the next poll."""
+        waiting_pools = set()
+        for request in queue.requests:
+            job = queue.jobs[request.job]
+            if job.needs_permit:
+                waiting_pools.add(Pool(job.pool))
+        self.buckets.record_waiting(waiting_pools)
+
         contenders = _with_room(queue)
-        due_jobs = [request.job for request, _ in _grantable_now(contenders, free)]
         if not contenders.requests:
-            # A running check may soon end, and leave room for the next one.
-            is_any_running = waiting and queue.room and queue.room.divide(queue.needs.values())
-            return _POLL_DELAY_BEHIND_CHECK if is_any_running else MAX_POLL_DELAY
-        if not due_jobs:
+            if waiting_pools and _is_room_reserved(queue):
+                return _POLL_DELAY_BEHIND_CHECK
+            return MAX_POLL_DELAY
+
+        due_ids = [request.job for request, _bucket in _grantable_now(contenders, free)]
+        if not due_ids:  # The first in line is background work, which must leave the reserve.
             return min(free[Pool.BULK].wait, MAX_POLL_DELAY)
-        if sleeping := [job for job in due_jobs if not queue.jobs[job].admitted]:
+
+        sleeping_ids = [job_id for job_id in due_ids if not queue.jobs[job_id].admitted]
+        if sleeping_ids:
             with translate_db_errors(), self._database.begin() as connection:
-                woken = wake_waiting_jobs(connection, sleeping)
+                woken = wake_waiting_jobs(connection, sleeping_ids)
             publisher.publish(woken)
         return POLL_DELAY_AFTER_WAKE
 
@@ -150,40 +179,55 @@ class Gate:
         for request, bucket in _grantable_now(contenders, free):
             if request.job == job_id:
                 return self._take_permit(queue, request, bucket, acquire)
-        for request, bucket in islice(contenders.order(), 1):
-            if request.job == job_id and not self._needs_long_wait(free[bucket]):
+
+        # No permit is free for the job. Only the first in line may wait for one in its thread.
+        if contenders.requests:
+            first_request, bucket = next(contenders.order())
+            if first_request.job == job_id and not self._needs_long_wait(free[bucket]):
                 return free[bucket].wait
         raise NoPermit
 
     def _take_permit(
         self, queue: PermitQueue, request: PermitRequest, bucket: Pool, acquire: Acquire
     ) -> Permit | timedelta:
-        permit = acquire(bucket)
-        if isinstance(permit, Permit):
+        permit_or_delay = acquire(bucket)
+        if isinstance(permit_or_delay, Permit):
             with suppress(DatabaseUnavailable), translate_db_errors():
                 record_permit(self._database, queue, request)
-        elif (free_now := self.buckets.free()) and self._needs_long_wait(free_now[bucket]):
-            # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
+            return permit_or_delay
+
+        # Queue only if the bucket is empty. Otherwise the job would be woken again immediately.
+        free = self.buckets.free()
+        if free and self._needs_long_wait(free[bucket]):
             raise NoPermit
-        return permit
+        return permit_or_delay
 
     def _needs_long_wait(self, free: FreePermits) -> bool:
         """Return whether a bucket is empty for so long that a job should free its thread."""
+        if free.permits:
+            return False
         is_short_gap = self._limits.is_billed and free.wait <= _MAX_GAP_IN_THREAD
-        return not (free.permits or is_short_gap)
+        return not is_short_gap
 
     def _read_queue(self, extra_job_ids: Sequence[int] = (), *, depth: int = 0) -> PermitQueue:
+        job_ids = list(extra_job_ids)
         with self._database.connect() as connection:
-            # At a provider, the running checks decide whether there is room for another.
-            running_ids = read_running_checks(connection) if self._limits.is_billed else ()
-            return read_permit_queue(
-                connection, self._limits, [*extra_job_ids, *running_ids], depth=depth
-            )
+            if self._limits.is_billed:  # The running checks decide if there is room for another.
+                job_ids += read_running_checks(connection)
+            return read_permit_queue(connection, self._limits, job_ids, depth=depth)
+
+
+def _is_room_reserved(queue: PermitQueue) -> bool:
+    """Return whether any job has been given a part of a provider's room."""
+    if queue.room is None:
+        return False
+    searches_by_job = queue.room.divide(queue.needs.values())
+    return len(searches_by_job) > 0
 
 
 def _is_front_too_large(queue: PermitQueue) -> bool:
     """Return whether a provider has room, but too little for any job at the queue's front."""
-    if queue.room is None or queue.room.divide(queue.needs.values()):
+    if queue.room is None or _is_room_reserved(queue):
         return False
     return any(queue.room.free_for(need.urgency) for need in queue.needs.values())
 
@@ -192,13 +236,13 @@ def _with_room(queue: PermitQueue, job_id: int | None = None) -> PermitQueue:
     """Keep the requests of waiting jobs, and of `job_id`, for which a provider has room."""
     if queue.room is None:
         return queue
-    reserved = queue.room.divide(queue.needs.values())
-    requests = [
-        request
-        for request in queue.requests
-        if request.job in reserved
-        and (request.job == job_id or queue.jobs[request.job].needs_permit)
-    ]
+    searches_by_job = queue.room.divide(queue.needs.values())
+    requests = []
+    for request in queue.requests:
+        if request.job not in searches_by_job:
+            continue
+        if request.job == job_id or queue.jobs[request.job].needs_permit:
+            requests.append(request)
     return replace(queue, requests=requests)
 
 

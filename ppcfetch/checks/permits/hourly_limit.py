@@ -6,8 +6,9 @@ count covers all workers and proxies, and survives the loss of Redis's data.
 Less urgent work stops earlier. With a limit of 50, background work stops after 40 searches and
 look-ups after 45, which leaves 5 for the first pages of look-ups.
 
-`room` decides which jobs get the searches that are left, and the `gate` makes the others wait.
-Several threads may pass the gate at the same moment, so the `meter` counts again under a lock.
+This module only counts. `permits.room` decides which jobs get the searches that are left, and
+`permits.gate` makes the others wait. Several threads may pass the gate at the same moment, so
+`billing.meter` counts again under a lock.
 """
 
 from collections.abc import Sequence
@@ -15,26 +16,20 @@ from dataclasses import dataclass, replace
 from datetime import timedelta
 from math import ceil
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.postgres.quota import Quota, read_quota
 from ppcfetch.checks.permits.rule import Urgency
+from ppcfetch.infrastructure.database.sql import run_sql
 
 WINDOW = timedelta(hours=1, seconds=5)
 """How long a search counts. We record it before we send it, so the provider's hour ends later."""
 _DEFAULT_LIMIT = 50
 """The hourly limit to assume if a provider does not report one."""
 _MAX_LOOK_UP_RESERVE = 40
+"""Background work leaves a fifth of the limit to look-ups, but at most this many searches."""
 _MAX_FIRST_PAGE_RESERVE = 5
-
-# One row for each minute in which searches were sent, the oldest first.
-_SELECT_RECENT_SEARCHES = text("""
-SELECT max(sent_at) AS last_sent_at, sum(searches) AS searches FROM spending
-WHERE sent_at > :since
-    -- If the clock has been set back by days, the searches of those days must not stop all work.
-    AND sent_at < :until
-GROUP BY date_trunc('minute', sent_at) ORDER BY last_sent_at
-""")
+"""Half of the look-ups' reserve is only for first pages, but at most this many searches."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,11 +48,12 @@ class HourlyUsage:
     def limit_for(self, urgency: Urgency) -> int:
         """Return the number of searches in the last hour at which work of this urgency stops."""
         look_up_reserve = min(self.limit // 5, _MAX_LOOK_UP_RESERVE)
+        first_page_reserve = min(ceil(look_up_reserve / 2), _MAX_FIRST_PAGE_RESERVE)
         match urgency:
             case Urgency.BACKGROUND:
                 return self.limit - look_up_reserve
             case Urgency.LOOK_UP:
-                return self.limit - min(ceil(look_up_reserve / 2), _MAX_FIRST_PAGE_RESERVE)
+                return self.limit - first_page_reserve
             case Urgency.FIRST:
                 return self.limit
 
@@ -72,19 +68,27 @@ class HourlyUsage:
         the 41st waits an hour more.
         """
         limit = self.limit_for(urgency)
+        # Each full batch of `limit` searches before the last search delays it by an hour.
         full_hours, searches_before = divmod(searches - 1, limit)
-        excess = self.used + searches_before + 1 - limit
+        # The remaining searches can be sent once this many of the counted ones have expired.
+        must_expire = self.used + searches_before + 1 - limit
         wait = timedelta(0)
         for delay, expiring in self.expiries:
-            if excess <= 0:
+            if must_expire <= 0:
                 break
-            wait, excess = delay, excess - expiring
+            wait = delay
+            must_expire -= expiring
         return wait + full_hours * WINDOW
 
     def after_sending(self, searches: int) -> HourlyUsage:
         """Return the usage after sending so many searches now."""
-        earlier = [expiry for expiry in self.expiries if expiry[0] < WINDOW]
-        sent_now = searches + sum(count for delay, count in self.expiries if delay >= WINDOW)
+        earlier = []
+        sent_now = searches
+        for delay, count in self.expiries:
+            if delay < WINDOW:
+                earlier.append((delay, count))
+            else:  # These were sent just now too, so they share the last entry.
+                sent_now += count
         return replace(self, expiries=[*earlier, (WINDOW, sent_now)])
 
     def after_waiting(self, wait: timedelta) -> HourlyUsage:
@@ -109,9 +113,17 @@ def read_look_up_wait(connection: Connection) -> timedelta:
 def read_hourly_usage(connection: Connection, quota: Quota) -> HourlyUsage:
     """Return the searches that count against the hourly limit at the time of `quota`."""
     since = quota.now - WINDOW
-    rows = connection.execute(
-        _SELECT_RECENT_SEARCHES, {"since": since, "until": quota.now + WINDOW}
-    )
+    until = quota.now + WINDOW
+    select_searches_by_minute = t"""
+        SELECT max(sent_at) AS last_sent_at, sum(searches) AS searches
+        FROM spending
+        WHERE sent_at > {since}
+            -- If the clock was set back by days, the searches of those days must not stop all work.
+            AND sent_at < {until}
+        GROUP BY date_trunc('minute', sent_at)
+        ORDER BY last_sent_at
+    """
+    rows = run_sql(connection, select_searches_by_minute)
     expiries = [(row.last_sent_at - since, row.searches) for row in rows]
     return HourlyUsage(_limit_of(quota), expiries)
 

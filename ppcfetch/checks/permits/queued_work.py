@@ -10,42 +10,20 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.pace import PaceLimits
 from ppcfetch.checks.billing.page_count import read_lengths
+from ppcfetch.checks.lifecycle.check import CHECK_JOB
 from ppcfetch.checks.permits.permit_queue import PermitQueue, ceiling_of_job
 from ppcfetch.checks.permits.rule import PermitRequest, Urgency, user_of
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _MAX_BACKLOG_JOBS = 20_000  # For each requester.
 _LAST_TURN = 2**62  # A turn behind every real job.
-
-_SELECT_ADMITTED_CHECKS = text("""
-SELECT id FROM jobs
-WHERE kind = 'walk'  -- the job of a check
-    AND state IN ('queued', 'running') AND admitted
-ORDER BY pool DESC, id LIMIT 32  -- the interactive pool first
-""")
-
-_SELECT_AVERAGE_CHECK_PAGES = text("""
-SELECT coalesce(avg(least(pages, :max_pages)), 2) FROM (  -- capped, so no huge check skews it
-    SELECT kind, pages FROM jobs WHERE state = 'done' ORDER BY finished_at DESC LIMIT 200
-) latest WHERE kind = 'walk'
-""")
-
-# One row per requester: how many jobs of its backlog are ahead of the target, and how many behind.
-_COUNT_BACKLOG = text("""
-SELECT name AS requester, count(*) FILTER (WHERE is_ahead) AS ahead,
-    count(*) FILTER (WHERE NOT is_ahead) AS behind
-FROM unnest(CAST(:requesters AS text[])) AS asked (name)
-CROSS JOIN LATERAL (
-    SELECT (turn, id) < (:target_turn, :target_id) AS is_ahead FROM jobs
-    WHERE pool = 'bulk' AND requester = name AND state IN ('queued', 'running')
-        AND id <> ALL(CAST(:listed_ids AS bigint[])) AND due_at <= statement_timestamp()
-    ORDER BY turn LIMIT :max_jobs
-) waiting
-GROUP BY name
-""")
+_MAX_ADMITTED_CHECKS = 32
+_JOBS_FOR_AVERAGE = 200  # The average length of a check is taken from this many finished jobs.
+_DEFAULT_CHECK_PAGES = 2  # The assumed average if none of them is a check.
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,7 +56,13 @@ class Work:
 
 def read_admitted_checks(connection: Connection) -> Sequence[int]:
     """Return a sample of the checks that are running or about to, and will soon need permits."""
-    return connection.scalars(_SELECT_ADMITTED_CHECKS).all()
+    select_admitted = t"""
+        SELECT id FROM jobs
+        WHERE kind = {CHECK_JOB:literal} AND state IN ('queued', 'running') AND admitted
+        ORDER BY pool DESC, id  -- the interactive pool first
+        LIMIT {_MAX_ADMITTED_CHECKS:literal}
+    """
+    return run_sql(connection, select_admitted).scalars().all()
 
 
 def read_work(
@@ -86,8 +70,7 @@ def read_work(
 ) -> dict[int, Work]:
     """Return the work by job ID. The backlog is included only to forecast a `target` job."""
     check_pages = read_lengths(connection, queue.jobs)
-    result = connection.execute(_SELECT_AVERAGE_CHECK_PAGES, {"max_pages": limits.bulk_pages})
-    average_pages = float(result.scalar_one())
+    average_pages = _read_average_pages(connection, max_pages=limits.bulk_pages)
     requests_by_job = defaultdict[int, list[PermitRequest]](list)
     for request in queue.requests:
         requests_by_job[request.job].append(request)
@@ -95,7 +78,10 @@ def read_work(
     work = {}
     for job_id, requests in requests_by_job.items():
         job = queue.jobs[job_id]
-        total_pages = check_pages.get(job_id, job.pages + 1)  # Other jobs need one more request.
+        if job_id in check_pages:
+            total_pages = check_pages[job_id]  # None if the check's length is not known yet.
+        else:  # A job that is no check needs one more request.
+            total_pages = job.pages + 1
         pages_left = (total_pages or round(average_pages)) - job.pages
         if limits.is_billed:  # At a paid provider, the job stops at its spending limit.
             pages_left = min(pages_left, ceiling_of_job(job, limits) - job.searches)
@@ -106,18 +92,42 @@ def read_work(
     return work
 
 
+def _read_average_pages(connection: Connection, *, max_pages: int) -> float:
+    """Return the average length of recent checks, each capped so that no huge one skews it."""
+    select_average = t"""
+        SELECT coalesce(avg(least(pages, {max_pages})), {_DEFAULT_CHECK_PAGES:literal})
+        FROM (
+            SELECT kind, pages FROM jobs
+            WHERE state = 'done'
+            ORDER BY finished_at DESC
+            LIMIT {_JOBS_FOR_AVERAGE:literal}
+        ) latest
+        WHERE kind = {CHECK_JOB:literal}
+    """
+    return float(run_sql(connection, select_average).scalar_one())
+
+
 def _read_backlog(
     connection: Connection, queue: PermitQueue, target: Row[Any], average_pages: float
 ) -> dict[int, Work]:
     """Return each requester's backlog as two made-up jobs: ahead of `target`, and behind it."""
     background = [request for request in queue.requests if request.urgency is Urgency.BACKGROUND]
-    parameters = {
-        "requesters": list({request.requester for request in background}),
-        "listed_ids": list(queue.jobs),
-        "target_turn": target.turn,
-        "target_id": target.id,
-        "max_jobs": _MAX_BACKLOG_JOBS,
-    }
+    requesters = list({request.requester for request in background})
+    count_backlog = t"""
+        SELECT name AS requester,
+            count(*) FILTER (WHERE is_ahead) AS ahead,
+            count(*) FILTER (WHERE NOT is_ahead) AS behind
+        FROM unnest(CAST({requesters} AS text[])) AS asked (name)
+        CROSS JOIN LATERAL (
+            SELECT (turn, id) < ({target.turn}, {target.id}) AS is_ahead FROM jobs
+            WHERE pool = 'bulk' AND requester = name AND state IN ('queued', 'running')
+                AND id <> ALL(CAST({list(queue.jobs)} AS bigint[]))  -- not already in the queue
+                AND due_at <= statement_timestamp()
+            ORDER BY turn
+            LIMIT {_MAX_BACKLOG_JOBS}
+        ) waiting
+        GROUP BY name
+    """
     backlog: dict[int, Work] = {}
 
     def add(requester: str, job_count: int, turn: int) -> None:
@@ -126,10 +136,11 @@ def _read_backlog(
         pages_left = max(round(job_count * average_pages), 1)
         backlog[job_id] = Work([request], pages_left, job_count=job_count)
 
-    for row in connection.execute(_COUNT_BACKLOG, parameters):
-        if row.ahead:  # Being ahead matters only among the jobs of the target's own requester.
-            is_own = row.requester == target.requester
-            add(row.requester, row.ahead, turn=target.turn if is_own else _LAST_TURN)
+    for row in run_sql(connection, count_backlog):
+        if row.ahead and row.requester == target.requester:
+            add(row.requester, row.ahead, turn=target.turn)
+        elif row.ahead:  # Turns order only one requester's jobs, so these just follow its others.
+            add(row.requester, row.ahead, turn=_LAST_TURN)
         if row.behind:
             add(row.requester, row.behind, turn=_LAST_TURN)
     return backlog

@@ -8,6 +8,9 @@ the plan, whichever is less. A check that does not fit lets smaller ones pass.
 Waiting does not help every check; see `Room.is_worth_waiting`. The others start although they do
 not fit, but each requester runs only one of them at a time.
 
+Checks that a user waits for (`Urgency.LOOK_UP`) go before background work, and their first pages
+(`Urgency.FIRST`) go before everything else.
+
 The `gate` enforces the rule, and `room_forecast` plays it forward.
 """
 
@@ -63,43 +66,54 @@ class Room:
             return False
         if need.searches > min(self.hour.limit_for(need.urgency), self.plan_size):
             return False  # It will never fit.
-        return need.searches > self.plan_left or self.now - need.waits_since < MAX_WAIT_FOR_HOUR
+        if need.searches > self.plan_left:
+            return True  # It will fit once the plan renews, however long that takes.
+        return self.now - need.waits_since < MAX_WAIT_FOR_HOUR
 
     def divide(self, needs: Collection[Need]) -> dict[int, int]:
         """Return the IDs of the jobs that may send searches now, with the searches kept for each.
 
-        With room for 12, a begun check that needs 4 and waiting checks that need 9 and 7, the first
-        and the last may go.
+        Say that there is room for 12. A check that has begun needs 4, and two waiting checks need 9
+        and 7. The begun check gets 4, the 9 do not fit into the remaining 8, and the 7 do.
         """
+        # A requester, such as `lists:7`, counts separately in each priority class.
         requesters = {(need.urgency, need.request.requester) for need in needs}
-        requester_counts = Counter(urgency for urgency, _requester in requesters)
-        busy_requesters = set[tuple[Urgency, str]]()
+        requesters_per_urgency = Counter(urgency for urgency, _requester in requesters)
+        served_requesters = set[tuple[Urgency, str]]()
         reserved: dict[int, int] = {}
         for need in sorted(needs, key=self._rank):
             requester = (need.urgency, need.request.requester)
             free = self.free_for(need.urgency) - sum(reserved.values())
             if free <= 0:
                 continue
-            if need.urgency is Urgency.FIRST:
-                reserved[need.request.job] = 1
+
+            if need.urgency is Urgency.FIRST:  # Only the first page is this urgent.
+                searches = 1
             elif need.searches <= free:
-                reserved[need.request.job] = need.searches
-            elif requester not in busy_requesters and not self.is_worth_waiting(need):
-                # It will be interrupted anyway, so it leaves the other requesters their parts.
-                reserved[need.request.job] = max(free // requester_counts[need.urgency], 1)
-            else:
+                searches = need.searches
+            elif requester in served_requesters or self.is_worth_waiting(need):
                 continue
-            busy_requesters.add(requester)
+            else:
+                # The job starts although it does not fit. It will be interrupted anyway, so it
+                # takes only its requester's share.
+                searches = max(free // requesters_per_urgency[need.urgency], 1)
+            reserved[need.request.job] = searches
+            served_requesters.add(requester)
         return reserved
 
     def _rank(self, need: Need) -> tuple[int, bool, bool, int, int, int]:
-        """Return a sort key: begun jobs go first, the shortest first, and the others in turn."""
+        """Return a sort key. The job with the lowest key is offered room first."""
         is_look_up = need.urgency is Urgency.LOOK_UP
-        # A look-up that cannot finish now must not keep a small one waiting.
-        gives_way = is_look_up and need.searches > self.free_for(need.urgency)
-        searches_left = need.searches if need.has_begun else 0
-        turn, job = need.request.turn, need.request.job
-        return need.urgency, gives_way, not need.has_begun, searches_left, turn, job
+        is_oversized_look_up = is_look_up and need.searches > self.free_for(need.urgency)
+        searches_to_finish = need.searches if need.has_begun else 0
+        return (
+            need.urgency,
+            is_oversized_look_up,  # It cannot finish now, so it must not keep a small one waiting.
+            not need.has_begun,  # Jobs that have begun go first,
+            searches_to_finish,  # and among them the one that is nearest to its end.
+            need.request.turn,  # The job's position among its requester's jobs.
+            need.request.job,
+        )
 
     def after_sending(self, searches: int) -> Room:
         """Return the room that is left after sending so many searches now."""
@@ -114,7 +128,9 @@ class Room:
 def read_room(connection: Connection, quota: Quota) -> Room:
     """Return the room at the time of `quota`."""
     hour = read_hourly_usage(connection, quota)
-    if quota.renews_early:  # The provider renews the plan only when its last search is used.
+    if quota.renews_early:
+        # The provider sells another month as soon as the last search is used. A check that waited
+        # for the renewal would prevent it, so the plan counts as unlimited.
         return Room(quota.now, hour, plan_left=maxsize, plan_size=maxsize)
     plan_size = max(quota.per_month or 0, quota.left_at_start)
     return Room(quota.now, hour, quota.searches_left, plan_size)

@@ -52,8 +52,10 @@ def _count_other_pages(
     """Return the pages that the others in a round robin read while `member` reads `own_pages`."""
     total = 0
     for other, pages in pages_by_other.items():
-        goes_later = served_at(other) > served_at(member)  # The least recently served goes first.
-        total += min(pages, own_pages - 1 if goes_later else own_pages)
+        turns = own_pages
+        if served_at(other) > served_at(member):  # `member` goes first, so `other` gets one less.
+            turns -= 1
+        total += min(pages, turns)
     return total
 
 
@@ -73,7 +75,9 @@ def _count_sibling_pages(target: Work, siblings: Sequence[Work], round_pages: in
         if is_done_by_overtaking and sibling.request.turn >= overtaken_from:
             # The target is like C, which waits only for the first pages of A and B.
             is_unread_new_domain = sibling.request.first_check_pages == 0
-            pages = min(pages, 1) if is_unread_new_domain else 0
+            if not is_unread_new_domain:
+                continue
+            pages = min(pages, 1)
         elif _overtakes(sibling, target):
             pages = max(pages, 1)  # The target is like A, which waits for B's first page.
         total += min(pages, sibling.pages_left)

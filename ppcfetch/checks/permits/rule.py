@@ -1,18 +1,24 @@
 """The fair scheduling rule that decides which job may send the next request to the ad archive.
 
-It is pure logic, used by `gate` and `forecast`. A permit allows one request, such as that for one
-page of a check. A look-up is a check that a user waits for.
+Say that Ann imports a list of 500 domains, and Bob then looks up one domain. Bob should not wait
+for Ann's list, and her list should not stall while others keep looking things up. This module is
+pure logic, used by `gate` and `forecast`.
 
-- Within a priority class (`Urgency`), users take turns; all commands count as one user. Within a
-  user's turn, their requesters, such as `lists:7` and `schedule:7`, alternate. One requester's jobs
-  go in order, each for up to a minute's worth of requests. A check that several users want takes
-  the earliest of their turns.
-- Before its second page, a domain's first check in the background lets its requester's next few
-  first checks read their first pages. Most domains have only one, and the archive may block us
-  after a dozen requests. This does not apply at a provider.
-- Background work gets every tenth request, or a busy site would starve it. Either kind alone can
-  use the whole rate, but background work leaves most of the token bucket in reserve, so that a
-  look-up starts immediately.
+A *permit* allows one request, such as that for one page of a check. A *look-up* is a check that a
+user waits for. A *requester* is what queued a job, such as `lists:7` for user 7's lists.
+
+1. The most urgent priority class (`Urgency`) goes first. But background work gets every tenth
+   permit, or a busy site would starve it.
+2. Within a class, users take turns. All commands count as one user.
+3. Within a user's turns, their requesters alternate, such as `lists:7` and `schedule:7`.
+4. One requester's jobs go in order, each for up to a minute's worth of requests. A check that
+   several users want takes the earliest of their turns.
+5. In the background, page 2 of a new domain waits for page 1 of the requester's next few new
+   domains. Most domains have only one page, and the archive may block us after a dozen requests.
+   This does not apply at a provider.
+
+Look-ups or background work alone can use the whole rate. But background work leaves most of the
+token bucket in reserve, so that a look-up starts immediately.
 """
 
 import re
@@ -32,7 +38,7 @@ FIRST_PAGES_PER_MINUTE = 3
 MINUTE = 60.0
 
 _MAX_OVERTAKE = 7
-"""A first check may overtake another from at most this many positions behind."""
+"""A new domain may overtake another from at most this many positions behind."""
 _USER_ID_PATTERN = re.compile(r"(?!import:)\w+:([0-9]{1,18})")
 """Matches `lists:7`. The suffix of `import:3049` identifies an import, not a user."""
 _NEVER = 0.0
@@ -70,32 +76,35 @@ class PermitRequest:
     turn: int = 0
     """The job's position among the jobs of the same requester."""
     first_check_pages: int | None = None
-    """The pages read (0 or 1) by a domain's first check in the background; otherwise None."""
+    """For a background check of a new domain: 0 if this request is for its page 1, and 1 if it is
+    for page 2. None for every other request, which neither overtakes nor is overtaken."""
 
     def may_pass(self, ahead: PermitRequest) -> bool:
-        """Return whether this is a first page that may overtake the second page of `ahead`."""
-        return (
-            self.first_check_pages == 0
-            and ahead.first_check_pages is not None
-            and self.requester == ahead.requester
-            and 0 < self.turn - ahead.turn <= _MAX_OVERTAKE
-        )
+        """Return whether this is page 1 of a new domain that may overtake page 2 of `ahead`."""
+        if self.first_check_pages != 0 or ahead.first_check_pages is None:
+            return False
+        positions_behind = self.turn - ahead.turn
+        return self.requester == ahead.requester and 0 < positions_behind <= _MAX_OVERTAKE
 
 
 @dataclass(slots=True)
 class PermitTurns:
-    """The round-robin state: who has had permits recently. Times are in seconds."""
+    """The round-robin state: who has had permits recently. It is stored as JSON.
+
+    Times are Unix timestamps.
+    """
 
     served: dict[str, dict[str, float]] = field(default_factory=dict)
     """When each user last had a permit, by urgency and requester.
 
-    `served["7"]["3 "]` is the time of user 7's last permit of urgency 3, and `served["7"]["3
-    lists:7"]` that of the last such permit for their lists."""
+    The outer key is the user. The inner key is the urgency's number, a space and the requester:
+    "3 lists:7". With an empty requester, it stands for all of the user's requesters."""
     firsts: dict[str, list[float]] = field(default_factory=dict)
     """By user, the times of the last few `Urgency.FIRST` permits."""
     since_background: int = 0
     """The number of permits granted since the last background permit."""
     last: float = _NEVER
+    """When the last permit was granted."""
     used_reserve: bool = False
     """Whether the last permit was allowed to use the tokens reserved for look-ups."""
 
@@ -104,18 +113,22 @@ class PermitTurns:
         best = min(requests, key=lambda request: self.rank(request, now))
         if best.first_check_pages != 1:
             return best
-        # `best` is the second page of a first check, which gives way to other first pages.
-        overtaking = (request for request in requests if request.may_pass(best))
-        return min(overtaking, key=lambda request: (request.turn, request.job), default=best)
+        # `best` is page 2 of a new domain, which gives way to page 1 of the next few.
+        overtaking = [request for request in requests if request.may_pass(best)]
+        if not overtaking:
+            return best
+        return min(overtaking, key=lambda request: (request.turn, request.job))
 
     def rank(self, request: PermitRequest, now: float) -> tuple[float, ...]:
-        """Return a request's sort key: its priority class, then who was served longest ago."""
+        """Return a request's sort key. The lowest key gets the next permit."""
         urgency = self.urgency_of(request, now)
-        has_guaranteed_turn = urgency is Urgency.BACKGROUND and self.is_background_due
+        priority: int = urgency
+        if urgency is Urgency.BACKGROUND and self.is_background_due:
+            priority = 0  # Ahead of every class.
         return (
-            0 if has_guaranteed_turn else urgency,
-            self.served_at(urgency, request.user),
-            request.urgency,
+            priority,
+            self.served_at(urgency, request.user),  # The user who was served longest ago.
+            request.urgency,  # A first page that counts as LOOK_UP still precedes later pages.
             self.served_at(urgency, request.user, request.requester),
             request.turn,
             request.job,
@@ -127,9 +140,12 @@ class PermitTurns:
 
     def urgency_of(self, request: PermitRequest, now: float) -> Urgency:
         """Return a request's effective urgency, after applying the limit on `FIRST` requests."""
+        if request.urgency is not Urgency.FIRST:
+            return request.urgency
         first_times = self.firsts.get(request.user, [])
-        at_limit = len(first_times) >= FIRST_PAGES_PER_MINUTE and first_times[0] > now - MINUTE
-        return Urgency.LOOK_UP if request.urgency is Urgency.FIRST and at_limit else request.urgency
+        if len(first_times) >= FIRST_PAGES_PER_MINUTE and first_times[0] > now - MINUTE:
+            return Urgency.LOOK_UP
+        return Urgency.FIRST
 
     @property
     def is_background_due(self) -> bool:
@@ -138,8 +154,9 @@ class PermitTurns:
 
     def bucket_for(self, request: PermitRequest) -> Pool:
         """Return the pool to pass to the rate limiter. `BULK` cannot use the look-ups' reserve."""
-        can_wait = request.urgency is Urgency.BACKGROUND and not self.is_background_due
-        return Pool.BULK if can_wait else Pool.INTERACTIVE
+        if request.urgency is Urgency.BACKGROUND and not self.is_background_due:
+            return Pool.BULK
+        return Pool.INTERACTIVE
 
     def record_grant(self, request: PermitRequest, now: float) -> None:
         """Record that a request got a permit."""
@@ -151,7 +168,10 @@ class PermitTurns:
             first_times = [*self.firsts.get(request.user, ()), now]
             self.firsts[request.user] = first_times[-FIRST_PAGES_PER_MINUTE:]
         self.used_reserve = self.bucket_for(request) is Pool.INTERACTIVE
-        self.since_background = 0 if urgency is Urgency.BACKGROUND else self.since_background + 1
+        if urgency is Urgency.BACKGROUND:
+            self.since_background = 0
+        else:
+            self.since_background += 1
 
     def forget_idle(self, requests: Collection[PermitRequest]) -> None:
         """Drop the users and requesters that are not waiting and had no permit for a minute."""
@@ -160,7 +180,10 @@ class PermitTurns:
         for user, served in list(self.served.items()):
             for key, served_at in list(served.items()):
                 requester = key.partition(" ")[2]
-                is_waiting = (user, requester) in waiting if requester else user in users
+                if requester:
+                    is_waiting = (user, requester) in waiting
+                else:  # The entry for the user as a whole.
+                    is_waiting = user in users
                 if not is_waiting and served_at < self.last - MINUTE:
                     del served[key]
             if not served:

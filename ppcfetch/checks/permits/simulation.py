@@ -2,6 +2,9 @@
 
 A permit allows the request for one page. Urgent jobs, which a user waits for, are short, so they
 are simulated permit by permit. Background work can last days, so `round_robin` calculates its part.
+
+Background work leaves a *reserve* of tokens in the rate limiter's bucket for urgent jobs. After
+they have used it, background work waits until the bucket has refilled.
 """
 
 from collections.abc import Mapping
@@ -54,7 +57,7 @@ class Simulation:
         """Simulate while urgent jobs wait, and calculate the permits that follow."""
         while job_id in self.unfinished and self._should_step():
             self.step()
-        if job_id not in self.unfinished:
+        if job_id not in self.unfinished:  # The job has ended within the simulation.
             return PermitCount(self._granted)
 
         target, urgent_pages = self.unfinished[job_id], self._urgent_pages_left()
@@ -62,6 +65,8 @@ class Simulation:
             # Background work gets every tenth permit, which is one for nine urgent pages.
             background_pages = urgent_pages // (BACKGROUND_EVERY - 1)
             return PermitCount(self._granted + urgent_pages + background_pages)
+
+        # The job is background work, so assume that all urgent pages go before it.
         background_pages = count_background_permits(
             target, self.unfinished.values(), self._turns, self._limits.bulk_pages
         )
@@ -73,8 +78,9 @@ class Simulation:
             del self.unfinished[job_id]
             return
         work = replace(work, pages_left=work.pages_left - 1, pages_read=work.pages_read + 1)
+        # The pages read so far decide an urgent job's priority, and which new domains may overtake.
         is_new_domain = work.request.first_check_pages is not None
-        if work.is_urgent or is_new_domain:  # Their priority depends on the pages read so far.
+        if work.is_urgent or is_new_domain:
             job = self._queue.jobs[job_id]
             work = replace(work, requests=permit_requests(job, self._limits, work.pages_read))
         self.unfinished[job_id] = work
@@ -97,4 +103,6 @@ class Simulation:
         has_urgent = any(request.urgency is not Urgency.BACKGROUND for request in queue.requests)
         is_drained = queue.turns.used_reserve or has_urgent
         reserve = self._limits.reserve * len(self._limits.egresses)  # Each proxy has a bucket.
-        return round(reserve) if is_drained else 0
+        if is_drained:
+            return round(reserve)
+        return 0

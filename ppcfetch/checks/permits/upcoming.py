@@ -3,17 +3,14 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import read_pace_limits
 from ppcfetch.checks.permits.permit_queue import read_permit_queue
 from ppcfetch.checks.permits.queued_work import read_admitted_checks, read_work
 from ppcfetch.checks.permits.rule import OPERATOR, Urgency
 from ppcfetch.checks.permits.simulation import Simulation
-
-_SELECT_EMAILS = text(
-    "SELECT CAST(id AS text), email FROM users WHERE id = ANY(CAST(:ids AS bigint[]))"
-)
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +39,10 @@ def read_upcoming(connection: Connection, count: int = 10) -> Sequence[Upcoming]
     requests = [simulation.step() for _ in range(count) if simulation.unfinished]
 
     user_ids = [int(request.user) for request in requests if request.user != OPERATOR]
-    emails = {row.id: row.email for row in connection.execute(_SELECT_EMAILS, {"ids": user_ids})}
+    select_emails = t"""
+        SELECT CAST(id AS text), email FROM users WHERE id = ANY(CAST({user_ids} AS bigint[]))
+    """
+    emails = {row.id: row.email for row in run_sql(connection, select_emails)}
     upcoming = []
     for request in requests:
         job, person = queue.jobs[request.job], emails.get(request.user, request.user)
