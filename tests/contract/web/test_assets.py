@@ -171,7 +171,6 @@ def test_only_the_bar_summary_formatting_guides_and_stored_pages_create_markup()
 
     assert writers == {
         "bar.py",
-        "ended_bar.py",
         "freshness.py",
         "formatting.py",
         "largest_advertiser.py",
