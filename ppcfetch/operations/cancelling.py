@@ -1,13 +1,12 @@
 """Cancel a job for an operator, from the CLI or the web console. Its saved results are kept."""
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.audit import OperatorAction, job_target, record_audit
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.dead_jobs import JobActionResult
 from ppcfetch.queue.postgres.kinds import HooksByKind, cancel
-
-_SELECT_JOB_STATE = text("SELECT state FROM jobs WHERE id = :id")
 
 
 def cancel_job(
@@ -22,6 +21,7 @@ def cancel_job(
         if cancel(connection, [job_id], kinds):
             record_audit(connection, action, job_target(job_id))
             return JobActionResult(job_id)
-        state = connection.scalar(_SELECT_JOB_STATE, {"id": job_id})
-    refusal = f"it is already {state}" if state else "there is no such job"
-    return JobActionResult(job_id, refused=refusal)
+        state = run_sql(connection, t"SELECT state FROM jobs WHERE id = {job_id}").scalar()
+    if not state:
+        return JobActionResult(job_id, refused="there is no such job")
+    return JobActionResult(job_id, refused=f"it is already {state}")

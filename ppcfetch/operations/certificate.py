@@ -48,7 +48,9 @@ class SiteCertificate:
     def problem(self) -> str | None:
         """Return an alarm's message, or None. Raises: Unavailable if the site does not answer."""
         diagnosis = self._diagnose()
-        return f"{diagnosis.found}; {diagnosis.advice}" if diagnosis.advice else None
+        if diagnosis.advice:
+            return f"{diagnosis.found}; {diagnosis.advice}"
+        return None
 
     def _diagnose(self) -> Diagnosis:
         if monotonic() >= self._cache_expires_at:

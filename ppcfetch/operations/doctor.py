@@ -48,11 +48,15 @@ def condition_of(pool: PoolState, timeout: timedelta) -> PoolCondition:
     if pool.pause is not None:
         return PoolCondition.PAUSED
     if not pool.workers:
-        return PoolCondition.UNKNOWN if _has_live_worker(pool, timeout) else PoolCondition.STOPPED
+        if _has_live_worker(pool, timeout):
+            return PoolCondition.UNKNOWN
+        return PoolCondition.STOPPED
     if pool.is_paced:
         return PoolCondition.PACED
     is_behind = pool.oldest is not None and pool.oldest > timeout
-    return PoolCondition.BEHIND if is_behind else PoolCondition.RUNNING
+    if is_behind:
+        return PoolCondition.BEHIND
+    return PoolCondition.RUNNING
 
 
 def diagnose_alarms(
@@ -120,7 +124,9 @@ def _diagnose_pool(status: PoolState, timeout: timedelta) -> Diagnosis:
 
 
 def _describe_pause(pause: Pause) -> str:
-    until = f" until {pause.ends_at:%Y-%m-%d %H:%M} UTC" if pause.ends_at else ""
+    until = ""
+    if pause.ends_at:
+        until = f" until {pause.ends_at:%Y-%m-%d %H:%M} UTC"
     reason = f": {pause.reason}" if pause.reason else ""
     return f"paused since {pause.since:%Y-%m-%d %H:%M} UTC{until} by {pause.by}{reason}"
 
@@ -281,7 +287,9 @@ def diagnose_failed_checks(dead: Sequence[DeadGroup]) -> Iterator[Diagnosis]:
     """Warn about failed checks of domains, showing the commonest error for each known remedy."""
     errors: dict[Advice, str] = {}
     for group in dead:
-        advice = advice_for(group.error) if group.kind == CHECK_JOB else None
+        if group.kind != CHECK_JOB:
+            continue
+        advice = advice_for(group.error)
         if advice:
             errors.setdefault(advice, f"{group.examples[0]}: {group.error}")
     for advice, error in errors.items():

@@ -1,13 +1,15 @@
 """Find the maintenance tasks and alarms that can be skipped, with one query instead of dozens.
 
-Periodically, a worker runs a sweep of maintenance tasks, then looks for alarms. This continues even
-when nothing is queued, because it is how lost work is noticed.
+A worker regularly runs a *sweep* of maintenance tasks, and then looks for alarms. This continues
+even when nothing is queued, because it is how lost work is noticed. But on a site without jobs,
+for example, there is nothing to publish and no pool can be stuck, so those steps are left out.
 
-Each column below is named after a task or an alarm, and is true if that may have work to do. The
+Each task or alarm below has a SQL condition that is true if it *may* have work to do. The
 conditions are deliberately broader than the exact ones in the task or alarm itself. Anything
-without a column always runs. `facts` is a key-value table.
+without a condition always runs. `facts` is a key-value table.
 """
 
+from collections.abc import Mapping
 from string.templatelib import Template
 
 from sqlalchemy import Engine, exc
@@ -16,11 +18,11 @@ from ppcfetch.errors import PpcFetchError
 from ppcfetch.events.activity import COUNTING_RULES
 from ppcfetch.followed import IS_ANY_FOLLOWED
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-from ppcfetch.infrastructure.database.sql import run_sql
+from ppcfetch.infrastructure.database.sql import join_sql, run_sql
 from ppcfetch.operations.running_releases import MAY_HAVE_OTHER_RELEASE
 from ppcfetch.verdicts.store import MARKED_OTHER
 
-# These compare the stored ads with the workers' source. The kind of ads is, for example, emulated.
+# These compare the stored ads with the workers' source, for example real ads with emulated ones.
 _KIND_OF_ADS_DIFFERS = t"""
 (SELECT value FROM facts WHERE name = 'kind of ads') IS DISTINCT FROM
 (SELECT CAST(value AS json) ->> 'kind' FROM facts WHERE name = 'source of workers')
@@ -31,80 +33,119 @@ _COUNTRY_LIMIT_DIFFERS = t"""
 """
 
 
+# PostgreSQL may evaluate the sides of an AND in any order. CASE keeps it from casting other facts.
+_IS_CLOCK_RECORDED = t"""
+EXISTS (
+    SELECT FROM facts WHERE CASE WHEN name = 'clock'
+        THEN CAST(value AS timestamptz) BETWEEN now() - interval '1 minute' AND now()
+    END
+)
+"""
+_HAS_JOBS = t"EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running'))"
+
+
 def idle_tasks(engine: Engine) -> frozenset[str]:
     """Return the maintenance tasks that have nothing to do; none while a failure is stored."""
-    # One row with a flag per task; no row while any task is failing, so that all tasks run.
+    # The keys are those of `sweeper.MAINTENANCE_TASK_LABELS`.
+    conditions = {
+        # Pass queued jobs on to the workers.
+        "admitted": t"site.has_jobs",
+        "published": t"site.has_jobs",
+        # Update brand alerts.
+        "alerts": t"""
+            site.has_alerts
+            OR EXISTS (SELECT FROM brand_queue)
+            OR EXISTS (SELECT FROM mention_queue)
+        """,
+        # Analyse new ad texts, and recount domains that were counted under older rules.
+        "wordings": t"""
+            EXISTS (SELECT FROM wording_queue)
+            OR EXISTS (SELECT FROM event_queue)
+            OR EXISTS (SELECT FROM domain_activity WHERE rules < {COUNTING_RULES:literal})
+        """,
+        # Start work that has become due. This task also runs at least once a minute to record the
+        # time, which reveals a clock that was set back.
+        "scheduled": t"""
+            site.has_jobs OR site.has_alerts OR {IS_ANY_FOLLOWED}
+            OR EXISTS (SELECT FROM pauses WHERE ends_at <= now())
+            OR EXISTS (SELECT FROM preview_backlog WHERE due_at <= now())
+            OR NOT {_IS_CLOCK_RECORDED}
+        """,
+        # Queue notifications.
+        "messages": t"EXISTS (SELECT FROM subscriptions)",
+    }
     query = t"""
-        SELECT
-            -- Pass queued jobs on to the workers.
-            has_jobs AS admitted, has_jobs AS published,
-            -- Update brand alerts.
-            has_alerts OR EXISTS (SELECT FROM brand_queue)
-                OR EXISTS (SELECT FROM mention_queue) AS alerts,
-            -- Analyse new ad texts, and recount domains that were counted under older rules.
-            EXISTS (SELECT FROM wording_queue) OR EXISTS (SELECT FROM event_queue)
-                OR EXISTS (SELECT FROM domain_activity WHERE rules < {COUNTING_RULES:literal})
-                    AS wordings,
-            -- Start work that has become due.
-            has_jobs OR has_alerts OR {IS_ANY_FOLLOWED}
-                OR EXISTS (SELECT FROM pauses WHERE ends_at <= now())
-                OR EXISTS (SELECT FROM preview_backlog WHERE due_at <= now())
-                -- It also runs at least once a minute to record the time, which reveals a clock set
-                -- back.
-                OR NOT EXISTS (
-                    SELECT FROM facts WHERE CASE WHEN name = 'clock'
-                        THEN CAST(value AS timestamptz)
-                            BETWEEN now() - interval '1 minute' AND now() END
-                ) AS scheduled,
-            -- Queue notifications.
-            EXISTS (SELECT FROM subscriptions) AS messages
+        SELECT {_as_columns(conditions)}
         FROM (
-            SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
-                EXISTS (SELECT FROM brand_alerts) AS has_alerts
+            SELECT {_HAS_JOBS} AS has_jobs, EXISTS (SELECT FROM brand_alerts) AS has_alerts
         ) site
-        WHERE NOT EXISTS (SELECT FROM failed_chores)
+        WHERE NOT EXISTS (SELECT FROM failed_chores)  -- While any task fails, all tasks run.
     """
-    return _false_columns(engine, query)
+    return _read_unneeded(engine, query)
 
 
 def skippable_alarms(engine: Engine) -> frozenset[str]:
     """Return the alarms that cannot be triggered now; none while a problem is stored."""
-    # One row with a flag per alarm; no row while any problem is stored, so that all are evaluated.
-    # Most flags only test whether the alarm's subject exists: without jobs, no pool can be stuck.
-    query = t"""
-        SELECT has_jobs AS stuck_interactive, has_jobs AS stuck_bulk, has_jobs AS ledger_differs,
-            has_jobs OR EXISTS (SELECT FROM worker_runs WHERE died_at > now() - interval '1 hour')
-                AS crash_loop,
-            EXISTS (SELECT FROM failed_chores) AS sweep_fails,
-            EXISTS (SELECT FROM jobs WHERE state = 'dead') AS jobs_die,
+    # The keys are those of `alarms.build_alarm_causes`. Most conditions only test whether the
+    # alarm's subject exists.
+    conditions = {
+        "stuck_interactive": t"site.has_jobs",
+        "stuck_bulk": t"site.has_jobs",
+        "ledger_differs": t"site.has_jobs",
+        # A crash loop ends at most an hour after the last death.
+        "crash_loop": t"""
+            site.has_jobs
+            OR EXISTS (SELECT FROM worker_runs WHERE died_at > now() - interval '1 hour')
+        """,
+        "sweep_fails": t"EXISTS (SELECT FROM failed_chores)",
+        "jobs_die": t"EXISTS (SELECT FROM jobs WHERE state = 'dead')",
+        "mail_fails": t"""
             EXISTS (SELECT FROM account_mail WHERE error IS NOT NULL)
-                OR EXISTS (SELECT FROM subscriptions WHERE mail_failing_since IS NOT NULL)
-                    AS mail_fails,
+            OR EXISTS (SELECT FROM subscriptions WHERE mail_failing_since IS NOT NULL)
+        """,
+        # Backups matter once the operator has tried one, or the site has real ads.
+        "backup_fails": t"""
             EXISTS (
                 SELECT FROM facts
                 WHERE name IN ('last backup', 'failed backup')
                     OR (name = 'kind of ads' AND value = 'real')
-            ) AS backup_fails,
-            EXISTS (SELECT FROM facts WHERE name = 'restore notice') AS closed_after_restore,
-            EXISTS ({MARKED_OTHER}) OR EXISTS (SELECT FROM saved_ads)
-                OR EXISTS (SELECT FROM brand_findings WHERE review = 'other') AS evidence_large,
-            has_jobs OR EXISTS (SELECT FROM blocks) AS archive_away,
-            has_plan AS plan_low, has_plan AS provider_refuses,
-            {IS_ANY_FOLLOWED} OR EXISTS (SELECT FROM brand_alerts) AS watches_stopped,
-            EXISTS (SELECT FROM facts WHERE name = 'verification') AS archive_changed,
-            has_other_release AS mixed_releases, has_other_release AS outdated_release,
-            {_KIND_OF_ADS_DIFFERS} OR coalesce({_COUNTRY_LIMIT_DIFFERS}, false) AS wrong_source
+            )
+        """,
+        "closed_after_restore": t"EXISTS (SELECT FROM facts WHERE name = 'restore notice')",
+        # Pictures are kept as evidence for saved ads, and for what a user has marked as "other".
+        "evidence_large": t"""
+            EXISTS ({MARKED_OTHER})
+            OR EXISTS (SELECT FROM saved_ads)
+            OR EXISTS (SELECT FROM brand_findings WHERE review = 'other')
+        """,
+        "archive_away": t"site.has_jobs OR EXISTS (SELECT FROM blocks)",
+        "plan_low": t"site.has_plan",
+        "provider_refuses": t"site.has_plan",
+        "watches_stopped": t"{IS_ANY_FOLLOWED} OR EXISTS (SELECT FROM brand_alerts)",
+        "archive_changed": t"EXISTS (SELECT FROM facts WHERE name = 'verification')",
+        "mixed_releases": t"site.has_other_release",
+        "outdated_release": t"site.has_other_release",
+        "wrong_source": t"{_KIND_OF_ADS_DIFFERS} OR coalesce({_COUNTRY_LIMIT_DIFFERS}, false)",
+    }
+    query = t"""
+        SELECT {_as_columns(conditions)}
         FROM (
-            SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running')) AS has_jobs,
+            SELECT {_HAS_JOBS} AS has_jobs,
                 EXISTS (SELECT FROM quota) AS has_plan,
                 {MAY_HAVE_OTHER_RELEASE} AS has_other_release
         ) site
-        WHERE NOT EXISTS (SELECT FROM alarms)
+        WHERE NOT EXISTS (SELECT FROM alarms)  -- While any problem is stored, all are evaluated.
     """
-    return _false_columns(engine, query)
+    return _read_unneeded(engine, query)
 
 
-def _false_columns(engine: Engine, query: Template) -> frozenset[str]:
+def _as_columns(conditions: Mapping[str, Template]) -> Template:
+    columns = [t"({condition}) AS {name:identifier}" for name, condition in conditions.items()]
+    return join_sql(t", ", columns)
+
+
+def _read_unneeded(engine: Engine, query: Template) -> frozenset[str]:
+    """Return the names of the conditions that are false; none if the query has no row."""
     try:
         with translate_db_errors(), engine.begin() as connection:
             row = run_sql(connection, query).mappings().one_or_none()

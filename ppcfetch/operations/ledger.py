@@ -9,20 +9,14 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from redis import Redis
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.pool import Pool
 from ppcfetch.queue.lease import Delivery
 from ppcfetch.queue.redis.stream import live_messages
-
-_SELECT_RUNNABLE_JOBS = text("""
-SELECT id, pool FROM jobs
-WHERE state IN ('queued', 'running') AND admitted
-    AND (state = 'running' OR due_at <= clock_timestamp())
-ORDER BY id
-""")
 
 type LedgerSnapshot = tuple[Mapping[int, Pool], Sequence[Delivery]]
 """A snapshot of both servers: the pool of each due or running job by ID, and all live messages."""
@@ -52,7 +46,13 @@ def read_ledger_snapshot(engine: Engine, client: Redis) -> LedgerSnapshot:
     # Messages first: a job that ends in between then has a stray message, not a missing one.
     messages = [message for pool in Pool for message in live_messages(client, Keys(), pool)]
     with translate_db_errors(), engine.connect() as connection:
-        jobs = {row.id: Pool(row.pool) for row in connection.execute(_SELECT_RUNNABLE_JOBS)}
+        runnable_jobs_query = t"""
+            SELECT id, pool FROM jobs
+            WHERE state IN ('queued', 'running') AND admitted
+                AND (state = 'running' OR due_at <= clock_timestamp())
+            ORDER BY id
+        """
+        jobs = {row.id: Pool(row.pool) for row in run_sql(connection, runnable_jobs_query)}
     return jobs, messages
 
 

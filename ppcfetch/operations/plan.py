@@ -16,7 +16,9 @@ def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
 
     Clear `is_automatic` to disregard the share of the plan that limits only automatic checks.
     """
-    provider = SOURCES[quota.source].title if quota.source in SOURCES else quota.source
+    provider = quota.source
+    if quota.source in SOURCES:
+        provider = SOURCES[quota.source].title
     renewal = f"; it renews on {quota.renews_on}" if quota.renews_on else ""
     remaining = f"searches left at {provider}: {quota.searches_left:,}"
     advice: str
@@ -48,6 +50,9 @@ def diagnose_plan(quota: Quota, *, is_automatic: bool = True) -> Diagnosis:
             summary, advice = f"{remaining}, {daily}{renewal}", ""
     if quota.renews_early:
         summary += f"; {provider} charges for another month as soon as the plan is used up"
-        advice = f"{advice}; also " if advice else ""
+        if advice:
+            advice = f"{advice}; also "
         advice += f"switch off automatic early renewal in your account at {provider}"
-    return warn(_TOPIC, summary, advice) if advice else good(_TOPIC, summary)
+    if advice:
+        return warn(_TOPIC, summary, advice)
+    return good(_TOPIC, summary)

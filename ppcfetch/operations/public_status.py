@@ -3,46 +3,19 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
+from typing import Any
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.archive.pace import Pace, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.checks.lifecycle.check import CheckState
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.verification import Verification, last_verification
 from ppcfetch.pool import Pool
 
 MAX_COUNTED_CHECKS = 10_000
 """The cap on the counts of active checks, and of checks that ended in the last day."""
-
-# The excluded alarms do not delay checks. `state <> 'active'` matches a partial index.
-_SELECT_SUMMARY = text("""
-SELECT clock_timestamp() AS now,
-    (SELECT count(*) FROM (
-        SELECT FROM fetches WHERE state = 'active' LIMIT :limit
-    ) capped) AS active,
-    (SELECT finished_at FROM fetches WHERE state <> 'active' AND state = 'done'
-        ORDER BY finished_at DESC LIMIT 1) AS last_done,
-    EXISTS (
-        SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
-            AND name NOT IN (
-                'backup_fails', 'certificate_expires', 'closed_after_restore', 'mixed_releases'
-            )
-    ) AS has_alarm,
-    EXISTS (SELECT FROM workers WHERE expires_at > clock_timestamp()) AS has_workers
-""")
-
-_COUNT_ENDED_CHECKS = text("""
-SELECT state, count(*) AS checks FROM (
-    SELECT state FROM fetches
-    WHERE state <> 'active' AND finished_at > statement_timestamp() - interval '1 day'
-    ORDER BY finished_at DESC LIMIT :limit
-) ended GROUP BY state
-""")
-
-_SELECT_ACTIVE_PAUSES = text("""
-SELECT pool, coalesce(reason, '') AS reason FROM pauses WHERE ends_at IS NULL OR ends_at > now()
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,16 +50,33 @@ class PublicStatus:
 
 def read_status(connection: Connection) -> PublicStatus:
     """Read the current status from the database."""
-    summary = connection.execute(_SELECT_SUMMARY, {"limit": MAX_COUNTED_CHECKS}).one()
+    summary = _read_summary(connection)
     problem = read_origin(connection).problem
-    pauses = connection.execute(_SELECT_ACTIVE_PAUSES).all()
-    ended = connection.execute(_COUNT_ENDED_CHECKS, {"limit": MAX_COUNTED_CHECKS}).all()
+    active_pauses_query = t"""
+        SELECT pool, coalesce(reason, '') AS reason FROM pauses
+        WHERE ends_at IS NULL OR ends_at > now()
+    """
+    pauses = run_sql(connection, active_pauses_query).all()
+    if problem:
+        pause_reasons = [problem]
+    else:
+        pause_reasons = sorted({pause.reason for pause in pauses})
+    count_ended_checks = t"""
+        SELECT state, count(*) AS checks
+        FROM (
+            SELECT state FROM fetches
+            WHERE state <> 'active' AND finished_at > statement_timestamp() - interval '1 day'
+            ORDER BY finished_at DESC LIMIT {MAX_COUNTED_CHECKS}
+        ) ended
+        GROUP BY state
+    """
+    ended = run_sql(connection, count_ended_checks).all()
     return PublicStatus(
         now=summary.now,
         active=summary.active,
         last_done=summary.last_done,
         ended={CheckState(row.state): row.checks for row in ended},
-        pauses=[problem] if problem else sorted({pause.reason for pause in pauses}),
+        pauses=pause_reasons,
         is_only_bulk_paused=not problem and [pause.pool for pause in pauses] == [Pool.BULK],
         has_alarm=summary.has_alarm,
         has_workers=summary.has_workers,
@@ -94,3 +84,26 @@ def read_status(connection: Connection) -> PublicStatus:
         pace=read_pace(connection),
         look_ups_wait=bool(read_pace(connection, pool=Pool.INTERACTIVE).wait),
     )
+
+
+def _read_summary(connection: Connection) -> Row[Any]:
+    """Return one row, whose columns are named after fields of `PublicStatus`."""
+    summary_query = t"""
+        SELECT clock_timestamp() AS now,
+            (SELECT count(*) FROM (
+                SELECT FROM fetches WHERE state = 'active' LIMIT {MAX_COUNTED_CHECKS}
+            ) capped) AS active,
+            -- The redundant test for 'active' matches a partial index.
+            (SELECT finished_at FROM fetches WHERE state <> 'active' AND state = 'done'
+                ORDER BY finished_at DESC LIMIT 1) AS last_done,
+            EXISTS (
+                SELECT FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
+                    -- These alarms do not delay checks.
+                    AND name NOT IN (
+                        'backup_fails', 'certificate_expires', 'closed_after_restore',
+                        'mixed_releases'
+                    )
+            ) AS has_alarm,
+            EXISTS (SELECT FROM workers WHERE expires_at > clock_timestamp()) AS has_workers
+    """
+    return run_sql(connection, summary_query).one()

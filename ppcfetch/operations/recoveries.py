@@ -3,24 +3,12 @@
 from dataclasses import dataclass
 from datetime import datetime
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 
 _MAX_LISTED = 10
-
-_COUNT_BY_POOL = text("SELECT pool, count(*) AS jobs FROM recoveries GROUP BY pool")
-
-_SELECT_RECENT_RECOVERIES = text("""
-SELECT job_id, jobs.subject, last_holder, recovered_at, jobs.kind, total
-FROM (
-    SELECT *, count(*) OVER () AS total FROM recoveries
-    WHERE pool = ANY(CAST(:pools AS text[])) AND recovered_at > now() - interval '24 hours'
-    ORDER BY recovered_at DESC LIMIT :most
-) newest
-LEFT JOIN jobs ON jobs.id = job_id
-ORDER BY recovered_at DESC
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,14 +26,30 @@ class Recovery:
 
 def count_recoveries(connection: Connection) -> dict[Pool, int]:
     """Return how many jobs of each pool were ever taken over."""
-    counts = {row.pool: row.jobs for row in connection.execute(_COUNT_BY_POOL)}
+    rows = run_sql(connection, t"SELECT pool, count(*) AS jobs FROM recoveries GROUP BY pool")
+    counts = {row.pool: row.jobs for row in rows}
     return {pool: counts.get(pool, 0) for pool in Pool}
 
 
 def read_recent_recoveries(connection: Connection) -> tuple[int, list[Recovery]]:
     """Return the number of takeovers in the last 24 hours, and the newest ten."""
-    rows = connection.execute(
-        _SELECT_RECENT_RECOVERIES, {"pools": list(map(str, Pool)), "most": _MAX_LISTED}
-    ).all()
-    total = rows[0].total if rows else 0
-    return total, [Recovery(*row[:-1]) for row in rows]
+    pools = [str(pool) for pool in Pool]
+    recent_recoveries_query = t"""
+        SELECT job_id, jobs.subject, last_holder, recovered_at, jobs.kind, total
+        FROM (
+            SELECT *, count(*) OVER () AS total FROM recoveries
+            WHERE pool = ANY(CAST({pools} AS text[]))
+                AND recovered_at > now() - interval '24 hours'
+            ORDER BY recovered_at DESC LIMIT {_MAX_LISTED}
+        ) newest
+        LEFT JOIN jobs ON jobs.id = job_id
+        ORDER BY recovered_at DESC
+    """
+    rows = run_sql(connection, recent_recoveries_query).all()
+    if not rows:
+        return 0, []
+    recoveries = [
+        Recovery(row.job_id, row.subject, row.last_holder, row.recovered_at, row.kind)
+        for row in rows
+    ]
+    return rows[0].total, recoveries

@@ -5,6 +5,9 @@ docs/retention.md lists each table's retention time. Pictures are limited by siz
 A check (a row in `fetches`) is one download of a domain's ads. A domain with ads always keeps its
 last check and its last complete check, because its page shows them. Ads may refer to a deleted
 check: IDs still give the order of checks, and `fetch_times` keeps the end time.
+
+A domain is *tracked* if it is in any list, watch or brand alert, even a paused one. It is *wanted*
+if a user also wants it kept up to date. `ppcfetch.followed` defines both.
 """
 
 import time
@@ -41,12 +44,13 @@ class RetentionPolicy:
 # No domain or check refers to the advertiser. Hidden ones stay, so that they remain hidden.
 _IS_UNUSED_ADVERTISER = t"""
 NOT hidden AND NOT EXISTS (
-    SELECT FROM domain_advertisers AS d WHERE d.advertiser_id = advertisers.advertiser_id
+    SELECT FROM domain_advertisers
+    WHERE domain_advertisers.advertiser_id = advertisers.advertiser_id
 ) AND NOT EXISTS (SELECT FROM domains WHERE domain = advertiser_id)
 """
 
-
 _START_CURSOR = (datetime.min.replace(tzinfo=UTC), 0)
+"""The end time and ID that come before every check."""
 
 
 class Pruner:
@@ -80,7 +84,7 @@ class Pruner:
             partial(self._delete, _delete_finished_jobs_sql(policy.jobs, policy.batch)),
             partial(self._delete, _delete_dead_jobs_sql(policy.jobs, policy.batch)),
             self._prune_checks,
-            partial(self._delete, _delete_sessions_sql(timedelta(0), policy.batch)),
+            partial(self._delete, _delete_sessions_sql(policy.batch)),
             partial(self._delete, _delete_password_links_sql(policy.batch)),
             partial(self._delete, _delete_audit_entries_sql(policy.checks, policy.batch)),
             partial(self._delete, _delete_spending_sql(policy.batch)),
@@ -92,11 +96,17 @@ class Pruner:
         ]
         total = 0
         while tasks:
-            counts = [(task, task()) for task in tasks]
-            total += sum(count for _, count in counts)
-            # Repeat only the tasks that deleted something.
-            tasks = [task for task, count in counts if count and time.monotonic() < deadline]
-        self._skips_left = 0 if total else self._skips_when_idle
+            productive_tasks = []
+            for task in tasks:
+                deleted = task()
+                total += deleted
+                if deleted:
+                    productive_tasks.append(task)
+            if time.monotonic() >= deadline:
+                break
+            tasks = productive_tasks  # Only these may have more to delete.
+        if not total:
+            self._skips_left = self._skips_when_idle
         return total
 
     def _delete(self, statement: Template) -> int:
@@ -108,8 +118,10 @@ class Pruner:
         age, count = self._policy.checks, self._policy.batch
         with translate_db_errors(), self._engine.begin() as connection:
             rows = _select_old_checks(connection, age, self._check_cursor, count)
-            has_more = len(rows) == count
-            self._check_cursor = (rows[-1].finished_at, rows[-1].id) if has_more else _START_CURSOR
+            if len(rows) == count:
+                self._check_cursor = (rows[-1].finished_at, rows[-1].id)
+            else:
+                self._check_cursor = _START_CURSOR
             expired = [row for row in rows if row.is_expired]
             if not expired:
                 return 0
@@ -138,8 +150,10 @@ class Pruner:
                 ORDER BY advertiser_id LIMIT {self._policy.batch}
             """
             rows = run_sql(connection, next_advertisers_query).all()
-            has_more = len(rows) == self._policy.batch
-            self._advertiser_cursor = rows[-1].advertiser_id if has_more else ""
+            if len(rows) == self._policy.batch:
+                self._advertiser_cursor = rows[-1].advertiser_id
+            else:
+                self._advertiser_cursor = ""
             unused = [row.advertiser_id for row in rows if row.unused]
             if not unused:
                 return 0
@@ -191,34 +205,39 @@ def _delete_checks(connection: Connection, ids: list[int]) -> Sequence[Row[Any]]
 def _select_old_checks(
     connection: Connection, age: timedelta, cursor: tuple[datetime, int], count: int
 ) -> Sequence[Row[Any]]:
+    """Return the next checks that are older than `age`, and whether each may be deleted."""
     after_time, after_id = cursor
     cutoff = t"statement_timestamp() - CAST({age} AS interval)"
-    # An old check is superseded if its domain has a later check, with three exceptions.
-    is_superseded = t"""
-        -- 1. Checks that broke off since the last complete one stay, as the next is compared with
-        -- them.
-        NOT (fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0))
-        -- 2. The last complete check stays.
-        AND fetches.id IS DISTINCT FROM domains.complete_fetch_id
-        AND EXISTS (
+    is_tracked = is_tracked_sql(t"fetches.domain")
+
+    # The next check is compared with the checks that broke off since the last complete one.
+    is_needed_for_comparison = t"""
+        fetches.broke_off AND fetches.id > coalesce(domains.complete_fetch_id, 0)
+    """
+    is_last_complete = t"fetches.id IS NOT DISTINCT FROM domains.complete_fetch_id"
+    has_successor = t"""
+        EXISTS (
             SELECT FROM fetches AS later
             WHERE later.domain = fetches.domain AND later.id > fetches.id AND (
-                -- 3. A followed domain keeps one old complete check, to show what was new in the
-                -- next.
-                fetches.state <> 'done' OR NOT {is_tracked_sql(t"fetches.domain")}
+                -- Usually any later check will do.
+                fetches.state <> 'done' OR NOT {is_tracked}
+                -- A tracked domain keeps one old complete check, to show what was new in the next.
+                -- So the later check must be complete and old as well.
                 OR EXISTS (
                     SELECT FROM complete_checks WHERE id = later.id AND finished_at < {cutoff}
                 )
             )
         )
     """
-    # One row per check older than `age`, after the cursor.
+    is_superseded = t"""
+        NOT ({is_needed_for_comparison}) AND NOT ({is_last_complete}) AND {has_successor}
+    """
+    # All checks of such a domain expire, even its last.
+    is_domain_unused = t"domains.ads = 0 AND domains.attempted_at < {cutoff} AND NOT {is_tracked}"
+
     query = t"""
-        SELECT fetches.id, fetches.domain, fetches.finished_at, ({is_superseded}) OR (
-            -- All checks expire if the domain has no ads, no recent check and no followers.
-            domains.ads = 0 AND domains.attempted_at < {cutoff}
-                AND NOT {is_tracked_sql(t"fetches.domain")}
-        ) AS is_expired
+        SELECT fetches.id, fetches.domain, fetches.finished_at,
+            ({is_superseded}) OR ({is_domain_unused}) AS is_expired
         FROM fetches JOIN domains ON domains.domain = fetches.domain
         WHERE fetches.state <> 'active' AND fetches.finished_at < {cutoff}
             AND (fetches.finished_at, fetches.id) > ({after_time}, {after_id})
@@ -269,11 +288,11 @@ def _delete_dead_jobs_sql(age: timedelta, count: int) -> Template:
     """
 
 
-def _delete_sessions_sql(age: timedelta, count: int) -> Template:
+def _delete_sessions_sql(count: int) -> Template:
     return t"""
         DELETE FROM sessions WHERE token_hash IN (
             SELECT token_hash FROM sessions
-            WHERE expires_at <= statement_timestamp() - CAST({age} AS interval)
+            WHERE expires_at <= statement_timestamp()
             ORDER BY expires_at LIMIT {count}
         )
     """
@@ -324,34 +343,42 @@ def _delete_hidden_pictures_sql(count: int) -> Template:
 
 
 def _evict_pictures_sql(max_bytes: int, count: int) -> Template:
-    # Deletes pictures until they fit in `max_bytes`, oldest first. Pictures of listed domains go
-    # later, and those of watched domains later still.
+    """Delete up to `count` pictures, the least valuable first, until the rest fit `max_bytes`."""
+    # One row per picture of a tracked domain.
+    tracked_pictures = t"""
+        SELECT picture, bool_or(is_wanted) AS is_wanted
+        FROM ad_content
+        JOIN (
+            SELECT domain, {is_wanted_sql(t"domains.domain")} AS is_wanted FROM domains
+            WHERE {is_tracked_sql(t"domains.domain")}
+            OFFSET 0  -- Test each domain once, rather than once for each ad.
+        ) tracked_domains USING (domain)
+        WHERE picture IS NOT NULL
+        GROUP BY picture
+    """
+    deletion_order = t"""
+        -- Pictures of the last hour go last, since they may be on screen or await OCR. Protecting
+        -- those of a whole day could fill the space and evict all pictures of wanted domains.
+        stored_at > now() - interval '1 hour',
+        -- Untracked domains (NULL) go first, then merely tracked (false), then wanted (true).
+        is_wanted NULLS FIRST,
+        stored_at, hash
+    """
     return t"""
-        WITH evidence AS MATERIALIZED ({KEPT_PICTURES}), ordinary AS NOT MATERIALIZED (
+        WITH evidence AS MATERIALIZED ({KEPT_PICTURES}),
+        ordinary AS NOT MATERIALIZED (
             -- Evidence is exempt and not counted, since it could leave no space for other pictures.
             SELECT * FROM pictures WHERE NOT EXISTS (SELECT FROM evidence WHERE picture = hash)
-        ), overflow AS MATERIALIZED (
+        ),
+        overflow AS MATERIALIZED (
             SELECT coalesce(sum(octet_length(body)), 0) - {max_bytes} AS excess_bytes FROM ordinary
-        ), oldest AS MATERIALIZED (
-            -- One row per picture in deletion order, with the running total of freed bytes.
-            SELECT hash, octet_length(body) AS bytes, sum(octet_length(body)) OVER (
-                -- Pictures of the last hour go last, since they may be on screen or await OCR.
-                -- Protecting those of a whole day could fill the space and evict all pictures of
-                -- watched domains.
-                ORDER BY stored_at > now() - interval '1 hour', is_wanted NULLS FIRST, stored_at,
-                    hash
-            ) AS freed
-            FROM ordinary LEFT JOIN (
-                -- is_wanted is true for watched domains and false for merely listed ones. Others
-                -- get NULL.
-                SELECT picture, bool_or(is_wanted) AS is_wanted
-                FROM ad_content JOIN (
-                    SELECT domain, {is_wanted_sql(t"domains.domain")} AS is_wanted FROM domains
-                    WHERE {is_tracked_sql(t"domains.domain")}
-                    OFFSET 0
-                ) listed USING (domain)
-                WHERE picture IS NOT NULL GROUP BY picture
-            ) preferred ON preferred.picture = ordinary.hash
+        ),
+        oldest AS MATERIALIZED (
+            -- One row per picture. `freed` is its size plus that of all pictures that go before it.
+            SELECT hash, octet_length(body) AS bytes,
+                sum(octet_length(body)) OVER (ORDER BY {deletion_order}) AS freed
+            FROM ordinary
+            LEFT JOIN ({tracked_pictures}) tracked ON tracked.picture = ordinary.hash
             WHERE (SELECT excess_bytes FROM overflow) > 0
             ORDER BY freed LIMIT {count}
         )

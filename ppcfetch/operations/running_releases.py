@@ -1,5 +1,8 @@
 """Find out which ppcfetch releases are running, for `doctor`, `db upgrade` and the alarms.
 
+During a deploy, a worker of the old release may still run beside a site of the new release. The
+operator should be told which processes remain to be replaced.
+
 Workers register in a table. Each site and transcriber (OCR process) keeps a database connection
 whose `application_name` includes its release. A connection pooler may hide that connection, or keep
 showing it for some minutes after the process has ended.
@@ -19,6 +22,7 @@ from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.servers.finding import Diagnosis, good, warn
 
 SITE_CONNECTION = "ppcfetch alarms"
+"""A site is recognised by the connection with which it watches the alarms."""
 TRANSCRIBER_CONNECTION = "ppcfetch transcribe"
 _KIND_BY_CONNECTION = {SITE_CONNECTION: "site", TRANSCRIBER_CONNECTION: "transcriber"}
 FINISH_DEPLOY = "finish the deploy: replace the processes of the older release"
@@ -33,6 +37,7 @@ _CONNECTION_PATTERN = re.compile(
 )
 
 _OUR_CONNECTION_REGEX = f"^({SITE_CONNECTION}|{TRANSCRIBER_CONNECTION}) "
+# Matches both kinds of name above, if they have this release's version and schema revision.
 _THIS_RELEASE_LIKE_PATTERN = f"% {THIS_RELEASE.version}% schema {THIS_RELEASE.revision} %"
 
 _WORKERS_SQL = t"SELECT consumer, process FROM workers WHERE expires_at > clock_timestamp()"
@@ -42,18 +47,24 @@ WHERE datname = current_database()
     AND application_name ~ {_OUR_CONNECTION_REGEX:literal}
 """
 
-MAY_HAVE_OTHER_RELEASE = t"""
+_OTHER_RELEASE_RUNS = t"""
 EXISTS (
     SELECT FROM (
         SELECT process FROM ({_WORKERS_SQL}) alive
         UNION ALL SELECT application_name FROM ({_CONNECTIONS_SQL}) connected
     ) named
     WHERE process NOT LIKE {_THIS_RELEASE_LIKE_PATTERN:literal}
-) OR EXISTS (
-    SELECT FROM facts WHERE CASE WHEN name = 'oldest release'
-        THEN CAST(value AS json) ->> 'revision' > {THIS_RELEASE.revision:literal} END
 )
 """
+# PostgreSQL may evaluate the sides of an AND in any order. CASE keeps it from casting other facts.
+_THIS_RELEASE_IS_OUTDATED = t"""
+EXISTS (
+    SELECT FROM facts WHERE CASE WHEN name = 'oldest release'
+        THEN CAST(value AS json) ->> 'revision' > {THIS_RELEASE.revision:literal}
+    END
+)
+"""
+MAY_HAVE_OTHER_RELEASE = t"{_OTHER_RELEASE_RUNS} OR {_THIS_RELEASE_IS_OUTDATED}"
 """An SQL condition that is false while every process runs this release and may use the schema."""
 
 
@@ -75,7 +86,9 @@ class RunningReleases:
     @property
     def outdated(self) -> list[_RunningProcess]:
         """The processes that must not use the schema."""
-        needed = self.oldest.revision if self.oldest else ""
+        if not self.oldest:
+            return []
+        needed = self.oldest.revision  # Revisions such as "0070" are padded, so they sort as text.
         return [process for process in self.processes if process.release.revision < needed]
 
     @property
@@ -91,7 +104,9 @@ class RunningReleases:
     @property
     def problem(self) -> str:
         """A description of the mixed or outdated releases; empty if there are none."""
-        clauses = [f"releases are mixed: {_summarise(self.processes)}"] if self.is_mixed else []
+        clauses = []
+        if self.is_mixed:
+            clauses.append(f"releases are mixed: {_summarise(self.processes)}")
         if self.outdated:
             too_old = _summarise(self.outdated)
             clauses.append(f"too old for the schema, which needs {self.oldest}: {too_old}")
@@ -102,14 +117,16 @@ class RunningReleases:
         """The diagnosis that `ppcfetch doctor` prints."""
         if self.problem:
             return warn("releases", self.problem, FINISH_DEPLOY)
-        releases = sorted({str(process.release) for process in self.processes})
-        return good("releases", f"only {releases[0]} runs" if releases else "no process is seen")
+        if not self.processes:
+            return good("releases", "no process is seen")
+        return good("releases", f"only {self.processes[0].release} runs")
 
 
 def read_running_releases(connection: Connection) -> RunningReleases:
     """Return the processes that the database can see."""
     processes = {*_read_workers(connection), *_read_sites_and_transcribers(connection)}
-    return RunningReleases(sorted(processes, key=repr), read_oldest_release(connection))
+    in_stable_order = sorted(processes, key=repr)  # By name, and then by release.
+    return RunningReleases(in_stable_order, read_oldest_release(connection))
 
 
 def advice_after_upgrade(running: RunningReleases) -> Iterator[str]:

@@ -6,10 +6,11 @@ Each process records its values at start-up, and `ppcfetch doctor` compares them
 import json
 from collections.abc import Iterator, Mapping
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import write_fact
+from ppcfetch.infrastructure.database.sql import run_sql
 
 type Values = Mapping[str, object]
 """Setting values, keyed by environment variable."""
@@ -18,11 +19,6 @@ _FACT_PREFIX = "settings of "
 _UNUSED_BY_COMMANDS = frozenset({"PPCFETCH_ASK_ABOVE_PAGES"})
 """Not compared for CLI commands: the default depends on the source of ads, which a command need not
 have configured."""
-
-
-_SELECT_SETTINGS = text(
-    "SELECT name, value FROM facts WHERE starts_with(name, :prefix) ORDER BY name"
-)
 
 
 def record_shared_settings(engine: Engine, who: str, values: Values) -> None:
@@ -37,7 +33,10 @@ def differing_settings(engine: Engine, ours: Values) -> Iterator[str]:
     `ours` are the running command's settings. Raises: DatabaseUnavailable.
     """
     with translate_db_errors(), engine.connect() as connection:
-        rows = connection.execute(_SELECT_SETTINGS, {"prefix": _FACT_PREFIX}).all()
+        settings_query = t"""
+            SELECT name, value FROM facts WHERE starts_with(name, {_FACT_PREFIX}) ORDER BY name
+        """
+        rows = run_sql(connection, settings_query).all()
     by_process = {row.name.removeprefix(_FACT_PREFIX): json.loads(row.value) for row in rows}
     by_process["this command"] = {
         name: value for name, value in ours.items() if name not in _UNUSED_BY_COMMANDS

@@ -1,7 +1,11 @@
 """Read the state of the job queue for `ppcfetch status`, `doctor`, the web console and metrics.
 
-A pool (interactive or bulk) is a job queue with its workers. A job waits in PostgreSQL until it is
-admitted, and then gets a message in the pool's Redis stream; see `ppcfetch.queue`.
+An operator wants to know whether work is moving: for example, that the bulk pool has two workers,
+that 40 jobs are due, and that the oldest has waited for three minutes.
+
+A pool (interactive or bulk) is a job queue with its workers. A job waits in PostgreSQL until its
+turn comes. It is then *admitted*, and gets a message in the pool's Redis stream; see
+`ppcfetch.queue`.
 """
 
 from collections.abc import Sequence
@@ -95,12 +99,15 @@ def pool_states(
     """
     with translate_db_errors(), engine.connect() as connection:
         rows = run_sql(connection, _pool_states_sql(limit)).mappings().all()
-        # A closed site's pools count as paused, so that their waiting jobs look like no standstill.
-        pause_of = read_any_pause if is_closed_after_restore(connection) else read_pause
-        states = [
-            PoolState(pool, pause_of(connection, pool), **row)
-            for pool, row in zip(Pool, rows, strict=True)
-        ]
+        is_closed = is_closed_after_restore(connection)
+        states = []
+        for pool, row in zip(Pool, rows, strict=True):
+            if is_closed:
+                # Show the closure as a pause, or the waiting jobs would suggest a fault.
+                pause = read_any_pause(connection, pool)
+            else:
+                pause = read_pause(connection, pool)
+            states.append(PoolState(pool, pause, **row))
     try:
         return _with_redis_state(engine, inspector, states)
     except StreamUnavailable:
@@ -108,10 +115,45 @@ def pool_states(
 
 
 def _pool_states_sql(limit: int) -> Template:
-    # This and the next two fragments refer to `pools.pool` of the query below.
-    admitted_totals = t"""
+    """Select one row per pool, in the order of `Pool`. The columns are fields of `PoolState`."""
+    pool_names = [str(pool) for pool in Pool]
+    pool = t"pools.pool"
+    return t"""
+        SELECT admitted.due,
+            unadmitted.due AS waiting,
+            admitted.not_yet_due + unadmitted.not_yet_due AS not_yet_due,
+            admitted.running,
+            -- Permanently failed jobs that an operator has yet to retry or discard.
+            (
+                SELECT count(*) FROM (
+                    SELECT pool FROM undecided_jobs ORDER BY id DESC LIMIT {limit}
+                ) newest WHERE pool = {pool}
+            ) AS dead,
+            now() - least(admitted.first_due_at, unadmitted.first_due_at) AS oldest,
+            now() - greatest(
+                admitted.last_page_at,
+                ({_last_page_of_finished_jobs_sql(pool)}),
+                ({_last_logged_page_sql(pool)})
+            ) AS progressed,
+            now() - admitted.last_beat_at AS last_beat,
+            now() - admitted.first_beat_at AS longest_silence,
+            now() - admitted.first_lease_at AS longest_lease,
+            (
+                SELECT count(*) FROM recoveries
+                WHERE pool = {pool} AND recovered_at > now() - interval '24 hours'
+            ) AS recovered
+        FROM unnest(CAST({pool_names} AS text[])) WITH ORDINALITY AS pools (pool, pool_order)
+        CROSS JOIN LATERAL ({_admitted_totals_sql(pool)}) admitted
+        CROSS JOIN LATERAL ({_unadmitted_totals_sql(pool, limit)}) unadmitted
+        ORDER BY pool_order
+    """
+
+
+def _admitted_totals_sql(pool: Template) -> Template:
+    """Select one row that sums up the pool's admitted jobs."""
+    return t"""
         SELECT count(*) FILTER (WHERE state = 'queued' AND due_at <= now()) AS due,
-            count(*) FILTER (WHERE state = 'queued' AND due_at > now()) AS postponed,
+            count(*) FILTER (WHERE state = 'queued' AND due_at > now()) AS not_yet_due,
             count(*) FILTER (WHERE state = 'running') AS running,
             min(due_at) FILTER (WHERE state = 'queued' AND due_at <= now()) AS first_due_at,
             max(progressed_at) AS last_page_at,
@@ -121,66 +163,51 @@ def _pool_states_sql(limit: int) -> Template:
             min(taken_at) FILTER (WHERE state = 'running') AS first_lease_at
         FROM (
             SELECT state, due_at, progressed_at, beat_at, taken_at FROM jobs
-            WHERE pool = pools.pool AND state IN ('queued', 'running') AND admitted
+            WHERE pool = {pool} AND state IN ('queued', 'running') AND admitted
             ORDER BY id LIMIT {_MAX_ADMITTED:literal}
-        ) admitted
+        ) admitted_jobs
     """
-    unadmitted_totals = t"""
-        SELECT count(*) FILTER (WHERE due_at <= now()) AS due,
-            count(*) FILTER (WHERE due_at > now()) AS postponed,
-            min(due_at) FILTER (WHERE due_at <= now()) AS first_due_at
-        FROM (
-            (
-                SELECT due_at FROM jobs
-                WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND NOT needs_permit
-                ORDER BY turn, id LIMIT {limit}
-            ) UNION ALL (
-                -- Jobs that wait for the rate limit are queued in a different order.
-                SELECT due_at FROM jobs
-                WHERE pool = pools.pool AND state = 'queued' AND NOT admitted AND needs_permit
-                ORDER BY requester, turn, id LIMIT {limit}
-            )
-            LIMIT {limit}
-        ) next
+
+
+def _unadmitted_totals_sql(pool: Template, limit: int) -> Template:
+    """Select one row that sums up at most `limit` jobs that still wait for admission."""
+    waiting_for_room = t"""
+        SELECT due_at FROM jobs
+        WHERE pool = {pool} AND state = 'queued' AND NOT admitted AND NOT needs_permit
+        ORDER BY turn, id LIMIT {limit}
     """
-    # The latest page found in active jobs, finished jobs or the page log.
-    last_page_at = t"""
-        greatest(ready.last_page_at, (
-            SELECT max(progressed_at) FROM (
-                SELECT pool, progressed_at FROM jobs WHERE state IN ('done', 'cancelled')
-                ORDER BY finished_at DESC, id DESC LIMIT {_MAX_SCANNED:literal}
-            ) newest WHERE pool = pools.pool
-        ), (
-            SELECT max(written_at) FROM (
-                SELECT holder, written_at FROM page_log ORDER BY written_at DESC
-                LIMIT {_MAX_SCANNED:literal}
-            ) newest WHERE holder LIKE pools.pool || '.%'
-        ))
+    # These jobs are queued in a different order.
+    waiting_for_rate_limit = t"""
+        SELECT due_at FROM jobs
+        WHERE pool = {pool} AND state = 'queued' AND NOT admitted AND needs_permit
+        ORDER BY requester, turn, id LIMIT {limit}
     """
-    # One row per pool, in the order of `Pool`. Each column is named after a field of `PoolState`.
     return t"""
-        SELECT ready.due, unadmitted.due AS waiting,
-            ready.postponed + unadmitted.postponed AS not_yet_due, ready.running,
-            -- Permanently failed jobs that an operator has yet to retry or discard.
-            (
-                SELECT count(*) FROM (
-                    SELECT pool FROM undecided_jobs ORDER BY id DESC LIMIT {limit}
-                ) newest WHERE pool = pools.pool
-            ) AS dead,
-            now() - least(ready.first_due_at, unadmitted.first_due_at) AS oldest,
-            now() - {last_page_at} AS progressed,
-            now() - ready.last_beat_at AS last_beat,
-            now() - ready.first_beat_at AS longest_silence,
-            now() - ready.first_lease_at AS longest_lease,
-            (
-                SELECT count(*) FROM recoveries
-                WHERE pool = pools.pool AND recovered_at > now() - interval '24 hours'
-            ) AS recovered
-        FROM unnest(CAST({list(map(str, Pool))} AS text[])) WITH ORDINALITY
-            AS pools (pool, pool_order)
-        CROSS JOIN LATERAL ({admitted_totals}) ready
-        CROSS JOIN LATERAL ({unadmitted_totals}) unadmitted
-        ORDER BY pool_order
+        SELECT count(*) FILTER (WHERE due_at <= now()) AS due,
+            count(*) FILTER (WHERE due_at > now()) AS not_yet_due,
+            min(due_at) FILTER (WHERE due_at <= now()) AS first_due_at
+        FROM (({waiting_for_room}) UNION ALL ({waiting_for_rate_limit}) LIMIT {limit}) next_jobs
+    """
+
+
+def _last_page_of_finished_jobs_sql(pool: Template) -> Template:
+    return t"""
+        SELECT max(progressed_at) FROM (
+            SELECT pool, progressed_at FROM jobs WHERE state IN ('done', 'cancelled')
+            ORDER BY finished_at DESC, id DESC LIMIT {_MAX_SCANNED:literal}
+        ) newest
+        WHERE pool = {pool}
+    """
+
+
+def _last_logged_page_sql(pool: Template) -> Template:
+    return t"""
+        SELECT max(written_at) FROM (
+            SELECT holder, written_at FROM page_log
+            ORDER BY written_at DESC LIMIT {_MAX_SCANNED:literal}
+        ) newest
+        -- The holder is a worker, whose name begins with its pool, as in `bulk.1`.
+        WHERE holder LIKE {pool} || '.%'
     """
 
 
@@ -214,14 +241,16 @@ def status_rows(
 
     `schedule` is the check interval of watched domains, whose checks run in the bulk pool.
     """
-    watched = Watches(engine, engine).facts(schedule)
-    return [
-        {
+    watched = Watches(reading=engine, writing=engine).facts(schedule)
+    rows = []
+    for state in pool_states(engine, inspector):
+        # A None below is filled in afterwards if it applies. This keeps the order of the columns.
+        row: dict[str, object] = {
             "pool": str(state.pool),
-            "paused_since": state.pause.since if state.pause else None,
-            "paused_until": state.pause.ends_at if state.pause else None,
-            "paused_by": state.pause.by if state.pause else None,
-            "paused_reason": state.pause.reason if state.pause else None,
+            "paused_since": None,
+            "paused_until": None,
+            "paused_by": None,
+            "paused_reason": None,
             "workers": state.workers,
             "processes": state.processes,
             "due": state.due,
@@ -232,14 +261,25 @@ def status_rows(
             "recovered_in_24_hours": state.recovered,
             "oldest_waiting_seconds": _seconds(state.oldest),
             "last_page_seconds_ago": _seconds(state.progressed),
-            "watched_domains": watched.watched if state.pool is Pool.BULK else None,
-            "watched_due": watched.due if state.pool is Pool.BULK else None,
-            "messages_waiting": state.messages.undelivered if state.messages else None,
-            "messages_held": state.messages.held if state.messages else None,
+            "watched_domains": None,
+            "watched_due": None,
+            "messages_waiting": None,
+            "messages_held": None,
             "ledger_difference": state.ledger_difference,
         }
-        for state in pool_states(engine, inspector)
-    ]
+        if state.pause:
+            row["paused_since"] = state.pause.since
+            row["paused_until"] = state.pause.ends_at
+            row["paused_by"] = state.pause.by
+            row["paused_reason"] = state.pause.reason
+        if state.pool is Pool.BULK:
+            row["watched_domains"] = watched.watched
+            row["watched_due"] = watched.due
+        if state.messages:
+            row["messages_waiting"] = state.messages.undelivered
+            row["messages_held"] = state.messages.held
+        rows.append(row)
+    return rows
 
 
 def egress_rows(inspector: RedisInspector, names: Sequence[str]) -> list[dict[str, object]]:
@@ -285,4 +325,6 @@ def read_notable_checks(engine: Engine) -> list[Check]:
 
 
 def _seconds(duration: timedelta | None) -> float | None:
-    return None if duration is None else round(duration.total_seconds(), 1)
+    if duration is None:
+        return None
+    return round(duration.total_seconds(), 1)

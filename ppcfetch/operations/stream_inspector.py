@@ -1,9 +1,11 @@
 """Read-only queries on the job queue and rate limits in Redis, for status displays and alarms.
 
 Each worker pool has a stream with one message per runnable job. A worker reads it under a consumer
-name, such as `bulk.1`, which it reserves with an expiring key. A delivery is a message that a
-consumer has received but not acknowledged. An egress is a rate-limited route to Google's ad
-archive, such as a proxy.
+name, such as `bulk.1`, which it reserves with an expiring key.
+
+- The *owner* of a consumer name is the process that has reserved it.
+- A *delivery* is a message that a consumer has received but not acknowledged.
+- An *egress* is a rate-limited route to Google's ad archive, such as a proxy.
 """
 
 from collections.abc import Sequence
@@ -148,16 +150,18 @@ class RedisInspector:
         # For each egress, the Lua script returns the remaining cooldown, whether it is being
         # retried after a failure, its rate in millionths of the full rate, and the last error.
         reply = self._rate_limit_scripts.run("look", [self._keys.pace(name) for name in names])
-        return [
-            EgressStatus(
+        statuses = []
+        for name, egress_reply in zip(names, reply, strict=True):
+            cooldown_ms, is_being_retried, rate_ppm, last_error = egress_reply
+            status = EgressStatus(
                 name=name,
                 rest=timedelta(milliseconds=cooldown_ms),
-                trying=bool(trying),
+                trying=bool(is_being_retried),
                 rate=rate_ppm / 1_000_000,
-                why=why.decode(errors="replace"),
+                why=last_error.decode(errors="replace"),
             )
-            for name, (cooldown_ms, trying, rate_ppm, why) in zip(names, reply, strict=True)
-        ]
+            statuses.append(status)
+        return statuses
 
     def shortest_cooldown(self, egresses: Sequence[str]) -> timedelta:
         """Return the shortest remaining cooldown among the egresses; zero if one has none."""
@@ -167,12 +171,20 @@ class RedisInspector:
         """Return whether any rate limit has recently made a job of the pool wait."""
         with translate_redis_errors(), self._client.pipeline(transaction=False) as pipeline:
             pipeline.time()
+            # Searches, pictures and preview scripts have separate rate limits on each egress.
             for keys in (self._keys, PICTURE_KEYS, SCRIPT_KEYS):
                 for egress in egresses:
                     pipeline.hget(keys.pace(egress), f"waited_{pool}")
-            (now_seconds, _microseconds), *last_waits_ms = pipeline.execute()
-        ages = (abs(now_seconds - float(at_ms) / 1000) for at_ms in last_waits_ms if at_ms)
-        return any(age < within.total_seconds() for age in ages)
+            server_time, *last_waits_ms = pipeline.execute()
+        now_seconds, _microseconds = server_time
+        for waited_at_ms in last_waits_ms:
+            if not waited_at_ms:
+                continue  # This limit has no record of a wait.
+            # The age is negative if the server's clock was set back.
+            age_seconds = now_seconds - float(waited_at_ms) / 1000
+            if abs(age_seconds) < within.total_seconds():
+                return True
+        return False
 
     def where(self, job_id: int) -> MessageLocation | None:
         """Return where the job's message is, None if it has none."""
@@ -180,9 +192,9 @@ class RedisInspector:
         if reply is None:
             return None
         # The Lua script returns "pool|message ID", the consumer or "", idle ms and delivery count.
-        message, owner, idle_ms, deliveries = reply
-        pool, message_id = message.decode().split("|")
-        consumer = owner.decode() or None
+        pool_and_id, consumer_name, idle_ms, deliveries = reply
+        pool, message_id = pool_and_id.decode().split("|")
+        consumer = consumer_name.decode() or None
         idle = timedelta(milliseconds=idle_ms)
         return MessageLocation(Pool(pool), message_id, consumer, idle, deliveries)
 

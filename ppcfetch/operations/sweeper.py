@@ -8,16 +8,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.infrastructure.database.engine import translate_db_errors
-
-_SELECT_SWEEPER = text("""
-SELECT holder, expires_at - clock_timestamp() AS remaining FROM turns WHERE name = 'sweeper'
-""")
-
-_SELECT_FAILED_TASKS = text("SELECT chore, error, since FROM failed_chores ORDER BY since, chore")
-
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MAINTENANCE_TASK_LABELS = {
     "rebuilt": "refilling Redis",
@@ -65,12 +59,19 @@ class FailedMaintenanceTask:
 def read_sweeper_lock(engine: Engine) -> SweeperTurn | None:
     """Return whose turn it is to sweep, None if it was never taken. Raises: DatabaseUnavailable."""
     with translate_db_errors(), engine.begin() as connection:
-        row = connection.execute(_SELECT_SWEEPER).one_or_none()
-    return None if row is None else SweeperTurn(row.holder, row.remaining)
+        sweeper_query = t"""
+            SELECT holder, expires_at - clock_timestamp() AS remaining
+            FROM turns WHERE name = 'sweeper'
+        """
+        row = run_sql(connection, sweeper_query).one_or_none()
+    if row is None:
+        return None
+    return SweeperTurn(row.holder, row.remaining)
 
 
 def read_failed_tasks(engine: Engine) -> Sequence[FailedMaintenanceTask]:
     """Return the tasks that failed in the last sweep, oldest failure first."""
     with translate_db_errors(), engine.connect() as connection:
-        rows = connection.execute(_SELECT_FAILED_TASKS).all()
+        failures_query = t"SELECT chore, error, since FROM failed_chores ORDER BY since, chore"
+        rows = run_sql(connection, failures_query).all()
     return [FailedMaintenanceTask(row.chore, row.error, row.since) for row in rows]

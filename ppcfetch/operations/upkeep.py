@@ -25,31 +25,35 @@ _MAX_BACKUP_AGE = timedelta(days=2)
 """If the last backup is this old, a nightly run has been missed."""
 _MAX_ERROR_LENGTH = 200
 
+# The facts that hold the error of a failed backup.
+_FAILED_BACKUP = "failed backup"
+_FAILED_AUTOMATIC_BACKUP = "failed automatic backup"
+
 
 def record_backup(url: str) -> None:
     """Record that the operator's backup has just been completed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
-        delete_fact(connection, "failed backup")
+        delete_fact(connection, _FAILED_BACKUP)
         _record_backup_time(connection)
 
 
 def record_failed_backup(url: str, error: str) -> None:
     """Record why the operator's backup has failed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
-        write_fact(connection, "failed backup", sanitise_text(error, _MAX_ERROR_LENGTH))
+        write_fact(connection, _FAILED_BACKUP, sanitise_text(error, _MAX_ERROR_LENGTH))
 
 
 def record_automatic_backup(url: str) -> None:
     """Record that an automatic backup has just been completed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
-        delete_fact(connection, "failed automatic backup")
+        delete_fact(connection, _FAILED_AUTOMATIC_BACKUP)
         _record_backup_time(connection)
 
 
 def record_failed_automatic_backup(url: str, error: str) -> None:
     """Record why an automatic backup has failed. Raises: DatabaseUnavailable."""
     with translate_db_errors(), maintenance_engine(url).begin() as connection:
-        write_fact(connection, "failed automatic backup", sanitise_text(error, _MAX_ERROR_LENGTH))
+        write_fact(connection, _FAILED_AUTOMATIC_BACKUP, sanitise_text(error, _MAX_ERROR_LENGTH))
 
 
 def _record_backup_time(connection: Connection) -> None:
@@ -59,7 +63,7 @@ def _record_backup_time(connection: Connection) -> None:
 
 def read_failed_backup(connection: Connection) -> str | None:
     """Describe the failure of the operator's latest backup; None if it did not fail."""
-    error = read_fact(connection, "failed backup")
+    error = read_fact(connection, _FAILED_BACKUP)
     if error is None:
         return None
     return _describe_problem(f"the latest backup failed ({error})", read_backup_age(connection))
@@ -67,7 +71,7 @@ def read_failed_backup(connection: Connection) -> str | None:
 
 def read_failed_automatic_backup(connection: Connection) -> str | None:
     """Describe the failure of the latest automatic backup; None if it did not fail."""
-    error = read_fact(connection, "failed automatic backup")
+    error = read_fact(connection, _FAILED_AUTOMATIC_BACKUP)
     if error is None:
         return None
     return _describe_problem(
@@ -101,7 +105,10 @@ def has_real_check(connection: Connection, *, older_than: timedelta = timedelta(
 def _describe_problem(
     problem: str, age: timedelta | None, remedy: str = "make a backup as docs/backup.md says"
 ) -> str:
-    last = "no backup is on record" if age is None else f"the last good one is {duration(age)} old"
+    if age is None:
+        last = "no backup is on record"
+    else:
+        last = f"the last good one is {duration(age)} old"
     return (
         f"{problem}, and {last}; {remedy}, or set PPCFETCH_BACKUP_DAYS=0 if something else saves"
         " PostgreSQL"
@@ -126,6 +133,7 @@ def read_restore_findings(connection: Connection) -> list[Diagnosis]:
         summary = f"{origin.problem} Nothing is checked or sent."
         warnings.append(warn("drill", summary, origin.advice))
     if notice := read_restore_notice(connection):
+        # All parts of the notice are sentences: first what has happened, and then what to do.
         summary = " ".join((notice.summary, *notice.effects))
         advice = " ".join((notice.request, *notice.checklist, notice.last_step))
         warnings.append(warn("restore", summary, advice))
@@ -152,11 +160,17 @@ def diagnose_upkeep(
         yield good("backup", "not watched, because PPCFETCH_BACKUP_DAYS is 0")
     elif backup_age is not None:
         summary = f"the last one was made {duration(backup_age)} ago"
-        yield good("backup", summary) if backup_age < overdue else warn("backup", summary, advice)
+        if backup_age < overdue:
+            yield good("backup", summary)
+        else:
+            yield warn("backup", summary, advice)
     elif not is_demo:
         yield warn("backup", "none has been made", advice)
+
     url = urlsplit(address)
-    if (url.hostname or "").startswith("ads.") or "ads" in url.path.split("/"):
+    has_ads_in_host = (url.hostname or "").startswith("ads.")
+    has_ads_in_path = "ads" in url.path.split("/")
+    if has_ads_in_host or has_ads_in_path:
         yield warn(
             "address",
             f"ad blockers may block the styles and scripts of {address}; then no check starts",

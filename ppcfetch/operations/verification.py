@@ -1,7 +1,8 @@
 """Store the result of the last archive verification, and decide when the next is due.
 
-A verification runs probes that test whether Google's ad archive still responds as we expect; see
-`ppcfetch.archive.verify`. Its result is kept in `facts`, a key-value table.
+Google can change its ad archive without notice. A *verification* detects that with *probes*,
+each of which tests one thing that we rely on, such as that a search filter works; see
+`ppcfetch.archive.verify`. The result is kept in `facts`, a key-value table.
 
 Verification is rare, and never automatic with a paid provider: each request risks a block or uses
 up quota, and most changes make ordinary checks of domains fail anyway. The trade-off is that a
@@ -21,6 +22,9 @@ from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.facts import read_fact, upsert_fact_sql
 from ppcfetch.infrastructure.database.sql import run_sql
 
+_MAX_DEAD_JOBS_READ = 100
+"""Only the newest failed jobs are searched for the last failure, which keeps the query cheap."""
+
 
 class DueVerification(StrEnum):
     """The extent of the verification that is due."""
@@ -34,7 +38,7 @@ class DueVerification(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Verification:
-    """The summary of one verification run."""
+    """The summary of one verification run. The field names are the keys of the stored JSON."""
 
     at: datetime
     checks: int
@@ -49,16 +53,21 @@ class Verification:
         """How long the result stays valid on a site that is in use."""
         if not self.held:
             return timedelta(hours=1)  # A retry is cheap: it stops if its first search fails.
-        return timedelta(days=1 if self.broken else 7)
+        if self.broken:
+            return timedelta(days=1)
+        return timedelta(days=7)
 
 
 def store_verification(engine: Engine, probes: Sequence[ProbeResult]) -> None:
     """Replace the stored result with a summary of these probes. Raises: DatabaseUnavailable."""
-    held = sum(probe.holds is True for probe in probes)
-    broken = [probe.name for probe in probes if probe.holds is False]
+    passed_count = sum(probe.holds is True for probe in probes)
+    failed_names = [probe.name for probe in probes if probe.holds is False]
+    # PostgreSQL builds the JSON, so that the time comes from the database's clock.
     summary = t"""json_build_object(
-        'at', clock_timestamp(), 'checks', CAST({len(probes)} AS integer),
-        'held', CAST({held} AS integer), 'broken', CAST({broken} AS text[])
+        'at', clock_timestamp(),
+        'checks', CAST({len(probes)} AS integer),
+        'held', CAST({passed_count} AS integer),
+        'broken', CAST({failed_names} AS text[])
     )::text"""
     with translate_db_errors(), engine.begin() as connection:
         run_sql(connection, upsert_fact_sql(t"'verification'", summary))
@@ -67,7 +76,9 @@ def store_verification(engine: Engine, probes: Sequence[ProbeResult]) -> None:
 def last_verification(connection: Connection) -> Verification | None:
     """Return the last result, or None before the first."""
     value = read_fact(connection, "verification")
-    return None if value is None else msgspec.json.decode(value, type=Verification)
+    if value is None:
+        return None
+    return msgspec.json.decode(value, type=Verification)
 
 
 def forget_verification(connection: Connection) -> None:
@@ -94,20 +105,27 @@ def find_due_verification(engine: Engine) -> DueVerification | None:
         latest_activity_query = t"""
             SELECT clock_timestamp() AS now,
                 (SELECT CAST(value AS timestamptz) FROM facts WHERE name = 'archive answered')
-                    AS tested_at,
+                    AS good_response_at,
                 (SELECT max(finished_at) FROM fetches WHERE state <> 'active') AS last_check_at,
                 (
                     SELECT max(finished_at) FROM (
-                        SELECT finished_at FROM jobs WHERE state = 'dead' ORDER BY id DESC LIMIT 100
+                        SELECT finished_at FROM jobs WHERE state = 'dead'
+                        ORDER BY id DESC LIMIT {_MAX_DEAD_JOBS_READ:literal}
                     ) newest
                 ) AS last_failure_at
         """
         activity = run_sql(connection, latest_activity_query).one()
     if last is None:
         return DueVerification.FIRST_PAGE
+
     has_expired = activity.now - last.at > last.valid_for
-    if has_expired and activity.last_check_at and activity.last_check_at > last.at:
+    was_used_since = activity.last_check_at is not None and activity.last_check_at > last.at
+    if has_expired and was_used_since:
         return DueVerification.EVERYTHING
-    last_tested_at = max(last.at, activity.tested_at or last.at)
-    has_new_failure = activity.last_failure_at and activity.last_failure_at > last_tested_at
-    return DueVerification.TEST_REQUEST if has_new_failure else None
+
+    last_tested_at = last.at
+    if activity.good_response_at is not None:
+        last_tested_at = max(last.at, activity.good_response_at)
+    if activity.last_failure_at is not None and activity.last_failure_at > last_tested_at:
+        return DueVerification.TEST_REQUEST
+    return None

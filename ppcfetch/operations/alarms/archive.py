@@ -7,20 +7,19 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import timedelta
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.archive.advice import Advice, advice_for
 from ppcfetch.archive.pace import RequestKind, read_pace
 from ppcfetch.archive.postgres.origin import read_origin
 from ppcfetch.archive.postgres.quota import Quota, QuotaPause, read_quota
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.plan import diagnose_plan
 from ppcfetch.operations.stream_inspector import RedisInspector
 from ppcfetch.operations.verification import last_verification
 from ppcfetch.pool import Pool
-
-_HAS_ACTIVE_JOBS = text("SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running'))")
 
 
 def unreachable_archive(
@@ -44,7 +43,8 @@ def unreachable_archive(
     if any(egress.state not in {"resting", "on trial"} for egress in statuses):
         return None
     with translate_db_errors(), engine.connect() as connection:
-        if not connection.scalar(_HAS_ACTIVE_JOBS):
+        has_jobs_query = t"SELECT EXISTS (SELECT FROM jobs WHERE state IN ('queued', 'running'))"
+        if not run_sql(connection, has_jobs_query).scalar():
             return None  # Without jobs nothing has retried, so the failure may be stale.
     remedy = advice_for(statuses[0].why) or Advice.UNAVAILABLE
     return AlarmProblem(

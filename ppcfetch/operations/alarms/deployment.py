@@ -26,7 +26,9 @@ def expiring_certificate(
     if certificate is None or is_drill(engine):
         return None
     message = certificate.problem()
-    return AlarmProblem(message, lasted=grace_period) if message else None
+    if message:
+        return AlarmProblem(message, lasted=grace_period)
+    return None
 
 
 def release_problem(
@@ -35,4 +37,6 @@ def release_problem(
     """Report a problem with the running releases, if the predicate `applies` is true for them."""
     with translate_db_errors(), engine.connect() as connection:
         running = read_running_releases(connection)
-    return AlarmProblem(f"{running.problem}; {FINISH_DEPLOY}") if applies(running) else None
+    if applies(running):
+        return AlarmProblem(f"{running.problem}; {FINISH_DEPLOY}")
+    return None

@@ -15,11 +15,12 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from uuid import uuid4
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.errors import PpcFetchError
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.read_only_spells import was_read_only
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations import database_alarm
 from ppcfetch.operations.alarms.problem import AlarmProblem, Cause
 from ppcfetch.operations.monitoring.alarm_senders import (
@@ -38,59 +39,11 @@ POSTING_LOCK_TTL = 2 * (POST_DEADLINE + MAIL_DEADLINE)
 MIXED_RELEASES = "mixed_releases"
 """The only alarm with a grace period of a day, since mixed releases are normal during a deploy."""
 
-_SELECT_ACTIVE_ALARMS = text("""
-SELECT name, message, since FROM alarms WHERE began_at IS NOT NULL AND ended_at IS NULL
-ORDER BY began_at, name
-""")
-
-_IS_READ_ONLY = text("SELECT current_setting('transaction_read_only') = 'on'")
-_IS_PROBLEM_STORED = text("SELECT EXISTS (SELECT FROM alarms WHERE name = :name)")
-
-# Deletes problems that disappeared within the grace period, and alarms that recurred before their
-# end was posted, which start afresh. `:present` names the problems just detected, and `:unknown`
-# the causes that could not be evaluated.
-_DELETE_STALE_PROBLEMS = text("""
-DELETE FROM alarms
-WHERE (began_at IS NULL AND name <> ALL(CAST(:present AS text[]) || CAST(:unknown AS text[])))
-    OR (ended_at IS NOT NULL AND name = ANY(CAST(:present AS text[])))
-""")
-
-_UPSERT_PROBLEMS = text("""
-INSERT INTO alarms (name, message, since)
-SELECT name, message, clock_timestamp() - lasted
-FROM unnest(
-    CAST(:present AS text[]), CAST(:messages AS text[]), CAST(:lasted AS interval[])
-) AS seen (name, message, lasted)
-ON CONFLICT (name) DO UPDATE SET message = excluded.message
-""")
-
-_BEGIN_ALARMS = text(f"""
-UPDATE alarms SET began_at = clock_timestamp()
-WHERE began_at IS NULL AND since <= clock_timestamp()
-    - CASE name WHEN '{MIXED_RELEASES}' THEN interval '1 day' ELSE CAST(:grace AS interval) END
-RETURNING name, message, since
-""")  # noqa: S608 -- interpolates only a constant
-
-_END_ALARMS = text("""
-UPDATE alarms SET ended_at = clock_timestamp()
-WHERE began_at IS NOT NULL AND ended_at IS NULL
-    AND name <> ALL(CAST(:present AS text[]) || CAST(:unknown AS text[]))
-RETURNING name, message, since
-""")
-
-# An alarm that ended before its beginning could be posted is no longer worth a notification.
-_DELETE_UNANNOUNCED_ALARMS = text(
-    "DELETE FROM alarms WHERE ended_at IS NOT NULL AND posted_at IS NULL"
-)
-
-_SELECT_PENDING_NOTIFICATIONS = text("""
+_PENDING_NOTIFICATIONS_SQL = t"""
 SELECT name, message, since, ended_at FROM alarms
 WHERE began_at IS NOT NULL AND (posted_at IS NULL OR ended_at IS NOT NULL)
 ORDER BY began_at, name
-""")
-
-_MARK_POSTED = text("UPDATE alarms SET posted_at = clock_timestamp() WHERE name = :name")
-_DELETE_ALARM = text("DELETE FROM alarms WHERE name = :name")
+"""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +64,8 @@ class Alarm:
 def is_problem_stored(engine: Engine, name: str) -> bool:
     """Return whether any process has recorded this alarm's problem. Raises: DatabaseUnavailable."""
     with translate_db_errors(), engine.connect() as connection:
-        return bool(connection.scalar(_IS_PROBLEM_STORED, {"name": name}))
+        is_stored_query = t"SELECT EXISTS (SELECT FROM alarms WHERE name = {name})"
+        return bool(run_sql(connection, is_stored_query).scalar())
 
 
 class Alarms:
@@ -162,7 +116,12 @@ class Alarms:
     def stored(self) -> list[Alarm]:
         """Return the active alarms as stored by the last `watch` in any process."""
         with translate_db_errors(), self._engine.connect() as connection:
-            return [Alarm(*row) for row in connection.execute(_SELECT_ACTIVE_ALARMS)]
+            active_alarms_query = t"""
+                SELECT name, message, since FROM alarms
+                WHERE began_at IS NOT NULL AND ended_at IS NULL
+                ORDER BY began_at, name
+            """
+            return [Alarm(*row) for row in run_sql(connection, active_alarms_query)]
 
     def read_only_alarm(self) -> list[Alarm]:
         """Return one alarm if the database is read-only now, and so could not store that alarm.
@@ -170,9 +129,12 @@ class Alarms:
         Call this only with a writing engine, because a reading engine is always read-only.
         """
         with translate_db_errors(), self._engine.connect() as connection:
-            is_read_only = connection.scalar(_IS_READ_ONLY)
+            read_only_query = t"SELECT current_setting('transaction_read_only') = 'on'"
+            is_read_only = run_sql(connection, read_only_query).scalar()
+        if not is_read_only:
+            return []
         message = "the database is read-only; ppcfetch doctor says what to do"
-        return [Alarm(database_alarm.NAME, message)] if is_read_only else []
+        return [Alarm(database_alarm.NAME, message)]
 
     def watch(self) -> None:
         """Detect problems, then record, log and post the alarms that have begun or ended."""
@@ -188,18 +150,35 @@ class Alarms:
 
     def _record(self, problems: Mapping[str, AlarmProblem], undetermined: list[str]) -> None:
         """Store the problems, and log the alarms that begin or end as a result."""
-        parameters = {
-            "present": list(problems),
-            "messages": [problem.message for problem in problems.values()],
-            "lasted": [problem.lasted for problem in problems.values()],
-            "unknown": undetermined,
-            "grace": self._grace_period,
-        }
+        # An alarm whose cause could not be evaluated stays as it is.
+        has_disappeared = t"""
+            name <> ALL(CAST({list(problems)} AS text[]) || CAST({undetermined} AS text[]))
+        """
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_DELETE_STALE_PROBLEMS, parameters)
-            connection.execute(_UPSERT_PROBLEMS, parameters)
-            begun = connection.execute(_BEGIN_ALARMS, parameters).all()
-            ended = connection.execute(_END_ALARMS, parameters).all()
+            delete_stale_problems = t"""
+                DELETE FROM alarms
+                -- The problem disappeared within the grace period.
+                WHERE (began_at IS NULL AND {has_disappeared})
+                    -- The alarm recurred before its end was posted, so it starts afresh.
+                    OR (ended_at IS NOT NULL AND name = ANY(CAST({list(problems)} AS text[])))
+            """
+            run_sql(connection, delete_stale_problems)
+            _store_problems(connection, problems)
+            begin_alarms = t"""
+                UPDATE alarms SET began_at = clock_timestamp()
+                WHERE began_at IS NULL AND since <= clock_timestamp() - CASE name
+                    WHEN {MIXED_RELEASES:literal} THEN interval '1 day'
+                    ELSE CAST({self._grace_period} AS interval)
+                END
+                RETURNING name, message, since
+            """
+            begun = run_sql(connection, begin_alarms).all()
+            end_alarms = t"""
+                UPDATE alarms SET ended_at = clock_timestamp()
+                WHERE began_at IS NOT NULL AND ended_at IS NULL AND {has_disappeared}
+                RETURNING name, message, since
+            """
+            ended = run_sql(connection, end_alarms).all()
         for state, rows in (("began", begun), ("ended", ended)):
             for row in rows:
                 log_alarm(row.name, state, row.message, since=row.since.isoformat())
@@ -224,7 +203,7 @@ class Alarms:
     def _notify_operators(self) -> None:
         """Post under a lock, since another process may call `watch` while a receiver is slow."""
         with translate_db_errors(), self._engine.connect() as connection:
-            has_pending = connection.execute(_SELECT_PENDING_NOTIFICATIONS).first() is not None
+            has_pending = run_sql(connection, _PENDING_NOTIFICATIONS_SQL).first() is not None
         if has_pending and self._lock_posting_for(POSTING_LOCK_TTL):
             try:
                 self._post_pending()
@@ -237,15 +216,41 @@ class Alarms:
 
     def _post_pending(self) -> None:
         with translate_db_errors(), self._engine.begin() as connection:
-            connection.execute(_DELETE_UNANNOUNCED_ALARMS)
-            pending = connection.execute(_SELECT_PENDING_NOTIFICATIONS).all()
+            # An alarm that ended before its beginning was posted is no longer worth a notification.
+            delete_unannounced_alarms = t"""
+                DELETE FROM alarms WHERE ended_at IS NOT NULL AND posted_at IS NULL
+            """
+            run_sql(connection, delete_unannounced_alarms)
+            pending = run_sql(connection, _PENDING_NOTIFICATIONS_SQL).all()
         for row in pending:
-            state = "began" if row.ended_at is None else "ended"
+            if row.ended_at is None:
+                state = "began"
+                mark_posted = t"""
+                    UPDATE alarms SET posted_at = clock_timestamp() WHERE name = {row.name}
+                """
+            else:
+                state = "ended"
+                mark_posted = t"DELETE FROM alarms WHERE name = {row.name}"
             payload = build_alarm_payload(row.name, state, row.message, row.since)
             if self._post is not None and not self._post(payload):
                 return  # The next `watch` sends the remaining notifications.
-            statement = _MARK_POSTED if row.ended_at is None else _DELETE_ALARM
             with translate_db_errors(), self._engine.begin() as connection:
-                connection.execute(statement, {"name": row.name})
+                run_sql(connection, mark_posted)
             if not self._lock_posting_for(POSTING_LOCK_TTL):
                 return
+
+
+def _store_problems(connection: Connection, problems: Mapping[str, AlarmProblem]) -> None:
+    """Insert the new problems, and update the messages of the known problems."""
+    names = list(problems)
+    messages = [problem.message for problem in problems.values()]
+    durations = [problem.lasted for problem in problems.values()]
+    upsert_problems = t"""
+        INSERT INTO alarms (name, message, since)
+        SELECT name, message, clock_timestamp() - lasted
+        FROM unnest(
+            CAST({names} AS text[]), CAST({messages} AS text[]), CAST({durations} AS interval[])
+        ) AS seen (name, message, lasted)
+        ON CONFLICT (name) DO UPDATE SET message = excluded.message
+    """
+    run_sql(connection, upsert_problems)

@@ -5,10 +5,11 @@
 
 from datetime import timedelta
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.accounts.account_mail import MAIL_ALARM_DELAY, read_mail_failure
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.pool import Pool
 from ppcfetch.queue.postgres.pauses import PostgresPauses
@@ -17,21 +18,7 @@ from ppcfetch.watches.lateness.lateness import count_stopped
 _CATCH_UP_TIME = timedelta(hours=3)
 """How long scheduled checks may take to catch up after a pause, before the alarm is raised."""
 
-# The error of an e-mail that has been failing for `:age`. `kind <> 'walk'` matches a partial index.
-_SELECT_NOTIFICATION_ERROR = text("""
-SELECT left(jobs.error, 300) FROM subscriptions
-JOIN jobs ON kind = 'message' AND subject = 'message ' || subscriptions.id AND kind <> 'walk'
-WHERE mail_failing_since < now() - CAST(:age AS interval)
-    AND state IN ('queued', 'running') AND jobs.error IS NOT NULL
-LIMIT 1
-""")
 _MAIL_TEST_ADVICE = "ppcfetch mail test tries the settings"
-
-_IS_WATCH_ALARM_ACTIVE = text("""
-SELECT EXISTS (
-    SELECT FROM alarms WHERE name = 'watches_stopped' AND began_at IS NOT NULL AND ended_at IS NULL
-)
-""")
 
 
 def failing_mail(engine: Engine) -> AlarmProblem | None:
@@ -41,7 +28,15 @@ def failing_mail(engine: Engine) -> AlarmProblem | None:
             f"people wait for invitations or password links: {error}; {_MAIL_TEST_ADVICE}"
         )
     with translate_db_errors(), engine.connect() as connection:
-        error = connection.scalar(_SELECT_NOTIFICATION_ERROR, {"age": MAIL_ALARM_DELAY})
+        notification_error_query = t"""
+            SELECT left(jobs.error, 300) FROM subscriptions
+            JOIN jobs ON kind = 'message' AND subject = 'message ' || subscriptions.id
+                AND kind <> 'walk'  -- This redundant test matches a partial index.
+            WHERE mail_failing_since < now() - CAST({MAIL_ALARM_DELAY} AS interval)
+                AND state IN ('queued', 'running') AND jobs.error IS NOT NULL
+            LIMIT 1
+        """
+        error = run_sql(connection, notification_error_query).scalar()
     if not error:
         return None
     return AlarmProblem(f"people wait for notifications: {error}; {_MAIL_TEST_ADVICE}")
@@ -57,7 +52,13 @@ def stopped_watches(engine: Engine, every: timedelta | None) -> AlarmProblem | N
         domains, oldest = count_stopped(connection, every, is_for_alarm=True)
         if not domains:
             return None
-        is_alarm_active = connection.scalar(_IS_WATCH_ALARM_ACTIVE)
+        active_alarm_query = t"""
+            SELECT EXISTS (
+                SELECT FROM alarms
+                WHERE name = 'watches_stopped' AND began_at IS NOT NULL AND ended_at IS NULL
+            )
+        """
+        is_alarm_active = run_sql(connection, active_alarm_query).scalar()
     pauses = PostgresPauses(engine)
     pause = pauses.pause_of(Pool.BULK)
     is_indefinite = pause is not None and pause.ends_at is None

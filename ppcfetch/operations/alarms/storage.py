@@ -8,12 +8,13 @@ from pathlib import Path
 from shutil import disk_usage
 
 from redis import Redis
-from sqlalchemy import Engine, text
+from sqlalchemy import Engine
 
 from ppcfetch.errors import StreamUnavailable, WaitReason
 from ppcfetch.evidence.kept import read_kept_space, read_marked_domain
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.restored import is_closed_after_restore
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.infrastructure.redis.keys import Keys
 from ppcfetch.operations.alarms.problem import AlarmProblem
 from ppcfetch.operations.servers.redis import (
@@ -27,16 +28,6 @@ from ppcfetch.pool import Pool
 
 MIB = 2**20
 MIN_FREE_BYTES = 1024 * MIB
-
-# A job that hit a full disk had already started, so searching the oldest jobs is enough.
-_SELECT_DISK_FULL_ERROR = text("""
-SELECT left(error, 200) FROM unnest(CAST(:pools AS text[])) AS pools (name)
-CROSS JOIN LATERAL (
-    SELECT state, error, wait_reason FROM jobs
-    WHERE pool = pools.name AND state IN ('queued', 'running') ORDER BY id LIMIT 1000
-) oldest
-WHERE state = 'queued' AND wait_reason = :reason LIMIT 1
-""")
 
 
 def closed_site(engine: Engine, grace_period: timedelta) -> AlarmProblem | None:
@@ -78,9 +69,20 @@ def full_disk(engine: Engine, folder: Path | None) -> AlarmProblem | None:
                 f"only {free_bytes / MIB:,.0f} MiB of disk space are left in {folder}; make room"
             )
     with translate_db_errors(), engine.begin() as connection:
-        parameters = {"reason": str(WaitReason.DISK_FULL), "pools": list(map(str, Pool))}
-        error: str | None = connection.scalar(_SELECT_DISK_FULL_ERROR, parameters)
-    return AlarmProblem(f"{error}; checks continue once there is room") if error else None
+        pools = [str(pool) for pool in Pool]
+        # A job that hit a full disk had already started, so searching the oldest jobs is enough.
+        disk_full_error_query = t"""
+            SELECT left(error, 200) FROM unnest(CAST({pools} AS text[])) AS pools (name)
+            CROSS JOIN LATERAL (
+                SELECT state, error, wait_reason FROM jobs
+                WHERE pool = pools.name AND state IN ('queued', 'running') ORDER BY id LIMIT 1000
+            ) oldest
+            WHERE state = 'queued' AND wait_reason = {WaitReason.DISK_FULL.value} LIMIT 1
+        """
+        error = run_sql(connection, disk_full_error_query).scalar()
+    if not error:
+        return None
+    return AlarmProblem(f"{error}; checks continue once there is room")
 
 
 def large_evidence(engine: Engine, pictures_mb: int) -> AlarmProblem | None:

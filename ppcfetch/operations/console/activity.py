@@ -4,20 +4,14 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool
 
 MINUTE = timedelta(minutes=1)
 _MINUTES_SHOWN = 60
 
-_COUNT_BY_MINUTE = text("""
-SELECT 'jobs' AS metric, pool, date_trunc('minute', finished_at) AS minute, count(*) AS number
-FROM jobs WHERE state = 'done' AND finished_at BETWEEN :since AND :now GROUP BY 2, 3
-UNION ALL
-SELECT 'pages', split_part(holder, '.', 1), date_trunc('minute', written_at), count(*)
-FROM page_log WHERE written_at BETWEEN :since AND :now GROUP BY 2, 3
-""")
 
 type Counts = Mapping[tuple[str, str, datetime], int]
 """Counts keyed by metric ("jobs" or "pages"), pool and minute."""
@@ -49,7 +43,18 @@ class ThroughputReader:
             for (metric, pool, minute), number in cached.items()
             if minutes[0] <= minute < since
         }
-        for row in connection.execute(_COUNT_BY_MINUTE, {"since": since, "now": now}):
+        count_by_minute = t"""
+            SELECT 'jobs' AS metric, pool, date_trunc('minute', finished_at) AS minute,
+                count(*) AS number
+            FROM jobs WHERE state = 'done' AND finished_at BETWEEN {since} AND {now}
+            GROUP BY 2, 3
+            UNION ALL
+            -- The holder is a worker, whose name begins with its pool, as in `bulk.1`.
+            SELECT 'pages', split_part(holder, '.', 1), date_trunc('minute', written_at), count(*)
+            FROM page_log WHERE written_at BETWEEN {since} AND {now}
+            GROUP BY 2, 3
+        """
+        for row in run_sql(connection, count_by_minute):
             counts[row.metric, row.pool, row.minute] = row.number
         # The previous minute may still have uncommitted rows, so it is recounted next time.
         self._cache = current - MINUTE, counts

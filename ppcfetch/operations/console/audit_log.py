@@ -9,10 +9,11 @@ from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
-from sqlalchemy import Connection, Row, text
+from sqlalchemy import Connection, Row
 
 from ppcfetch.catalogue.titles import short_id
 from ppcfetch.formatting import _, sanitise_text
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.verdicts import Verdict
 from ppcfetch.verdicts.words import VERDICT_LABELS
 
@@ -22,24 +23,6 @@ _VERDICT_REASON_PATTERN = re.compile(
 )
 """Matches the reason logged when a verdict (whose account an advertiser is) changes, such as
 `AR123: partner, set by user 7`."""
-
-# One page of entries; an empty `:action` matches all. The log stores references as text ("user 7",
-# "AR123: ..."), so the joins extract those IDs to look up e-mail addresses and advertiser names.
-_SELECT_ENTRIES = text("""
-SELECT entry.id, at, coalesce(actor.email, who) AS who, action,
-    coalesce(person.email, target) AS target, reason, advertisers.name, author.email AS author
-FROM (
-    SELECT * FROM audit
-    WHERE id < :before AND CAST(:action AS text) IN ('', action) AND action <> ALL(:without)
-    ORDER BY id DESC LIMIT :count
-) entry
-LEFT JOIN users actor ON actor.id = CAST(substring(who FROM '^user ([0-9]+)$') AS bigint)
-LEFT JOIN users person ON person.id = CAST(substring(target FROM '^user ([0-9]+)$') AS bigint)
-LEFT JOIN advertisers ON advertiser_id = substring(reason FROM '^(AR[0-9]+): ')
-LEFT JOIN users author
-    ON author.id = CAST(substring(reason FROM ', set by user ([0-9]{1,18})') AS bigint)
-ORDER BY entry.id DESC
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,8 +50,28 @@ def read_audit_log(
     `action` restricts the result to one action, and `without` lists actions to exclude.
     """
     before = after or _MAX_BIGINT
-    parameters = {"count": count, "action": action, "before": before, "without": list(without)}
-    return [_format_entry(row) for row in connection.execute(_SELECT_ENTRIES, parameters)]
+    # One page of entries; an empty `action` matches all. The log stores references as text ("user
+    # 7", "AR123: ..."), so the joins extract those IDs to look up e-mail addresses and advertiser
+    # names.
+    entries_query = t"""
+        SELECT entry.id, at, coalesce(actor.email, who) AS who, action,
+            coalesce(person.email, target) AS target, reason, advertisers.name,
+            author.email AS author
+        FROM (
+            SELECT * FROM audit
+            WHERE id < {before} AND CAST({action} AS text) IN ('', action)
+                AND action <> ALL({list(without)})
+            ORDER BY id DESC LIMIT {count}
+        ) entry
+        LEFT JOIN users actor ON actor.id = CAST(substring(who FROM '^user ([0-9]+)$') AS bigint)
+        LEFT JOIN users person
+            ON person.id = CAST(substring(target FROM '^user ([0-9]+)$') AS bigint)
+        LEFT JOIN advertisers ON advertiser_id = substring(reason FROM '^(AR[0-9]+): ')
+        LEFT JOIN users author
+            ON author.id = CAST(substring(reason FROM ', set by user ([0-9]{{1,18}})') AS bigint)
+        ORDER BY entry.id DESC
+    """
+    return [_format_entry(row) for row in run_sql(connection, entries_query)]
 
 
 def _format_entry(row: Row[Any]) -> AuditLogEntry:
@@ -81,6 +84,8 @@ def _format_entry(row: Row[Any]) -> AuditLogEntry:
     advertiser, verdict, set_by, suffix = match.groups(default="")
     if set_by and row.author:
         set_by = _(", set by {}").format(row.author)
-    name = f"{sanitise_text(row.name)} ({short_id(advertiser)})" if row.name else advertiser
+    name = advertiser
+    if row.name:
+        name = f"{sanitise_text(row.name)} ({short_id(advertiser)})"
     reason = f"{name}: {VERDICT_LABELS[Verdict(verdict)]}{set_by}{suffix}"
     return replace(entry, target=domain, reason=reason)

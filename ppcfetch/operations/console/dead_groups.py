@@ -7,25 +7,12 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.status import MAX_COUNTED_JOBS
 
 MAX_EXAMPLES = 3
-
-# One row per `DeadGroup`. Errors are compared with the job's subject and numbers of four or more
-# digits masked, since those vary between jobs. Three-digit HTTP statuses still distinguish errors.
-_SELECT_DEAD_GROUPS = text(f"""
-SELECT md5(kind || ' ' || cause) AS key, kind,
-    CASE WHEN min(error) = max(error) THEN min(error) ELSE cause END,
-    array_agg(id ORDER BY id), (array_agg(subject ORDER BY id))[1:{MAX_EXAMPLES}], max(finished_at)
-FROM (
-    SELECT id, kind, subject, finished_at, error,
-        regexp_replace(replace(coalesce(error, ''), subject, '…'), '[0-9]{{4,}}', '…', 'g') AS cause
-    FROM undecided_jobs ORDER BY id DESC LIMIT {MAX_COUNTED_JOBS}
-) newest
-GROUP BY kind, cause ORDER BY count(*) DESC, max(id) DESC
-""")  # noqa: S608 -- interpolates only constants
 
 
 @dataclass(frozen=True, slots=True)
@@ -44,4 +31,23 @@ class DeadGroup:
 
 def read_dead_groups(connection: Connection) -> list[DeadGroup]:
     """Return the groups of the newest `MAX_COUNTED_JOBS` dead jobs, largest first."""
-    return [DeadGroup(*row) for row in connection.execute(_SELECT_DEAD_GROUPS)]
+    # One row per `DeadGroup`, with its fields in order.
+    groups_query = t"""
+        SELECT md5(kind || ' ' || cause) AS key, kind,
+            CASE WHEN min(error) = max(error) THEN min(error) ELSE cause END,
+            array_agg(id ORDER BY id),
+            (array_agg(subject ORDER BY id))[1:{MAX_EXAMPLES:literal}],
+            max(finished_at)
+        FROM (
+            SELECT id, kind, subject, finished_at, error,
+                -- Mask the subject and numbers of four or more digits, which vary between jobs.
+                -- Three-digit HTTP statuses still distinguish errors.
+                regexp_replace(
+                    replace(coalesce(error, ''), subject, '…'), '[0-9]{{4,}}', '…', 'g'
+                ) AS cause
+            FROM undecided_jobs ORDER BY id DESC LIMIT {MAX_COUNTED_JOBS:literal}
+        ) newest
+        GROUP BY kind, cause
+        ORDER BY count(*) DESC, max(id) DESC
+    """
+    return [DeadGroup(*row) for row in run_sql(connection, groups_query)]

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from sqlalchemy import Connection, Engine, text
+from sqlalchemy import Connection, Engine
 
 from ppcfetch.archive.egress import EgressStatus
 from ppcfetch.archive.pace import Pace, PaceLimits, RequestKind, read_pace, read_pace_limits
@@ -17,6 +17,7 @@ from ppcfetch.catalogue.backlog import Backlog, read_backlog
 from ppcfetch.checks.permits.upcoming import Upcoming, read_upcoming
 from ppcfetch.errors import StreamUnavailable
 from ppcfetch.infrastructure.database.engine import translate_db_errors
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.alarms import Alarm, Alarms
 from ppcfetch.operations.console.activity import PoolThroughput, ThroughputReader
 from ppcfetch.operations.console.egresses import EgressRateStatus, read_egresses
@@ -27,13 +28,6 @@ from ppcfetch.operations.verification import Verification, last_verification
 
 MAX_JOB_ROWS = 500
 """The maximum number of dead jobs, and of each pool's waiting jobs, whose rows are read."""
-
-# An index-only scan, which can afford a much higher limit than `MAX_JOB_ROWS`.
-_COUNT_ACTIVE_JOBS = text("""
-SELECT count(*) FROM (
-    SELECT FROM jobs WHERE pool = :pool AND state IN ('queued', 'running') ORDER BY id LIMIT :limit
-) active
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -90,7 +84,9 @@ def read_overview(
     with translate_db_errors(), engine.connect() as connection:
         now = database_time(connection)
         limits = read_pace_limits(connection)
-        backoffs = _read_backoffs(inspectors, limits) if limits and has_redis else {}
+        backoffs: Mapping[RequestKind, Sequence[EgressStatus]] = {}
+        if limits and has_redis:
+            backoffs = _read_backoffs(inspectors, limits)
         throughput = throughput_reader.read(connection, now)
         pools = [
             PoolOverview(
@@ -129,8 +125,9 @@ def _read_backoffs(
 
 
 def _pool_condition(state: PoolState, lease: timedelta, *, has_redis: bool) -> PoolCondition:
-    # Without Redis the workers cannot be seen, so only a pause is certain.
-    return condition_of(state, lease) if has_redis or state.pause else PoolCondition.UNKNOWN
+    if not has_redis and not state.pause:
+        return PoolCondition.UNKNOWN  # The workers cannot be seen, so only a pause is certain.
+    return condition_of(state, lease)
 
 
 def _count_queued_jobs(connection: Connection, state: PoolState) -> int:
@@ -141,6 +138,12 @@ def _count_queued_jobs(connection: Connection, state: PoolState) -> int:
     queued = state.due + state.waiting + state.not_yet_due
     if queued < MAX_JOB_ROWS:
         return queued
-    parameters = {"pool": state.pool, "limit": MAX_COUNTED_JOBS + state.running}
-    active: int = connection.execute(_COUNT_ACTIVE_JOBS, parameters).scalar_one()
+    # An index-only scan, which can afford a much higher limit than `MAX_JOB_ROWS`.
+    count_active_jobs = t"""
+        SELECT count(*) FROM (
+            SELECT FROM jobs WHERE pool = {state.pool} AND state IN ('queued', 'running')
+            ORDER BY id LIMIT {MAX_COUNTED_JOBS + state.running}
+        ) active
+    """
+    active: int = run_sql(connection, count_active_jobs).scalar_one()
     return max(active - state.running, 0)

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 from typing import Any, Literal
 
-from sqlalchemy import Engine, Row
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.archive.postgres.request_count import database_time
 from ppcfetch.errors import StreamUnavailable
@@ -54,9 +54,10 @@ class Worker:
         """The status: "silent" after a missed heartbeat, "gone" without a live process."""
         if self.process is None or self.is_dead:
             return "gone"
-        age, lease = self.heartbeat_age, self.lease
-        if age and lease and age > lease * SILENT_AFTER_LEASES:
-            return "silent"
+        if self.heartbeat_age and self.lease:
+            max_heartbeat_age = self.lease * SILENT_AFTER_LEASES
+            if self.heartbeat_age > max_heartbeat_age:
+                return "silent"
         return "busy" if self.jobs else "idle"
 
 
@@ -83,43 +84,58 @@ def read_workers(engine: Engine, inspector: RedisInspector) -> WorkersSnapshot:
     except StreamUnavailable:
         consumers, name_ttls, liveness = [], {}, Liveness()
         has_redis = False
-    processes = {consumer.name: consumer.owner for consumer in consumers}
-    message_counts = {consumer.name: consumer.held for consumer in consumers}
-    jobs = defaultdict(list)
+
     with translate_db_errors(), engine.connect() as connection:
-        workers_query = t"""
-            SELECT consumer, process, threads, lease, expires_at > clock_timestamp() AS is_alive,
-                process_key, server_started_at
-            FROM workers
-        """
-        rows_by_name = {row.consumer: row for row in run_sql(connection, workers_query)}
-        running_jobs_query = t"""
-            SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted
-            ORDER BY taken_at, id
-        """
-        for row in run_sql(connection, running_jobs_query):
-            jobs[row.holder or ""].append(job_view_from_row(row))
+        registrations = _read_registrations(connection)
+        jobs_by_worker = _read_running_jobs(connection)
         now = database_time(connection)
         recovered, recoveries = read_recent_recoveries(connection)
 
-    for name, row in rows_by_name.items():
+    processes = {consumer.name: consumer.owner for consumer in consumers}
+    for name, registration in registrations.items():
         # Redis may have no process for a name although the database shows that one is alive.
-        if not processes.get(name) and _seems_alive(row, jobs.get(name, ()), now):
-            processes[name] = process_label(row.process)
+        jobs = jobs_by_worker.get(name, [])
+        if not processes.get(name) and _seems_alive(registration, jobs, now):
+            processes[name] = process_label(registration.process)
 
+    message_counts = {consumer.name: consumer.held for consumer in consumers}
     workers = []
-    for name in sorted({*processes, *jobs}):
+    for name in sorted(processes.keys() | jobs_by_worker.keys()):
+        jobs = jobs_by_worker.get(name, [])
         worker = Worker(
             name,
             process=processes.get(name),
             messages=message_counts.get(name, 0),
-            jobs=jobs[name],
-            heartbeat_age=_heartbeat_age(jobs[name], now),
+            jobs=jobs,
+            heartbeat_age=_heartbeat_age(jobs, now),
         )
-        if worker.process and name in rows_by_name:
-            worker = _with_registration(worker, rows_by_name[name], name_ttls.get(name), liveness)
+        if worker.process and name in registrations:
+            worker = _with_registration(worker, registrations[name], name_ttls.get(name))
+            worker = _with_liveness(worker, registrations[name], liveness)
         workers.append(worker)
     return WorkersSnapshot(now, workers, has_redis, recovered, recoveries)
+
+
+def _read_registrations(connection: Connection) -> dict[str, Row[Any]]:
+    """Return the rows of the `workers` table by consumer name."""
+    workers_query = t"""
+        SELECT consumer, process, threads, lease, expires_at > clock_timestamp() AS is_alive,
+            process_key, server_started_at
+        FROM workers
+    """
+    return {row.consumer: row for row in run_sql(connection, workers_query)}
+
+
+def _read_running_jobs(connection: Connection) -> dict[str, list[JobView]]:
+    """Return the running jobs by the consumer name of their worker."""
+    running_jobs_query = t"""
+        SELECT {VIEW_COLUMNS} FROM jobs WHERE state = 'running' AND admitted
+        ORDER BY taken_at, id
+    """
+    jobs_by_worker = defaultdict(list)
+    for row in run_sql(connection, running_jobs_query):
+        jobs_by_worker[row.holder or ""].append(job_view_from_row(row))
+    return jobs_by_worker
 
 
 def _heartbeat_age(jobs: Sequence[JobView], now: datetime) -> timedelta | None:
@@ -133,14 +149,17 @@ def _seems_alive(row: Row[Any], jobs: Sequence[JobView], now: datetime) -> bool:
     return bool(row.is_alive or is_beating)
 
 
-def _with_registration(
-    worker: Worker, row: Row[Any], name_ttl: timedelta | None, liveness: Liveness
-) -> Worker:
-    """Add what the worker's row in the `workers` table shows, including whether it has crashed."""
-    worker = replace(worker, threads=row.threads, lease=row.lease)
+def _with_registration(worker: Worker, row: Row[Any], name_ttl: timedelta | None) -> Worker:
+    """Add the settings from the worker's row in `workers`, and the heartbeat that Redis shows."""
+    heartbeat_age = worker.heartbeat_age
     if row.lease and name_ttl is not None:
         # Each heartbeat resets the name's TTL to a full lease.
-        worker = replace(worker, heartbeat_age=max(row.lease - name_ttl, timedelta(0)))
+        heartbeat_age = max(row.lease - name_ttl, timedelta(0))
+    return replace(worker, threads=row.threads, lease=row.lease, heartbeat_age=heartbeat_age)
+
+
+def _with_liveness(worker: Worker, row: Row[Any], liveness: Liveness) -> Worker:
+    """Add whether the worker has crashed or is cut off, if its database sessions can show that."""
     if process_label(row.process) != worker.process:
         return worker  # The row is left over from an earlier process that used the same name.
     # A crash shows as the release of the worker's advisory lock. Behind a connection pooler that

@@ -36,10 +36,14 @@ def build_alarm_payload(
 
 def log_alarm(name: str, state: str, message: str, **fields: object) -> None:
     """Log `alarm.began` or `alarm.ended`, with the alarm's pool rather than this worker's."""
-    pool = next((str(pool) for pool in Pool if name.endswith(f"_{pool}")), None)
+    alarm_pool = None
+    for pool in Pool:
+        if name.endswith(f"_{pool}"):
+            alarm_pool = str(pool)
+            break
     log = structlog.get_logger()
     write = log.error if state == "began" else log.info
-    write(f"alarm.{state}", alarm=name, pool=pool, message=message, **fields)
+    write(f"alarm.{state}", alarm=name, pool=alarm_pool, message=message, **fields)
 
 
 def combine_senders(senders: Sequence[AlarmSender], url: str | None = None) -> AlarmSender:
@@ -50,8 +54,10 @@ def combine_senders(senders: Sequence[AlarmSender], url: str | None = None) -> A
     """
 
     def send_all(payload: Mapping[str, object]) -> bool:
+        if url:
+            payload = {**payload, "url": url}
         # A list, not a generator, so that `any` does not stop at the first success.
-        received = [post({**payload, "url": url} if url else payload) for post in senders]
+        received = [post(payload) for post in senders]
         return any(received)
 
     return send_all
@@ -91,7 +97,9 @@ class AlarmWebhook:
         """Post in the receiving service's format; return whether that worked, and log failures."""
         if self.now() < self._quiet_until:
             return False
-        links = [("Open the operators' page", str(payload["url"]))] if "url" in payload else []
+        links = []
+        if "url" in payload:
+            links = [("Open the operators' page", str(payload["url"]))]
         message = ChatMessage(str(payload.get("text")), links=links)
         body = write_body(service_of(self.address), message, payload)
         try:

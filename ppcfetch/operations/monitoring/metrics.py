@@ -10,7 +10,7 @@ The archive is Google's ad archive, and an egress is a route to it, such as a pr
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
-from functools import partial
+from enum import Enum, auto
 from math import inf
 
 from prometheus_client import CollectorRegistry, generate_latest
@@ -118,6 +118,14 @@ HISTOGRAM_HELP_TEXTS = {
 }
 
 
+class _Access(Enum):
+    """What a server lets us do at the moment."""
+
+    WRITABLE = auto()
+    READ_ONLY = auto()
+    UNREACHABLE = auto()
+
+
 @dataclass(frozen=True, slots=True)
 class Metrics(Collector):
     """Collects all of ppcfetch's metrics."""
@@ -145,20 +153,19 @@ class Metrics(Collector):
 
     def collect(self) -> Iterator[Metric]:
         """Yield all metrics, except those that need an unreachable server."""
-        # Each is None if the server is unreachable. A server that refuses writes may be readable.
-        is_database_writable = _try_read(lambda: self.database_facts().takes_writes)
-        is_redis_writable = _try_read(lambda: not refused_write(self.redis, self.keys))
-        works = {"database": bool(is_database_writable), "redis": bool(is_redis_writable)}
+        database = _probe(lambda: self.database_facts().takes_writes)
+        redis = _probe(lambda: not refused_write(self.redis, self.keys))
+        works = {"database": database is _Access.WRITABLE, "redis": redis is _Access.WRITABLE}
         yield _gauge("server_works", "Whether a server answers and accepts writes", "server", works)
-        has_database = is_database_writable is not None
-        readers: list[Callable[[], Iterator[Metric]]] = []
+
+        has_database = database is not _Access.UNREACHABLE
         if has_database:
-            readers += [self._read_pools, self._read_alarms, self._read_watches]
-        if is_redis_writable is not None:
-            readers += [partial(self._read_redis, has_database=has_database), self._read_counts]
-        for read in readers:
-            # Exhaust each generator inside `_try_read`, so that a failure omits only its metrics.
-            yield from _try_read(partial(list, read())) or ()
+            yield from _all_or_none(self._read_pools())
+            yield from _all_or_none(self._read_alarms())
+            yield from _all_or_none(self._read_watches())
+        if redis is not _Access.UNREACHABLE:
+            yield from _all_or_none(self._read_redis(has_database=has_database))
+            yield from _all_or_none(self._read_counts())
 
     def _read_pools(self) -> Iterator[Metric]:
         pools = pool_states(self.engine, RedisInspector(self.redis, self.keys))
@@ -183,11 +190,16 @@ class Metrics(Collector):
 
     def _read_redis(self, *, has_database: bool) -> Iterator[Metric]:
         inspector = RedisInspector(self.redis, self.keys)
-        count_overdue: Callable[..., int] = inspector.overdue
-        if has_database:
-            # Redis alone also counts messages that wait on purpose; the database can exclude those.
-            count_overdue = partial(count_stranded, self.engine, inspector, lease=self.lease)
-        overdue = {str(pool): count_overdue(pool, idle=self.lease) for pool in Pool}
+        overdue = {}
+        for pool in Pool:
+            if has_database:
+                # The database can exclude the messages that wait on purpose. Redis alone cannot.
+                count = count_stranded(
+                    self.engine, inspector, pool, lease=self.lease, idle=self.lease
+                )
+            else:
+                count = inspector.overdue(pool, idle=self.lease)
+            overdue[str(pool)] = count
         help_text = "Messages that no worker has renewed or recovered for a lease, up to 1,000"
         yield _gauge("messages_overdue", help_text, "pool", overdue)
         states = [egress.state for egress in inspector.egresses(self.egresses)]
@@ -211,16 +223,27 @@ class Metrics(Collector):
             yield _histogram(name, help_text, counts)
 
 
-def _try_read[T](read: Callable[[], T]) -> T | None:
-    """Return the result of `read`, or None if the server fails."""
+def _probe(accepts_writes: Callable[[], bool]) -> _Access:
     try:
-        return read()
+        if accepts_writes():
+            return _Access.WRITABLE
     except PpcFetchError:
-        return None
+        return _Access.UNREACHABLE
+    return _Access.READ_ONLY
+
+
+def _all_or_none(metrics: Iterator[Metric]) -> list[Metric]:
+    """Read a group of metrics. If a server fails meanwhile, only this group is omitted."""
+    try:
+        return list(metrics)
+    except PpcFetchError:
+        return []
 
 
 def _seconds(duration: timedelta | None, default: float) -> float:
-    return default if duration is None else max(duration, timedelta(0)).total_seconds()
+    if duration is None:
+        return default
+    return max(duration, timedelta(0)).total_seconds()
 
 
 def _gauge(name: str, help_text: str, label: str, values: Mapping[str, float | None]) -> Metric:

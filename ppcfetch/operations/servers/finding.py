@@ -53,5 +53,7 @@ def diagnose_clock(check: str, offset: timedelta) -> Diagnosis:
     summary = f"{distance.total_seconds():.1f} s {direction} ours"
     if distance < MAX_OFFSET:
         return good(check, summary)
-    diagnose = warn if distance < MAX_OFFSET_TO_WORK_WITH else bad
-    return diagnose(check, summary, "let NTP set the clocks of all machines")
+    advice = "let NTP set the clocks of all machines"
+    if distance < MAX_OFFSET_TO_WORK_WITH:
+        return warn(check, summary, advice)
+    return bad(check, summary, advice)

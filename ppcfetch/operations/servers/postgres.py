@@ -5,64 +5,21 @@ turns those facts into diagnoses, each with a topic, a summary and advice.
 """
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
-from sqlalchemy import Engine, text
+from sqlalchemy import Connection, Engine, Row
 
 from ppcfetch.errors import DatabaseUnavailable, DatabaseUnfit
 from ppcfetch.infrastructure.database import migrate
 from ppcfetch.infrastructure.database.engine import settings_not_in_force, translate_db_errors
 from ppcfetch.infrastructure.database.releases import why_outdated
+from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.operations.servers.finding import Diagnosis, bad, diagnose_clock, good, warn
 
 _ENGLISH_LOCALE_PATTERN = re.compile(r"(C|POSIX|en|English)([-_.].*)?", re.IGNORECASE)
-
-_SELECT_SERVER_FACTS = text("""
-SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
-    current_setting('fsync') = 'on'
-        AND current_setting('synchronous_commit') <> 'off' AS is_durable,
-    pg_is_in_recovery() AS is_standby,
-    current_setting('transaction_read_only') = 'on' AS is_read_only,
-    current_setting('lc_messages') AS message_locale,
-    current_setting('server_encoding') AS encoding,
-    ARRAY(
-        SELECT relname::text FROM pg_class
-        WHERE relkind = 'r' AND pg_table_is_visible(oid)
-            AND relname IN ('ads', 'advertisers', 'domains', 'fetches', 'jobs')
-            AND NOT has_table_privilege(oid, 'SELECT')
-        ORDER BY relname
-    ) AS unreadable_tables
-""")
-
-# One row per role outside ppcfetch that may read or write a table with secrets, whether through a
-# grant on the table or on a column, or as a member of another role such as `pg_read_all_data`.
-_SELECT_OUTSIDE_ROLES = text("""
-WITH secret_tables AS (
-    SELECT oid, relowner,
-        has_any_column_privilege('public', oid, 'SELECT, INSERT, UPDATE') AS is_public
-    FROM pg_class
-    WHERE oid IN (to_regclass('users'), to_regclass('sessions'), to_regclass('subscriptions'))
-)
-SELECT 'PUBLIC' AS name FROM secret_tables WHERE is_public
-UNION
-SELECT quote_ident(rolname) FROM pg_roles other JOIN secret_tables secret ON NOT is_public
-WHERE has_any_column_privilege(other.oid, secret.oid, 'SELECT, INSERT, UPDATE')
-    AND rolname !~ '^pg_' AND rolname <> session_user
-    AND NOT pg_has_role(other.oid, relowner, 'USAGE')  -- the owner, its members and superusers
-    -- Skip our own logins from `ppcfetch db grant`: they insert jobs, and either users or ads.
-    AND NOT (
-        rolcanlogin AND has_table_privilege(other.oid, to_regclass('jobs'), 'INSERT')
-        AND has_table_privilege(other.oid, to_regclass('users'), 'INSERT')
-            <> has_table_privilege(other.oid, to_regclass('ads'), 'INSERT')
-    )
-ORDER BY name
-""")
-
-_INSERT_PROBE_ROW = text("""
-INSERT INTO facts (name, value) VALUES (format('probe %s', pg_backend_pid()), '')
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -194,11 +151,16 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
             lost_settings.extend(settings_not_in_force(connection))
     with translate_db_errors(), engine.connect() as connection:
         local_now = datetime.now(UTC)
-        row = connection.execute(_SELECT_SERVER_FACTS).one()
-        outside_roles = connection.scalars(_SELECT_OUTSIDE_ROLES).all()
+        row = _read_server_facts(connection)
+        outside_roles = _read_outside_roles(connection)
         revision = migrate.revision_of(connection)
         is_schema_newer = revision is not None and revision not in migrate.revisions()
-        outdated = why_outdated(connection) if is_schema_newer else ""
+        outdated = ""
+        if is_schema_newer:
+            outdated = why_outdated(connection)
+    write_error = ""
+    if not row.is_standby and not row.is_read_only:
+        write_error = _probe_write(engine)
     return DatabaseFacts(
         version=row.version,
         revision=revision,
@@ -214,15 +176,71 @@ def database_facts(engine: Engine, *others: Engine) -> DatabaseFacts:
         outside_roles=tuple(outside_roles),
         encoding=row.encoding,
         message_locale=row.message_locale,
-        write_error="" if row.is_standby or row.is_read_only else _probe_write(engine),
+        write_error=write_error,
     )
+
+
+def _read_server_facts(connection: Connection) -> Row[Any]:
+    server_facts_query = t"""
+        SELECT current_setting('server_version') AS version, clock_timestamp() AS now,
+            current_setting('fsync') = 'on'
+                AND current_setting('synchronous_commit') <> 'off' AS is_durable,
+            pg_is_in_recovery() AS is_standby,
+            current_setting('transaction_read_only') = 'on' AS is_read_only,
+            current_setting('lc_messages') AS message_locale,
+            current_setting('server_encoding') AS encoding,
+            ARRAY(
+                SELECT relname::text FROM pg_class
+                WHERE relkind = 'r' AND pg_table_is_visible(oid)
+                    AND relname IN ('ads', 'advertisers', 'domains', 'fetches', 'jobs')
+                    AND NOT has_table_privilege(oid, 'SELECT')
+                ORDER BY relname
+            ) AS unreadable_tables
+    """
+    return run_sql(connection, server_facts_query).one()
+
+
+def _read_outside_roles(connection: Connection) -> Sequence[str]:
+    # One row per role outside ppcfetch that may read or write a table with secrets, whether through
+    # a grant on the table or on a column, or as a member of another role such as
+    # `pg_read_all_data`.
+    outside_roles_query = t"""
+        WITH secret_tables AS (
+            SELECT oid, relowner,
+                has_any_column_privilege('public', oid, 'SELECT, INSERT, UPDATE') AS is_public
+            FROM pg_class
+            WHERE oid IN (
+                to_regclass('users'), to_regclass('sessions'), to_regclass('subscriptions')
+            )
+        )
+        SELECT 'PUBLIC' AS name FROM secret_tables WHERE is_public
+        UNION
+        SELECT quote_ident(rolname) FROM pg_roles other
+        JOIN secret_tables secret ON NOT is_public
+        WHERE has_any_column_privilege(other.oid, secret.oid, 'SELECT, INSERT, UPDATE')
+            AND rolname !~ '^pg_' AND rolname <> session_user
+            -- Skip the owner, its members and superusers.
+            AND NOT pg_has_role(other.oid, relowner, 'USAGE')
+            -- Skip our own logins from `ppcfetch db grant`. They insert jobs, and either users
+            -- or ads.
+            AND NOT (
+                rolcanlogin AND has_table_privilege(other.oid, to_regclass('jobs'), 'INSERT')
+                AND has_table_privilege(other.oid, to_regclass('users'), 'INSERT')
+                    <> has_table_privilege(other.oid, to_regclass('ads'), 'INSERT')
+            )
+        ORDER BY name
+    """
+    return run_sql(connection, outside_roles_query).scalars().all()
 
 
 def _probe_write(engine: Engine) -> str:
     """Insert a row and roll back; return the server's error, or an empty string."""
     try:
         with translate_db_errors(), engine.connect() as connection:
-            connection.execute(_INSERT_PROBE_ROW)
+            insert_probe_row = t"""
+                INSERT INTO facts (name, value) VALUES (format('probe %s', pg_backend_pid()), '')
+            """
+            run_sql(connection, insert_probe_row)
             connection.rollback()
     except DatabaseUnfit:
         return ""  # Problems with the schema or privileges are diagnosed separately.

@@ -1,7 +1,11 @@
 """Diagnose the Redis server that carries the job queue, for `doctor`, health checks and alarms.
 
-The epoch is a token stored in both PostgreSQL and Redis. A mismatch means that Redis is new or has
-lost its data, that the database was restored, or that another installation uses this Redis.
+`redis_facts` asks the server, and `diagnose_redis` turns the answers into advice. For example, a
+Redis that may evict any key gets "set maxmemory-policy noeviction". A diagnosis with `away=True`
+means that no work can be done at the moment, as if the server were down.
+
+The *epoch* is a token stored in both PostgreSQL and Redis. A mismatch means that Redis is new or
+has lost its data, that the database was restored, or that another installation uses this Redis.
 """
 
 import shlex
@@ -32,6 +36,7 @@ OLDEST_REDIS = (6, 2)
 MAX_MEMORY_USED = 0.9
 PROBE_MS = 1000  # The lifetime of the key that tests whether Redis accepts writes.
 
+# A refusal says why Redis accepts no writes, and completes a sentence that begins with "Redis".
 REPLICA = "is a replica: what we write is refused or lost"
 MEMORY_FULL = "refuses writes: its memory is full"
 LOADING = "is still loading its data"
@@ -92,7 +97,8 @@ def diagnose_redis(facts: RedisFacts, *, epoch: str | None) -> Iterator[Diagnosi
     if facts.is_cluster:
         summary = "this Redis is part of a cluster: work stops if our slot moves to another node"
         yield warn("cluster", summary, "use a single server, or Sentinel")
-    if not facts.refusal and (facts.memory_used or 0) > MAX_MEMORY_USED:
+    is_nearly_full = facts.memory_used is not None and facts.memory_used > MAX_MEMORY_USED
+    if is_nearly_full and not facts.refusal:
         summary = f"{facts.memory_used:.0%} of maxmemory is used; a full Redis refuses writes"
         yield warn("memory", summary, ADVICE_BY_REFUSAL[MEMORY_FULL])
     yield diagnose_clock("redis clock", facts.offset)
@@ -158,7 +164,10 @@ def _diagnose_server(facts: RedisFacts) -> Diagnosis:
 
 
 def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
-    """Read the server's configuration and state. Raises: StreamUnavailable."""
+    """Read the server's configuration and state.
+
+    Raises: StreamUnavailable, or ConfigurationError if the server is a sentinel.
+    """
     refusal = refused_write(client, keys)
     info = _run_if_allowed(client, "INFO") or {}
     if "sentinel" in {info.get("redis_mode"), info.get("server_mode")}:
@@ -181,8 +190,13 @@ def redis_facts(client: Redis, keys: Keys) -> RedisFacts:
     if refusal or facts.denied_commands:
         return facts  # A replica or a server that is loading may refuse even to be read.
     consumers = RedisInspector(client, keys).consumers()
-    abandoned = sum(consumer.held for consumer in consumers if consumer.owner is None)
-    worker_count = sum(consumer.owner is not None for consumer in consumers)
+    abandoned = 0
+    worker_count = 0
+    for consumer in consumers:
+        if consumer.owner is None:  # No process uses this name, so its messages are left behind.
+            abandoned += consumer.held
+        else:
+            worker_count += 1
     epoch = RedisStreamMaintenance(client, keys).epoch()
     return replace(facts, epoch=epoch, abandoned_messages=abandoned, workers=worker_count)
 
@@ -216,7 +230,9 @@ def memory_used(client: Redis) -> float | None:
 
 
 def _memory_fraction(info: Mapping[str, Any]) -> float | None:
-    return info["used_memory"] / info["maxmemory"] if info.get("maxmemory") else None
+    if not info.get("maxmemory"):
+        return None
+    return float(info["used_memory"] / info["maxmemory"])
 
 
 def refused_write(client: Redis, keys: Keys) -> str:
@@ -234,7 +250,7 @@ def refused_write(client: Redis, keys: Keys) -> str:
         except BusyLoadingError:
             return LOADING
         except AskError, ClusterDownError:
-            raise
+            raise  # These are ResponseErrors too, but mean that the cluster cannot serve our keys.
         except ResponseError as exc:
             return f"refuses writes: {str(exc).partition('. ')[0]}"
     return ""
