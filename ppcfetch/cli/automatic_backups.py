@@ -3,8 +3,9 @@
 Somebody who runs ppcfetch on a laptop has no nightly job, and Google drops ads after a year. So
 `up` runs this module as one of its programs, where a long backup holds nothing else up.
 
-Only backups of this database count, as `backup_file` tells them apart. A site that has lost its
-data and started empty therefore never deletes the backups of the lost data.
+Each backup names the *epoch* of its database: a random ID that is chosen anew by each installation,
+restore and `db go-live`. Only backups with the current epoch are counted or deleted. A site that
+has lost its data and started empty therefore never deletes the backups of the lost data.
 """
 
 import time
@@ -76,14 +77,15 @@ class AutomaticBackups:
             return
         with translate_db_errors(), maintenance_engine(self._url).connect() as connection:
             epoch = read_fact(connection, "epoch")
-            backups = list_backups(self._folder)
-            ours = [backup for backup in backups if has_epoch(backup.path, epoch)]
-            # Wait for a first check, or an empty site's backup would pose as the newest one of the
-            # lost data. Once begun, backups go on even if all checks are deleted.
-            if not ours and not has_real_check(connection):
+            all_backups = list_backups(self._folder)
+            own_backups = [backup for backup in all_backups if has_epoch(backup.path, epoch)]
+            # The first backup waits for a first check. Otherwise a site that has lost its data
+            # would back up its empty database, and somebody might restore that as the newest file.
+            # Once begun, backups go on even if all checks are deleted.
+            if not own_backups and not has_real_check(connection):
                 return
         # A backup from the future does not count, or a clock that was wrong would stop all backups.
-        if any(now - self._interval < backup.made_at <= now for backup in ours):
+        if any(now - self._interval < backup.made_at <= now for backup in own_backups):
             return
         try:
             self._back_up(now)
@@ -104,14 +106,18 @@ class AutomaticBackups:
             self._delete_old_backups(summary.epoch, now)
 
     def _delete_old_backups(self, epoch: str | None, now: datetime) -> None:
-        intact = [
-            backup
-            for backup in list_backups(self._folder)
-            if has_epoch(backup.path, epoch) and is_intact(backup.path)
-        ]
-        # Backups from the future were made before the clock was set back, so they go first.
-        intact.sort(key=lambda backup: backup.made_at > now)
-        for backup in intact[_KEPT_BACKUPS:]:
+        """Delete all but the newest intact backups of this epoch."""
+        from_past = []
+        from_future = []  # These were made before the clock was set back.
+        for backup in list_backups(self._folder):  # Newest first.
+            if not (has_epoch(backup.path, epoch) and is_intact(backup.path)):
+                continue
+            if backup.made_at > now:
+                from_future.append(backup)
+            else:
+                from_past.append(backup)
+        most_valuable_first = from_past + from_future
+        for backup in most_valuable_first[_KEPT_BACKUPS:]:
             backup.path.unlink(missing_ok=True)
 
 

@@ -1,5 +1,9 @@
 """`ppcfetch db`, `backup` and `restore`: migrate, back up and restore the database.
 
+An operator who has lost a server runs `ppcfetch restore FILE` on a new one. The restored site is
+*closed*: nobody gets in and no job runs. A *notice* lists the changes that the operator must
+repeat, and `db dismiss-restore` then opens the site.
+
 A *drill* is a rehearsal of a restore: the restored copy contacts nobody until `db go-live`.
 """
 
@@ -74,7 +78,8 @@ def upgrade(*, dry_run: bool, as_json: bool) -> None:
     if dry_run:
         _print_upgrade_plan(migrate.revision(url), as_json=as_json)
         return
-    if settings.backup_overdue:
+    expects_backups = bool(settings.backup_overdue)  # False if PPCFETCH_BACKUP_DAYS is 0.
+    if expects_backups:
         require_backup_before_upgrade(url)
     upgrade_schema(url, as_json=as_json)
 
@@ -82,8 +87,8 @@ def upgrade(*, dry_run: bool, as_json: bool) -> None:
 def upgrade_schema(url: str, *, as_json: bool = False) -> None:
     """Update the schema and print the result. The caller sees to any backup that is needed."""
     old_revision = migrate.revision(url)
-    has_older_schema = old_revision in migrate.revisions()[:-1]
-    if has_older_schema:
+    older_revisions = migrate.revisions()[:-1]
+    if old_revision in older_revisions:
         _upgrade_with_progress(url)
     else:
         migrate.upgrade(url)
@@ -111,7 +116,7 @@ def upgrade_schema(url: str, *, as_json: bool = False) -> None:
 @click.argument("kind", type=click.Choice([kind.value for kind in AdKind]), required=False)
 @reason_option
 @json_option
-def _kind(kind: str | None, reason: str | None, *, as_json: bool) -> None:
+def kind_command(kind: str | None, reason: str | None, *, as_json: bool) -> None:
     """Show whether the stored ads are real or invented, or declare them to be of KIND.
 
     While the source and the database are of different kinds, workers run no checks and send
@@ -160,7 +165,11 @@ def _upgrade_with_progress(url: str) -> None:
         f"The database takes {old_size / _MIB:,.0f} MiB, and the upgrade may need up to"
         f" {extra_size / _MIB:,.0f} MiB more on its disk. Ctrl-C undoes it."
     )
-    migrate.upgrade(url, progress=lambda step, steps, title: echo(f"  {step} of {steps}, {title}"))
+
+    def print_step(step: int, steps: int, title: str) -> None:
+        echo(f"  {step} of {steps}, {title}")
+
+    migrate.upgrade(url, progress=print_step)
     new_size, _ = migrate.disk_space(url)
     if new_size - old_size > _VACUUM_HINT_BYTES:
         echo(
@@ -178,7 +187,7 @@ def _upgrade_with_progress(url: str) -> None:
     required=True,
     help="What the login is for.",
 )
-def grant_(login: str, part: str) -> None:
+def grant_command(login: str, part: str) -> None:
     """Give the database LOGIN only the rights that the site or the workers need.
 
     The login must already exist in PostgreSQL. Run this command as the owner of the tables; it is
@@ -239,14 +248,16 @@ def _record_if_stored(url: str, file: Path) -> None:
 
 @db.command("record-backup")
 @click.option("--failed", "failure", metavar="WHY", help="Record that the backup was not stored.")
-def _record_backup(failure: str | None) -> None:
+def record_backup_command(failure: str | None) -> None:
     """Tell `doctor` and the alarm that the output of `backup -` is now safely stored."""
     with running_database(load_settings(), may_create=False) as url:
         if failure is None:
             record_backup(url)
+            confirmation = "The backup is recorded."
         else:
             record_failed_backup(url, failure)
-    click.echo("The backup is recorded." if failure is None else "The failure is recorded.")
+            confirmation = "The failure is recorded."
+    click.echo(confirmation)
 
 
 @click.command()
@@ -287,7 +298,10 @@ def restore(file: Path, *, check: bool = False, drill: bool = False, as_json: bo
 def _restore_file(file: Path, *, as_drill: bool) -> tuple[Backup, RestoreNotice | None, str]:
     """Restore a backup. Return its summary, the operator's checklist, and any source warning."""
     with running_database(load_settings()) as url, prefix_errors(file), open_input(file) as content:
-        action = audit_entry(AuditAction.RESTORE_DRILL if as_drill else AuditAction.RESTORE, None)
+        if as_drill:
+            action = audit_entry(AuditAction.RESTORE_DRILL, None)
+        else:
+            action = audit_entry(AuditAction.RESTORE, None)
         summary = restore_from(url, content, as_drill=as_drill, record=action.record)
         with translate_db_errors(), maintenance_engine(url).connect() as connection:
             return summary, read_restore_notice(connection), read_origin(connection).warning
@@ -297,7 +311,7 @@ def _restore_file(file: Path, *, as_drill: bool) -> tuple[Backup, RestoreNotice 
 @click.option("--restored", is_flag=True, help="The database holds older data: close the site.")
 @reason_option
 @json_option
-def _go_live(reason: str | None, *, restored: bool, as_json: bool) -> None:
+def go_live_command(reason: str | None, *, restored: bool, as_json: bool) -> None:
     """Make this database the real one: after a failover, a return to older data, or a drill.
 
     Future news, lists and so on get higher numbers than any that programs have seen.
@@ -335,7 +349,7 @@ def _go_live(reason: str | None, *, restored: bool, as_json: bool) -> None:
 @click.option("--keep", is_flag=True, help="Let them all work, because no data was lost.")
 @reason_option
 @json_option
-def _dismiss_restore(reason: str | None, *, revoke: bool, keep: bool, as_json: bool) -> None:
+def dismiss_restore_command(reason: str | None, *, revoke: bool, keep: bool, as_json: bool) -> None:
     """Open the site after a restore, so that users get in, and waiting jobs and mail go ahead.
 
     First repeat the changes that the restore has undone; `doctor` shows the checklist.
@@ -346,17 +360,27 @@ def _dismiss_restore(reason: str | None, *, revoke: bool, keep: bool, as_json: b
     """
     if revoke and keep:
         raise click.UsageError("use either --revoke or --keep")
-    choice = revoke if revoke or keep else None
-    if choice is not None:
-        option = "--revoke" if revoke else "--keep"
-        reason = f"{option}: {reason}" if reason else option
+    should_revoke = None  # Without a choice, a site that has keys or secret links stays closed.
+    if revoke:
+        should_revoke = True
+        reason = _reason_with_option("--revoke", reason)
+    elif keep:
+        should_revoke = False
+        reason = _reason_with_option("--keep", reason)
     record = audit_entry(AuditAction.DISMISS_RESTORE, reason).record
     with _open_database() as engine, engine.begin() as connection:
-        reopening = reopen_site(connection, record, revoke=choice)
+        reopening = reopen_site(connection, record, revoke=should_revoke)
     if as_json:
         print_json({"changed": reopening.had_notice, "revoked": asdict(reopening.revoked)})
     else:
         click.echo(_describe_reopening(reopening))
+
+
+def _reason_with_option(option: str, reason: str | None) -> str:
+    """Return the reason for the audit log, such as "--keep: planned move"."""
+    if reason:
+        return f"{option}: {reason}"
+    return option
 
 
 def _describe_reopening(reopening: Reopening) -> str:
@@ -376,8 +400,9 @@ def _open_database() -> Iterator[Engine]:
 def _notice_fields(notice: RestoreNotice | None) -> dict[str, object]:
     if notice is None:
         return {}
-    seconds = round((notice.restored_at - notice.made_at).total_seconds())
-    age = seconds if notice.is_age_known else None
+    age = None
+    if notice.is_age_known:
+        age = round((notice.restored_at - notice.made_at).total_seconds())
     return {"age_seconds": age, "checklist": notice.checklist, "effects": notice.effects}
 
 

@@ -48,7 +48,9 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
         engine = open_engine(stack, url, "ppcfetch evidence", size=1, read_only=True)
         with translate_db_errors(), engine.connect() as connection:
             kind = read_kind(connection)
-        invented = kind is AdKind.INVENTED if kind else is_invented(settings)
+        invented = kind is AdKind.INVENTED
+        if kind is None:  # The database has not recorded yet whether its ads are real.
+            invented = is_invented(settings)
         chunks = write_evidence(
             engine, advertiser_id, ad, archive=PUBLIC_ARCHIVE, invented=invented
         )
@@ -56,7 +58,8 @@ def evidence(advertiser: str, file: Path, *, ad: str | None, force: bool, as_jso
     if as_json:
         print_json({"file": str(file), "bytes": size, "sha256": digest}, err=use_stderr)
     else:
-        description = f"{'the ZIP' if use_stderr else file} ({size / 2**20:,.1f} MiB)"
+        destination = "the ZIP" if use_stderr else file
+        description = f"{destination} ({size / 2**20:,.1f} MiB)"
         click.echo(f"Wrote {description}. Unpack it and open index.html.", err=use_stderr)
         click.echo(f"SHA-256 of the ZIP: {digest}", err=use_stderr)
 

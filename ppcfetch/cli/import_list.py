@@ -1,14 +1,18 @@
 """`ppcfetch import`: read domains from a file, and queue a check of each outdated one.
 
-With `--list`, the domains are also saved in a user's domain list, each as a *client* (a company
-that the user works for) or a *rival* (a client's competitor). `DomainList` parses the file and
-`import_domains` queues the checks; this module handles options, progress and the summary.
+An operator has a spreadsheet of 5,000 shops and runs `ppcfetch import shops.xlsx`. With
+`--list Shops --user ann@agency.example`, the domains are also saved in Ann's list "Shops", each as
+a *client* (a company that she works for) or a *rival* (a client's competitor).
+
+`DomainList` is the file's parser, not a user's list. It yields *entries*, each of which is a domain
+or the reason why some text is not a domain. `import_domains` queues the checks, and this module
+handles the options, the cost, the progress bar and the summary.
 """
 
 import shlex
 import sys
 import uuid
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import asdict, dataclass
 from functools import partial
@@ -41,6 +45,7 @@ from ppcfetch.wiring.commands import CommandServices, open_commands
 MAX_PRINTED_REFUSALS = 20
 EXIT_INTERRUPTED = 130
 _INTERRUPTED = "interrupted"
+"""The reason that is printed for an import that was stopped with Ctrl-C."""
 _SMALLEST_PLAN = 100
 """The searches that are assumed to be left until a worker has read the provider's account."""
 
@@ -86,42 +91,54 @@ def import_list(  # noqa: PLR0913 - one for each option
     if role and name is None:
         raise click.UsageError("--role needs --list and --user")
     settings = load_settings()
-    with open_domain_file(file, column) as entries, open_commands(settings) as services:
+    with open_domain_file(file, column) as parser, open_commands(settings) as services:
         warn_if_suspended(services)
-        # Let the parser look up which domains are already in the database.
-        entries.stored = services.imports.stored
-        # Entries are parsed in batches, unless a size check or a cost estimate needs them all.
-        has_list = name is not None
-        all_entries = _read_all(entries) if has_list else ()
+        # The parser was made before the database was open. It can now look up stored domains.
+        parser.stored = services.imports.stored
+
+        # The file is parsed while it is imported, unless a list's size or the cost must be known.
+        entries: Iterable[ListEntry] = parser
+        entries_for_list: Sequence[ListEntry] = ()
+        if name is not None:
+            entries_for_list = _read_all(parser)
+            entries = entries_for_list
         has_quota = services.catalogue.read(read_quota) is not None  # Only providers have a quota.
-        is_billed = has_quota or find_source(settings).is_billed
-        if is_billed:
-            all_entries = all_entries or list(entries)
-            _check_cost(services, settings, all_entries, yes=yes, dry_run=dry_run)
-        target = _prepare_target(services, name, email, all_entries, role=role, dry_run=dry_run)
+        if has_quota or find_source(settings).is_billed:
+            entries = entries_for_list or list(parser)
+            _check_cost(services, settings, entries, yes=yes, dry_run=dry_run)
+
+        target = _prepare_target(
+            services, name, email, entries_for_list, role=role, dry_run=dry_run
+        )
         request = BulkRequest(
             reason=CheckReason.IMPORT,
             window=settings.stale_after,
             requester=target.requester,
             depth=settings.depth,
-            rivals=_rivals_among(all_entries if has_list else ()),
-            wanted=target.wanted,
+            rivals=_rivals_among(entries_for_list),
+            wanted=target.list_domains_query,
         )
         run_import = partial(
             import_domains,
-            all_entries if has_list or is_billed else entries,
+            entries,
             request,
             imports=services.imports,
             publisher=services.publisher,
             keep=target.save_batch,
             dry_run=dry_run,
         )
-        report, stop_reason = _run_with_progress(run_import, entries, quiet=as_json)
-    _print_report(report, stop_reason, entries, dry_run=dry_run, as_json=as_json)
+        report, stop_reason = _run_with_progress(run_import, parser, quiet=as_json)
+
+    if as_json:
+        _print_report_as_json(report, stop_reason, parser, dry_run=dry_run)
+    else:
+        _print_report(report, stop_reason, parser, dry_run=dry_run)
+    if stop_reason == _INTERRUPTED:
+        sys.exit(EXIT_INTERRUPTED)
     if stop_reason:
-        sys.exit(EXIT_INTERRUPTED if stop_reason == _INTERRUPTED else 1)
+        sys.exit(1)
     if not report.valid:
-        raise PpcFetchError(_no_domains_message(file, entries))
+        raise PpcFetchError(_no_domains_message(file, parser))
 
 
 def _check_cost(
@@ -142,7 +159,9 @@ def _check_cost(
     if not cost.searches:
         return
     click.echo(f"These checks cost {cost.describe(is_unattended=True)}.", err=True)
-    shortfall = None if yes else _describe_shortfall(services, settings, cost.cautious_estimate)
+    if yes:
+        return
+    shortfall = _describe_shortfall(services, settings, cost.cautious_estimate)
     if shortfall and dry_run:
         click.echo(f"The import will need --yes, because {shortfall}.", err=True)
     elif shortfall:
@@ -163,12 +182,13 @@ def _describe_shortfall(services: CommandServices, settings: Settings, needed: i
     if needed + queued <= left:
         return None
     searches = plural(needed, "{} search", "{} searches")
-    besides = f", besides {queued:,} for checks that are already queued" if queued else ""
-    return f"the checks may take {searches}{besides}, and {plan}"
+    if queued:
+        searches += f", besides {queued:,} for checks that are already queued"
+    return f"the checks may take {searches}, and {plan}"
 
 
 def _run_with_progress(
-    run_import: Callable[..., ImportResult], entries: DomainList, *, quiet: bool
+    run_import: Callable[..., ImportResult], parser: DomainList, *, quiet: bool
 ) -> tuple[ImportResult, str | None]:
     """Import with a progress bar. Return the result, and the reason if it stopped early."""
     report = ImportResult()
@@ -178,7 +198,7 @@ def _run_with_progress(
         def on_progress(latest_report: ImportResult) -> None:
             nonlocal report
             report = latest_report
-            bar.update(task, total=entries.line_count, completed=report.lines, line=report.lines)
+            bar.update(task, total=parser.line_count, completed=report.lines, line=report.lines)
 
         try:
             run_import(told=on_progress)
@@ -197,7 +217,7 @@ class _ImportTarget:
     """The key, such as `lists:7`, by which the queue serves jobs round-robin."""
     save_batch: Callable[[Sequence[DomainName]], object] = lambda _domains: None
     """Saves a batch of domains in the user's list, if there is one."""
-    wanted: Template | None = None
+    list_domains_query: Template | None = None
     """A query of the domains in that list."""
 
 
@@ -246,11 +266,12 @@ def _rivals_among(entries: Sequence[ListEntry]) -> frozenset[DomainName]:
     return rivals - clients
 
 
-def _read_all(entries: DomainList) -> Sequence[ListEntry]:
+def _read_all(parser: DomainList) -> Sequence[ListEntry]:
     """Read all entries, so that an oversized list is rejected before anything is stored."""
-    all_entries, domains = [], set()
-    for entry in entries:
-        all_entries.append(entry)
+    entries = []
+    domains = set()
+    for entry in parser:
+        entries.append(entry)
         if entry.domain:
             domains.add(entry.domain)
         if len(domains) > MAX_DOMAINS:
@@ -258,19 +279,19 @@ def _read_all(entries: DomainList) -> Sequence[ListEntry]:
                 f"a list can have at most {MAX_DOMAINS:,} domains, so nothing was imported:"
                 " split the file into several lists, or leave out --list"
             )
-    return all_entries
+    return entries
 
 
-def print_parser_notes(entries: DomainList) -> None:
+def print_parser_notes(parser: DomainList) -> None:
     """Print to standard error which columns were read or skipped, and the parser's warnings."""
-    if entries.columns:
-        click.echo(f"Read as {entries.description}.", err=True)
-    for column in entries.columns:
+    if parser.columns:
+        click.echo(f"Read as {parser.description}.", err=True)
+    for column in parser.columns:
         if not column.taken:
             count = plural(column.domains, "{} domain", "{} domains")
             option = f"--column {shlex.quote(column.name)}"
             click.echo(f"Not read: {option} has {count}, such as {column.example}.", err=True)
-    for note in entries.notes:
+    for note in parser.notes:
         click.echo(note, err=True)
 
 
@@ -293,39 +314,41 @@ def open_domain_file(file: Path, column: str | Sequence[str] | None = None) -> I
         raise PpcFetchError(f"{file}: {error}") from None
 
 
-def _no_domains_message(file: Path, entries: DomainList) -> str:
+def _no_domains_message(file: Path, parser: DomainList) -> str:
     name = "standard input" if str(file) == "-" else str(file)
-    if not entries.beginning:
+    if not parser.beginning:
         return f"{name} contains no domains: it is empty"
     return (
-        f"{name} contains no domains. It was read as {entries.description}"
-        f" and begins with {entries.beginning}"
+        f"{name} contains no domains. It was read as {parser.description}"
+        f" and begins with {parser.beginning}"
     )
 
 
+def _print_report_as_json(
+    report: ImportResult, stop_reason: str | None, parser: DomainList, *, dry_run: bool
+) -> None:
+    next_line = None
+    if stop_reason:
+        next_line = report.lines + 1
+    details = {
+        "valid": report.valid,
+        "refused": [{"line": entry.line, "reason": entry.reason} for entry in report.refused],
+        "dry_run": dry_run,
+        "read_as": parser.description,
+        "columns": [asdict(column) for column in parser.columns],
+        "notes": parser.notes,
+        "stopped": stop_reason,
+        "continue_at": next_line,
+    }
+    print_json(asdict(report) | details)
+
+
 def _print_report(
-    report: ImportResult,
-    stop_reason: str | None,
-    entries: DomainList,
-    *,
-    dry_run: bool,
-    as_json: bool,
+    report: ImportResult, stop_reason: str | None, parser: DomainList, *, dry_run: bool
 ) -> None:
     """Print the counts, the rejected lines and, after an interruption, the line to resume at."""
-    next_line = report.lines + 1 if stop_reason else None
-    if as_json:
-        refused = [{"line": entry.line, "reason": entry.reason} for entry in report.refused]
-        details = {
-            "valid": report.valid,
-            "refused": refused,
-            "dry_run": dry_run,
-            "read_as": entries.description,
-            "columns": [asdict(column) for column in entries.columns],
-            "notes": entries.notes,
-        }
-        print_json({**asdict(report), **details, "stopped": stop_reason, "continue_at": next_line})
-        return
-    print_parser_notes(entries)
+    print_parser_notes(parser)
+    # `report.refused` holds entries that are not domains, and `report.refusals` is their number.
     for entry in report.refused[:MAX_PRINTED_REFUSALS]:
         click.echo(f"line {entry.line:,}: {entry.reason}", err=True)
     unprinted_count = report.refusals - MAX_PRINTED_REFUSALS
@@ -338,6 +361,7 @@ def _print_report(
             f" {report.duplicate:,} repeated in the list, {report.refusals:,} refused"
         )
     if stop_reason:
+        next_line = report.lines + 1
         click.echo(
             f"Stopped before line {next_line:,}: {stop_reason}. To continue there, run the same"
             " command again: it skips what has been requested.",

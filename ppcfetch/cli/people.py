@@ -115,7 +115,9 @@ def add(email: str, *, operator: bool, colleague: bool, link: bool, as_json: boo
             operator=operator,
             colleague=colleague,
         )
-        url = None if password else _create_link(settings, services, added, INVITATION_TTL)
+        url = None
+        if not password:
+            url = _create_link(settings, services, added, INVITATION_TTL)
     if as_json:
         print_json({"id": added.id, "email": added.email, "operator": added.operator, "link": url})
         return
@@ -136,7 +138,9 @@ def password(email: str, *, link: bool, as_json: bool) -> None:
     the user can set a password, and can choose to keep those.
     """
     settings = load_settings()
-    new_password = None if link else _ask_for_password()
+    new_password = None
+    if not link:
+        new_password = _ask_for_password()
     url, revoked = None, RevokedSecrets()
     with open_commands(settings) as services:
         account = _require_account(services, email)
@@ -239,7 +243,10 @@ def _change_address(email: str, new: str, reason: str | None, *, as_json: bool) 
         if is_invited and settings.mail_server is None:
             link = _create_link(settings, services, account.user, INVITATION_TTL)
     if as_json:
-        print_json({"email": address.text, "changed": True} | ({"link": link} if link else {}))
+        fields = {"email": address.text, "changed": True}
+        if link:
+            fields["link"] = link
+        print_json(fields)
         return
     click.echo(f"{address.text} is the new address of {email}.")
     if is_invited and link is None:
@@ -272,8 +279,10 @@ def _require_second_factor(reason: str | None, *, undo: bool, as_json: bool) -> 
         SecondFactors(services.writing).set_required(audit_entry(action, reason))
     if as_json:
         print_json({"required": not undo})
+    elif undo:
+        click.echo("A second factor is now optional.")
     else:
-        click.echo(f"A second factor is now {'optional' if undo else 'required of everybody'}.")
+        click.echo("A second factor is now required of everybody.")
 
 
 def _require_account(services: CommandServices, email: str) -> UserAccount:

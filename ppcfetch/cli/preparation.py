@@ -1,10 +1,17 @@
 """Prepare the database before `ppcfetch up` starts the workers.
 
-`up` runs this module as a subprocess, so that it need not keep the application's code in memory.
-With the argument `upgrade`, it migrates the schema, after saving a backup if that is the only way
-back. Without arguments, it records the source of ads (Google, a paid provider or the demo's
-emulator) and creates the demo's account and example domains. Both modes wait for a slow or locked
-database.
+Somebody who tries ppcfetch for the first time gets a demo with invented ads, an account to sign in
+with, and a list of example domains. This module creates the account and the list, and removes the
+examples from lists once the ads are real. It runs at every start, so each step is safe to repeat.
+
+`up` runs this module as a subprocess, so that it need not keep the application's code in memory:
+
+- With the argument `upgrade`, it migrates the schema. If only a backup could undo the migration, it
+  saves a backup first.
+- Without arguments, it records the source of ads (Google, a paid provider or the demo's emulator)
+  and sets up the demo.
+
+Both modes wait for a slow or locked database.
 """
 
 import json
@@ -52,39 +59,47 @@ _UNFINISHED_LOGIN = f"{DEMO_LOGIN}.unfinished"
 def _prepare(settings: Settings) -> None:
     """Record the source and set up the demo. Print any warning about the source as JSON."""
     with open_commands(settings) as services:
-        refuse_mistyped_country(services.writing, why_country_is_unread())
-        origin = register_source(services.writing, find_source(settings))
+        engine = services.writing
+        country_mistake = why_country_is_unread()  # Empty, unless that setting's line is mistyped.
+        refuse_mistyped_country(engine, country_mistake)
+        origin = register_source(engine, find_source(settings))
         if origin.kind is AdKind.REAL:
             _remove_demo_list(services)
         is_demo = find_addresses(settings).emulated and not origin.warning
         if is_demo:
             _request_examples(services, DEMO_RIVALS)
-        if settings.database_url is None:
+        if settings.database_url is None:  # Only the embedded database gets a demo account.
             _set_up_demo(settings.data_dir, services, with_examples=is_demo)
-    click.echo(json.dumps({"warning": origin.warning, "is_closed": bool(origin.closed_since)}))
+    is_closed = bool(origin.closed_since)  # A restored site is closed until an operator opens it.
+    click.echo(json.dumps({"warning": origin.warning, "is_closed": is_closed}))
 
 
 def _set_up_demo(folder: Path, services: CommandServices, *, with_examples: bool) -> None:
-    """Create the demo's user unless another operator exists, and its list unless other users do.
+    """Create the demo's account and its list of examples, unless the site has a real operator.
 
-    Every step is safe to repeat. The login file is published last, so a retry cannot recreate a
-    list that the user has deleted.
+    The password is first written to a pending file, which becomes the login file in the last step.
+    So a pending file means that an interrupted setup must be finished. A login file means that the
+    setup is done, and a list that the user has since deleted is not created again.
     """
-    login_file, pending_file = folder / DEMO_LOGIN, folder / _UNFINISHED_LOGIN
+    login_file = folder / DEMO_LOGIN
+    pending_file = folder / _UNFINISHED_LOGIN
     account = services.users.by_email(EmailAddress(DEMO_EMAIL))
     if login_file.exists() or first_operator(services.writing, other_than=DEMO_EMAIL):
         pending_file.unlink(missing_ok=True)
         return
+
     if account is None:
         password = secrets.token_urlsafe(12)
         files.write(pending_file, f"{DEMO_EMAIL}\n{password}\n")
         user = add_user(
             DEMO_EMAIL, password, operator=True, users=services.users, passwords=Passwords()
         )
-    elif pending_file.exists():
+    elif pending_file.exists():  # An earlier start was interrupted after creating the account.
         user = account.user
-    else:  # The database was restored from a backup.
+    else:  # An account with neither file: the database was restored from a backup.
         return
+
+    # A site that already has other users gets no examples.
     if with_examples and not services.users.has_others(user.id):
         _add_demo_list(services, user.id)
         _request_examples(services, EXAMPLE_DOMAINS)
@@ -101,11 +116,14 @@ def _add_demo_list(services: CommandServices, user_id: int) -> None:
 
 
 def _remove_demo_list(services: CommandServices) -> None:
-    """Remove the demo's shops from all domain lists, and delete the demo's list if it is unused."""
+    """Remove the demo's domains from all lists, and delete the demo's list if it is unused."""
     lists = services.lists
-    shops = [DomainName(name) for name in (DEMO_CLIENT, *DEMO_RIVALS)]
-    for list_id, user_id in {ids for shop in shops for ids in lists.containing(shop)}:
-        lists.remove(list_id, user_id, shops)
+    demo_domains = [DomainName(name) for name in (DEMO_CLIENT, *DEMO_RIVALS)]
+    lists_with_owners: set[tuple[int, int]] = set()
+    for domain in demo_domains:
+        lists_with_owners.update(lists.containing(domain))
+    for list_id, user_id in lists_with_owners:
+        lists.remove(list_id, user_id, demo_domains)
         if lists.named(user_id, DEMO_LIST) == list_id and lists.is_unused(list_id):
             lists.delete(list_id, user_id)
 
@@ -136,7 +154,9 @@ def _main(arguments: list[str]) -> None:
             retry(lambda: _prepare(settings))
     except PpcFetchError as error:
         click.echo(error, err=True)
-        sys.exit(EXIT_CONFIGURATION if isinstance(error, ConfigurationError) else EXIT_FAILED)
+        if isinstance(error, ConfigurationError):
+            sys.exit(EXIT_CONFIGURATION)
+        sys.exit(EXIT_FAILED)
 
 
 if __name__ == "__main__":

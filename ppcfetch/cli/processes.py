@@ -2,6 +2,8 @@
 
 Google's archive supplies many text ads only as screenshots. The transcriber extracts their text
 with OCR, so that they can be searched and compared.
+
+`ppcfetch up` loads this module and must stay small, so heavy modules are imported inside functions.
 """
 
 import os
@@ -38,11 +40,20 @@ if TYPE_CHECKING:
 NICENESS = 10
 _DISABLED_MESSAGE = "PPCFETCH_TRANSCRIBE is false, so pictures are not read"
 
+
+def _ignore_if_unsupported(
+    _context: click.Context, _option: click.Parameter, lock_file: Path | None
+) -> Path | None:
+    """Ignore `--install-ocr` on a platform for which RapidOCR has no packages."""
+    if has_rapid_wheels():
+        return lock_file
+    return None
+
+
 install_ocr_option = click.option(
     "--install-ocr",
     type=click.Path(exists=True, dir_okay=False, path_type=Path),
-    # Ignore the option on a platform for which RapidOCR has no packages.
-    callback=lambda _context, _option, lock_file: lock_file if has_rapid_wheels() else None,
+    callback=_ignore_if_unsupported,
     help="Lock file from which to install RapidOCR, if there is no other OCR engine.",
 )
 
@@ -69,8 +80,9 @@ def web(host: str | None, port: int | None, processes: int, threads: int) -> Non
     logs.configure()
     log_unknown_settings()
     settings = load_settings(host=host, port=port)
+    # These two calls raise if a required setting is missing, before gunicorn starts.
     find_addresses(settings)
-    secret_key(settings)  # Both calls fail early if a required setting is missing.
+    secret_key(settings)
     if warning := any_host_warning(settings):
         structlog.get_logger().warning("site.any_host", message="; ".join(warning))
     arguments = gunicorn_arguments(settings.host, settings.port, workers=processes, threads=threads)
@@ -102,24 +114,28 @@ def transcribe(
     """
     if idle_if_off and not may_transcribe(load_settings()):
         _idle_until_sigterm()
-    if install_ocr is None and (missing := ocr_install_advice()):
-        raise ConfigurationError(missing)
-    # Imports are late in this module, because `ppcfetch up` loads it and must stay small.
+    if install_ocr is None:
+        install_advice = ocr_install_advice()
+        if install_advice:  # No OCR engine is installed.
+            raise ConfigurationError(install_advice)
+
     from ppcfetch.ad_content.transcribe import sending_heartbeats
     from ppcfetch.infrastructure.database.engine import make_engine
     from ppcfetch.infrastructure.database.releases import with_release
     from ppcfetch.operations.running_releases import TRANSCRIBER_CONNECTION
 
     settings = load_settings()
-    if sample is None:
+    if sample is None:  # A sample runs even if transcribing is off, and at the normal priority.
         if not may_transcribe(settings):
             raise ConfigurationError(_DISABLED_MESSAGE)
         logs.configure()
         os.nice(NICENESS)
     models_dir = settings.rapidocr_models_dir
     if models_dir:
-        rapid_model_files(models_dir)  # Fail now, since RapidOCR may be loaded much later.
+        # This raises for a bad folder. Fail now, since RapidOCR may be loaded much later.
+        rapid_model_files(models_dir)
     os.environ.setdefault("OMP_THREAD_LIMIT", "1")
+
     database_url = find_addresses(settings).database
     application = with_release(TRANSCRIBER_CONNECTION)
     engine = make_engine(database_url, application=application, pool_size=1, ping=False)

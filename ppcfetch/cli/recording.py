@@ -104,10 +104,13 @@ def print_total(page: ArchivePage, prefix: str = "") -> None:
 def _describe_cost(source: Source, domain: DomainName, max_requests: int) -> str:
     opening = f"This sends at most {_format_requests(max_requests)} to {source.title}"
     if not source.is_billed:
-        risk = "" if source.is_invented else ", but each request can cause or prolong a block"
-        return f"{opening}. That is free{risk}."
-    # For an advertiser, one request reads its profile, which may be billed as several searches.
-    searches = max_requests + (source.profile_cost - 1 if domain.advertiser_id else 0)
+        if source.is_invented:
+            return f"{opening}. That is free."
+        return f"{opening}. That is free, but each request can cause or prolong a block."
+    searches = max_requests
+    if domain.advertiser_id:
+        # One of the requests reads the advertiser's profile, which may cost several searches.
+        searches += source.profile_cost - 1
     return f"{opening}, and may cost {plural(searches, '{} search', '{} searches')} of your plan."
 
 

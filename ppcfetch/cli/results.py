@@ -1,11 +1,15 @@
 """`ppcfetch show` prints statistics for domains, and `ppcfetch export` prints their ads.
 
-Both only query the *catalogue*, the read-only view of the ads already saved from Google's archive.
+For example, `ppcfetch show --all --csv` gives a spreadsheet with one row for each domain. Both
+commands only query the *catalogue*, the read-only view of the ads that are already stored.
+
+A domain's *extent* says how completely its ads were read. If some may be missing, the table shows
+counts as minimums, and both commands print a note.
 """
 
 import csv
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, islice
 from pathlib import Path
@@ -15,6 +19,7 @@ import click
 from ppcfetch.archive.placements import parse_platform
 from ppcfetch.catalogue.export import ExportSelection, FileFormat, escape_csv_cell, format_cell
 from ppcfetch.catalogue.extent import (
+    Extent,
     describe_partial,
     format_minimum,
     read_extents,
@@ -67,8 +72,10 @@ def show(
     with open_commands(load_settings()) as services:
         if file is not None:
             targets += _domains_in_file(file, services.imports.stored)
-        catalogue = services.catalogue
-        rows = list(_all_overviews(catalogue) if every else _overviews_of(catalogue, targets))
+        if every:
+            rows = list(_all_overviews(services.catalogue))
+        else:
+            rows = list(_overviews_of(services.catalogue, targets))
     if as_csv:
         writer = csv.writer(sys.stdout)
         writer.writerow(OVERVIEW_COLUMNS)
@@ -120,27 +127,33 @@ def export(
     if [domain is not None, list_id is not None, every].count(True) != 1:
         raise click.UsageError("name a domain, or use --list N or --all")
     try:
-        platform = None if platform is None else parse_platform(platform)
+        if platform is not None:
+            platform = parse_platform(platform)
         filters = ExportSelection(period=Period.parse(first, last), platform=platform)
     except InvalidFilter as error:
         raise click.UsageError(str(error)) from None
     settings = load_settings()
     with open_commands(settings) as services:
-        # None selects the ads of all domains.
-        domains: Sequence[DomainName | None] = [None]
+        domains: Sequence[DomainName] = []
+        filters = replace(filters, site=settings.links_to)
+        selections = [filters]  # A selection without a domain has the ads of all domains.
         if domain:
             target = parse_target(domain)
             services.catalogue.require_checked(target)
             domains = [target]
-        if list_id is not None:
+            selections = [replace(filters, domain=target)]
+        elif list_id is not None:
             domains = services.catalogue.read(domains_of_list, list_id)
-        selections = [replace(filters, domain=name, site=settings.links_to) for name in domains]
+            selections = [replace(filters, domain=name) for name in domains]
         _write_ads(services.catalogue, selections, FileFormat(file_format))
         # Warn of ads that a filter could not decide.
         for gap in services.catalogue.export_gaps(selections):
             click.echo(gap, err=True)
-        targets = None if every else [target for target in domains if target]
-        _warn_of_missing_ads(services.catalogue, targets)
+        if every:
+            _warn_of_missing_ads(services.catalogue.read(read_partial_domains))
+            _warn_of_omitted_advertisers(services.catalogue)
+        else:
+            _warn_of_missing_ads(services.catalogue.read(read_extents, domains))
 
 
 def _write_ads(
@@ -155,55 +168,59 @@ def _write_ads(
         sys.stdout.buffer.writelines(chain([first_chunk], chunks))
 
 
-def _warn_of_missing_ads(catalogue: Catalogue, domains: Sequence[DomainName] | None) -> None:
-    """Say which ads an export of `domains`, or of all domains if None, may lack."""
-    if domains is None:
-        extents = catalogue.read(read_partial_domains)
-    else:
-        extents = catalogue.read(read_extents, domains)
+def _warn_of_missing_ads(extents: Mapping[DomainName, Extent]) -> None:
     for domain, extent in extents.items():
         if extent.is_partial:
             warning = f"{domain.unicode}: some ads may be missing, because {extent.cause}."
             click.echo(warning, err=True)
-    if domains is None:
-        for advertiser_id in catalogue.read(read_checked_advertisers):
-            click.echo(
-                f"{advertiser_id}: ads that only the check of this advertiser has found are left"
-                f" out. To get them, run: ppcfetch export {advertiser_id}",
-                err=True,
-            )
+
+
+def _warn_of_omitted_advertisers(catalogue: Catalogue) -> None:
+    for advertiser_id in catalogue.read(read_checked_advertisers):
+        click.echo(
+            f"{advertiser_id}: ads that only the check of this advertiser has found are left"
+            f" out. To get them, run: ppcfetch export {advertiser_id}",
+            err=True,
+        )
 
 
 def _table_row(row: DomainOverview) -> dict[str, object]:
     """Return the subset of a domain's columns that fits in a terminal."""
     extent = row.extent
-
-    def cell(count: int | None, *, is_lower_bound: bool = extent.is_lower_bound) -> object:
-        return format_minimum(count, is_lower_bound=True) if is_lower_bound else count
-
-    advertisers = extent.at_least(f"{row.active_advertisers} of {row.advertisers} active")
+    gone_quiet = None
+    if not extent.may_lack_running_ads:
+        gone_quiet = _count_cell(row.gone_quiet, is_lower_bound=extent.is_lower_bound)
+    advertisers: object = row.advertisers
+    if row.advertisers:
+        advertisers = extent.at_least(f"{row.active_advertisers} of {row.advertisers} active")
     return {
         "domain": DomainName(row.domain).unicode,
-        "running": cell(row.running_ads, is_lower_bound=extent.is_running_lower_bound),
-        "active": cell(row.active),
-        "new": cell(row.new),
-        "gone_quiet": None if extent.may_lack_running_ads else cell(row.gone_quiet),
-        "ads": cell(row.ads),
-        "advertisers": advertisers if row.advertisers else row.advertisers,
+        "running": _count_cell(row.running_ads, is_lower_bound=extent.is_running_lower_bound),
+        "active": _count_cell(row.active, is_lower_bound=extent.is_lower_bound),
+        "new": _count_cell(row.new, is_lower_bound=extent.is_lower_bound),
+        "gone_quiet": gone_quiet,
+        "ads": _count_cell(row.ads, is_lower_bound=extent.is_lower_bound),
+        "advertisers": advertisers,
         "checked": f"{row.checked_at:%Y-%m-%d}" if row.checked_at else None,
     }
 
 
+def _count_cell(count: int | None, *, is_lower_bound: bool) -> object:
+    if is_lower_bound:
+        return format_minimum(count, is_lower_bound=True)
+    return count
+
+
 def _domains_in_file(file: Path, find_stored: Stored) -> Iterator[DomainName]:
     """Yield the domains in a file, and report invalid lines on standard error."""
-    with open_domain_file(file) as entries:
-        entries.stored = find_stored
-        for entry in entries:
+    with open_domain_file(file) as parser:
+        parser.stored = find_stored  # Lets the parser look up which domains are in the database.
+        for entry in parser:
             if entry.domain is None:
                 click.echo(f"line {entry.line:,}: {entry.reason}", err=True)
             else:
                 yield entry.domain
-        print_parser_notes(entries)
+        print_parser_notes(parser)
 
 
 def _overviews_of(catalogue: Catalogue, domains: Sequence[DomainName]) -> Iterator[DomainOverview]:

@@ -126,11 +126,12 @@ def print_wide_rows(
         width, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False
     )
     for row in rows:
-        fields = (
-            f"{label(name)}: {value if isinstance(value, int) else _format_cell(value)}"
-            for name, value in row.items()
-            if value is not None
-        )
+        fields = []
+        for name, value in row.items():
+            if isinstance(value, int):
+                fields.append(f"{label(name)}: {value}")
+            elif value is not None:
+                fields.append(f"{label(name)}: {_format_cell(value)}")
         click.echo(wrapper.fill(", ".join(fields)))
 
 

@@ -38,8 +38,10 @@ def _unlist(
         is_stored = bool(services.imports.stored([name]))
     if as_json:
         print_json({"domain": name.name, "unlisted": not undo})
+    elif undo and has_changed:
+        click.echo(f"{name.unicode} is no longer unlisted.")
     elif undo:
-        click.echo(f"{name.unicode} {'is no longer' if has_changed else 'was not'} unlisted.")
+        click.echo(f"{name.unicode} was not unlisted.")
     else:
         click.echo(
             f"{name.unicode} is off the start page, the index and the sitemap. Its page, its feeds"

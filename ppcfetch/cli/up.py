@@ -55,8 +55,10 @@ def up(
     settings = load_settings(host=host, port=port, data_dir=data_dir)
     supervisor = Supervisor(grace_seconds=GRACE_SECONDS, print_line=_print_line)
     is_under_nohup = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN
-    hangup_signals = [] if is_under_nohup else [signal.SIGHUP]
-    on_signals((signal.SIGTERM, signal.SIGINT, *hangup_signals), supervisor.stopping.set)
+    stop_signals = [signal.SIGTERM, signal.SIGINT]
+    if not is_under_nohup:
+        stop_signals.append(signal.SIGHUP)
+    on_signals(tuple(stop_signals), supervisor.stopping.set)
     stack = LocalStack(settings, supervisor, print_line=_print_line, ocr_lock=install_ocr)
     password = warning = None
     is_closed = False
@@ -121,7 +123,9 @@ def _prepare_database(settings: Settings, stack: LocalStack) -> tuple[str | None
     existed = login_file.exists()
     output = stack.run_once("preparation", "ppcfetch.cli.preparation", is_shown=False)
     is_new = login_file.exists() and not existed
-    password = login_file.read_text(encoding="utf-8").split()[1] if is_new else None
+    password = None
+    if is_new:
+        password = login_file.read_text(encoding="utf-8").split()[1]
     # The subprocess reports its result as one line of JSON among its other output.
     results = [json.loads(line) for line in output if line.startswith('{"warning"')]
     if not results:

@@ -55,19 +55,24 @@ def worker(pool: str, threads: int, alive_file: Path | None, *, check: bool) -> 
     if check:
         _check_health(alive_file or _data_dir() / name)
         return
-    gc.disable()  # Start fast: a killed worker's jobs may wait. Imports leave little garbage.
+
+    # Start fast, because the jobs of a killed worker may be waiting. Imports leave little garbage,
+    # so the garbage collector is off until they are done.
+    gc.disable()
     from ppcfetch.settings import load_settings
     from ppcfetch.wiring.startup_scan import run_startup_scan
 
     settings = load_settings()
+    # A new worker takes over the jobs of dead workers. To be sure of a death, it must look twice,
+    # a second apart. So take the first look now, and use that second to import the rest.
     startup_scan = run_startup_scan(settings, Pool(pool))
-    # Only a second scan, one second later, proves a worker dead. Import the rest meanwhile.
     from ppcfetch.cli.terminal import log_unknown_settings
     from ppcfetch.infrastructure import logs
     from workers.main import run_worker
 
-    gc.freeze()
+    gc.freeze()  # Later collections skip all that was imported.
     gc.enable()
+
     logs.configure(pool=pool)
     log_unknown_settings()
     file = alive_file or settings.data_dir / name
@@ -82,8 +87,10 @@ def _data_dir() -> Path:
     from ppcfetch.settings.parsing import data_folder, read_env_variables
 
     variables = [*os.environ.items(), *read_env_variables().items()]
-    folders = (value for name, value in variables if value and name.upper() == "PPCFETCH_DATA_DIR")
-    return data_folder(Path(next(folders, "var")))
+    for name, value in variables:
+        if value and name.upper() == "PPCFETCH_DATA_DIR":
+            return data_folder(Path(value))
+    return data_folder(Path("var"))
 
 
 def _check_health(file: Path) -> None:
@@ -93,7 +100,7 @@ def _check_health(file: Path) -> None:
     except OSError as error:
         raise PpcFetchError(f"{file}: {str(error.strerror).lower()}") from None
     problem = ""
-    with suppress(OSError):
+    with suppress(OSError):  # A healthy worker has no such file.
         problem = Path(f"{file}.problem").read_text(encoding="utf-8") or "see its log"
     if age > MAX_SILENCE_SECONDS:
         advice = f"it last reported that {problem}" if problem else "start it again"
@@ -107,8 +114,11 @@ def _check_health(file: Path) -> None:
 
 def _has_lost_lock(file: Path) -> bool:
     """Return whether the worker that locked the file has exited."""
-    with suppress(OSError), file.open("rb") as stream:
-        fcntl.flock(stream, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        # The file stays empty where locks are unsupported, so only content proves an earlier lock.
-        return bool(stream.read(1))
-    return False
+    try:
+        with file.open("rb") as stream:
+            fcntl.flock(stream, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            # Nobody holds the lock. Where locks are unsupported, a worker leaves the file empty,
+            # so only content proves that a worker once held the lock.
+            return bool(stream.read(1))
+    except OSError:  # The worker still holds the lock, or the file cannot be opened or locked.
+        return False

@@ -39,7 +39,9 @@ def print_workers(snapshot: WorkersSnapshot, *, as_json: bool) -> None:
         click.echo("No worker is running.")
     click.echo(f"Jobs recovered in the last 24 hours: {snapshot.recovered:,}")
     for recovery in snapshot.recoveries:
-        work = f"{describe_kind(recovery.kind)} {recovery.subject}" if recovery.kind else "deleted"
+        work = "deleted"
+        if recovery.kind:
+            work = f"{describe_kind(recovery.kind)} {recovery.subject}"
         line = f"job {recovery.job}, {work}, from {recovery.last_holder}"
         click.echo(f"  {printable(line)} at {format_utc_time(recovery.recovered_at)}")
     if earlier_count := snapshot.recovered - len(snapshot.recoveries):

@@ -1,13 +1,18 @@
 """The prompts of the `ppcfetch setup` wizard. `command` calls them and saves the answers.
 
-Each answer is tested immediately, for example by sending an e-mail. A *source* is where ads are
-read: Google's ad archive, or a provider that bills each search. The *control domain* is a domain
-known to have ads, used for test requests. An *operator* is an administrator of the site.
+Each answer is tested immediately. For example, a user who mistypes the mail server's password sees
+the test e-mail fail, and is asked again. A script gives its answers in advance, as options or
+environment variables; without a terminal, the first answer that fails ends the command.
+
+A *source* is where ads are read: Google's ad archive, or a provider that bills each search. The
+*control domain* is a domain known to have ads, used for test requests. An *operator* is an
+administrator of the site.
 """
 
 from collections.abc import Callable, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass, field
+from functools import partial
 from urllib.parse import quote
 
 import click
@@ -49,7 +54,11 @@ _NO_MAIL = "none"
 
 @dataclass
 class Questions:
-    """Collects the answers. Values in `given` are tried first; if they fail, the user is asked."""
+    """Collects the answers. Values in `given` are tried first; if they fail, the user is asked.
+
+    Each `_try_…` method is one attempt at a question. Its `presets` are the `given` values on the
+    first attempt, and empty on later attempts, so that the user is prompted.
+    """
 
     saved: Mapping[str, str]
     """The current values in the settings file."""
@@ -61,10 +70,11 @@ class Questions:
     old_address: str | None = field(default=None, init=False)
     """The operator's previous e-mail address, if the user chose to change it."""
     _typed_server: str | None = field(default=None, init=False)
+    """The mail server of the last attempt. A retry offers it and `_typed_user` as defaults."""
     _typed_user: str | None = field(default=None, init=False)
 
     def settings(self, **trial: str | None) -> Settings:
-        """Build settings from the answers so far plus `trial`, omitting unanswered questions.
+        """Build settings from the answers so far, plus the `trial` values that are being tested.
 
         Raises: ConfigurationError if a value is invalid or cannot be written to the file.
         """
@@ -72,8 +82,8 @@ class Questions:
             if value and value != self.saved.get(name):
                 line_for(name, value)  # Raises if the value cannot be quoted.
         # Blank the old values, so that an invalid one cannot fail an earlier question.
-        unasked = dict.fromkeys((*_SOURCE_SETTINGS, "only_country", *_MAIL_SETTINGS))
-        return settings_from({**self.saved, **self.given, **unasked, **self.answers, **trial})
+        blanks = dict.fromkeys((*_SOURCE_SETTINGS, "only_country", *_MAIL_SETTINGS))
+        return settings_from({**self.saved, **self.given, **blanks, **self.answers, **trial})
 
     def ask_for_source(self) -> None:
         """Ask where ads come from, and for a provider's key."""
@@ -86,22 +96,6 @@ class Questions:
 
     def ask_for_country(self, stored: str | None, *, is_final: bool) -> None:
         """Ask whether to read only one country's ads, unless the `stored` choice is final."""
-        # A script may have a terminal too, so do not prompt if all other answers are given.
-        is_script = {"source", "user_email", "mail_url"} <= self.given.keys()
-        default = stored or self.saved.get("only_country") or "all"
-
-        def try_country(given: Mapping[str, str]) -> str | None:
-            typed = given.get("only_country")
-            # `given` is empty on a retry, which prompts even in a script.
-            if not typed and is_script and given:
-                typed = default
-            if not typed:
-                typed = self._ask("Country, such as UK, or all", "--only-country", default)
-            settings = self.settings(only_country=parse_only_country(typed))
-            if settings.only_country not in {None, stored} and not settings.is_billed:
-                _try_control_domain(settings)
-            return settings.only_country
-
         if is_final:
             typed = self.given.get("only_country", stored)
             country = self.settings(only_country=typed).only_country
@@ -113,7 +107,7 @@ class Questions:
                 " no other ads, not even in brand alerts,\nand each ad's dates stay worldwide."
                 " After the first check, the choice is final for this database."
             )
-            country = self._retry(try_country)
+            country = self._retry(partial(self._try_country, stored=stored))
         self.answers["only_country"] = country
         click.echo(f"This installation is for {country_phrase(country)}.")
 
@@ -125,44 +119,36 @@ class Questions:
         `operator` is the current operator's address, which is offered as the default.
         """
         self._intro("\nYour own account is an operator, who can invite others.")
-
-        def try_address(given: Mapping[str, str]) -> tuple[EmailAddress, bool]:
-            typed = given.get("user_email") or self._ask("Your e-mail address", "--email", operator)
-            address = EmailAddress.parse(typed)
-            return address, has_account(address)
-
-        def try_password(given: Mapping[str, str]) -> str:
-            password = given.get("user_password")
-            question = f"Choose a password of at least {MIN_PASSWORD_LENGTH} characters"
-            typed = password or self._ask_secret(question, "PPCFETCH_USER_PASSWORD")
-            Passwords().check(typed, email=address.text)
-            if not password and self._ask_secret("Repeat it", "PPCFETCH_USER_PASSWORD") != typed:
-                raise ConfigurationError("The two passwords differ.")
-            return typed
-
-        address, exists = self._retry(try_address)
-        if operator and not exists:
+        address, exists = self._retry(
+            partial(self._try_address, default=operator, has_account=has_account)
+        )
+        if exists:
+            return address, None
+        if operator:
             question = f"Is that the new address of {operator}? No adds a second operator"
             if self.is_interactive and click.confirm(question, default=None):
                 self.old_address = operator
                 return address, None
             click.echo(f"{operator} stays an operator; `ppcfetch user address` changes an address.")
-        return address, None if exists else self._retry(try_password)
+        return address, self._retry(partial(self._try_password, address=address))
 
     def ask_for_mail(self, email: EmailAddress) -> None:
         """Ask for a mail server. If it has changed, send a test to the user's `email`."""
         self._intro("\nA mail server sends invitations, news and alarms. You can add one later.")
         self._intro("A mail service is surest. For Gmail and Microsoft 365, see docs/install.md.")
-        self._retry(lambda given: self._try_mail(given, email))
+        self._retry(partial(self._try_mail, email=email))
 
-    def _try_source(self, given: Mapping[str, str]) -> None:
+    def _try_source(self, presets: Mapping[str, str]) -> None:
         saved_source = self.saved.get("source", "").strip().lower()
         question = f"Source ({', '.join(REAL_SOURCES)})"
         default = saved_source if saved_source in REAL_SOURCES else None
-        name = (given.get("source") or self._ask(question, "--source", default)).strip().lower()
+        typed = presets.get("source") or self._ask(question, "--source", default)
+        name = typed.strip().lower()
         if name not in REAL_SOURCES:  # Do not echo the value: it may be an API key.
             raise ConfigurationError(f"The source must be one of {', '.join(REAL_SOURCES)}.")
-        key = self._ask_for_key(given, name, saved_source) if SOURCES[name].is_billed else None
+        key = None
+        if SOURCES[name].is_billed:
+            key = self._ask_for_key(presets, name, saved_source)
         trial = {"source": name, "source_key": key, "source_url": self._current_value("source_url")}
         for setting in _UNASKED_SOURCE_SETTINGS:
             if setting in self.given:
@@ -170,12 +156,13 @@ class Questions:
         self._test_source(trial)
         self.answers |= trial
 
-    def _ask_for_key(self, given: Mapping[str, str], source: str, saved_source: str) -> str:
+    def _ask_for_key(self, presets: Mapping[str, str], source: str, saved_source: str) -> str:
         title = SOURCES[source].title
-        # One provider's key must never be sent to another.
-        saved_key = self.saved.get("source_key") if saved_source in {source, ""} else None
+        saved_key = None
+        if saved_source in {source, ""}:  # One provider's key must never be sent to another.
+            saved_key = self.saved.get("source_key")
         question = f"API key of your {title} account"
-        key = given.get("source_key") or self._ask_secret(
+        key = presets.get("source_key") or self._ask_secret(
             question, "PPCFETCH_SOURCE_KEY", saved_key
         )
         if not key.strip():
@@ -188,18 +175,59 @@ class Questions:
         try:
             click.echo(_contact_source(settings))
         except PpcFetchError as error:
-            if advice := advice_for(error):
+            advice = advice_for(error)
+            if advice:  # Add the advice to the message, and keep the error's type.
                 error.args = (f"{str(error).rstrip('.')}. {advice.sentence}",)
             is_temporary = isinstance(error, ArchiveUnavailable | ArchiveBlocked | ArchiveThrottled)
             if not (is_temporary and self._is_saved(trial)):
                 raise
             click.echo(f"The source stays, but does not answer now: {printable(error)}", err=True)
 
-    def _try_mail(self, given: Mapping[str, str], email: EmailAddress) -> None:
-        url, sender = given.get("mail_url"), given.get("mail_from")
+    def _try_country(self, presets: Mapping[str, str], stored: str | None) -> str | None:
+        default = stored or self.saved.get("only_country") or "all"
+        # A script may have a terminal too, so do not prompt if all other answers are preset.
+        is_script = {"source", "user_email", "mail_url"} <= presets.keys()
+        if presets.get("only_country"):
+            typed = presets["only_country"]
+        elif is_script:
+            typed = default
+        else:
+            typed = self._ask("Country, such as UK, or all", "--only-country", default)
+        settings = self.settings(only_country=parse_only_country(typed))
+        is_new_country = settings.only_country not in {None, stored}
+        if is_new_country and not settings.is_billed:
+            _try_control_domain(settings)
+        return settings.only_country
+
+    def _try_address(
+        self,
+        presets: Mapping[str, str],
+        default: str | None,
+        has_account: Callable[[EmailAddress], bool],
+    ) -> tuple[EmailAddress, bool]:
+        typed = presets.get("user_email") or self._ask("Your e-mail address", "--email", default)
+        address = EmailAddress.parse(typed)
+        return address, has_account(address)
+
+    def _try_password(self, presets: Mapping[str, str], address: EmailAddress) -> str:
+        preset_password = presets.get("user_password")
+        if preset_password:
+            Passwords().check(preset_password, email=address.text)
+            return preset_password
+        question = f"Choose a password of at least {MIN_PASSWORD_LENGTH} characters"
+        password = self._ask_secret(question, "PPCFETCH_USER_PASSWORD")
+        Passwords().check(password, email=address.text)
+        if self._ask_secret("Repeat it", "PPCFETCH_USER_PASSWORD") != password:
+            raise ConfigurationError("The two passwords differ.")
+        return password
+
+    def _try_mail(self, presets: Mapping[str, str], email: EmailAddress) -> None:
+        url, sender = presets.get("mail_url"), presets.get("mail_from")
         saved_url = self.saved.get("mail_url")
-        if url is None:
-            url = self._ask_for_mail_url(saved_url, email) if self.is_interactive else saved_url
+        if url is None and self.is_interactive:
+            url = self._ask_for_mail_url(saved_url, email)
+        elif url is None:
+            url = saved_url
         if url in {None, _NO_MAIL}:
             self.answers |= dict.fromkeys(_MAIL_SETTINGS)
             click.echo("No mail will be sent.")
@@ -224,45 +252,61 @@ class Questions:
     def _alarm_recipient(self, email: EmailAddress) -> str | None:
         recipient = self._current_value("alarm_mail")
         if not recipient:
-            # Whoever first sets up mail receives the alarms. Alarms turned off later stay off.
-            return None if self.saved.get("mail_url") else email.text
-        # If the alarms went to the user's former address, they follow it to the new one.
-        return email.text if recipient == self.old_address else recipient
+            if self.saved.get("mail_url"):
+                return None  # Mail was set up before, and alarms that were turned off stay off.
+            return email.text  # Whoever first sets up mail receives the alarms.
+        if recipient == self.old_address:
+            return email.text  # The alarms follow the user to the new address.
+        return recipient
 
     def _ask_for_mail_url(self, saved_url: str | None, email: EmailAddress) -> str:
         """Prompt for server, user name and password. Return an SMTP URL, or `_NO_MAIL`."""
         try:
-            old = MailServer.parse(saved_url or "", email.text)
+            saved_server = MailServer.parse(saved_url or "", email.text)
         except ValueError:
-            old = None
-        old_server = f"{old.host}:{old.port}" if old else _NO_MAIL
-        question = f"Mail server, such as smtp.agency.example:587, or {_NO_MAIL}"
-        server = self._ask(question, "PPCFETCH_MAIL_URL", self._typed_server or old_server)
-        if server.lower() == _NO_MAIL:
-            return _NO_MAIL
-        _validate_mail_server(server)
-        if server != self._typed_server:
-            self._typed_user = None
-        self._typed_server = server  # The default for a retry, so Enter keeps mail on.
-        # Never reuse the saved login for a different server.
-        if server != old_server:
-            old = None
-        user, password = self._ask_for_mail_login(old, email)
-        if saved_url and old and (old.user, old.password) == (user, password):
-            return saved_url
-        has_tls = old.tls if old else server.endswith(f":{PORTS['smtps']}")
-        login = f"{quote(user, safe='')}:{quote(password, safe='')}@" if user else ""
-        return f"{'smtps' if has_tls else 'smtp'}://{login}{server}"
+            saved_server = None
+        saved_address = _NO_MAIL
+        if saved_server:
+            saved_address = f"{saved_server.host}:{saved_server.port}"
 
-    def _ask_for_mail_login(self, old: MailServer | None, email: EmailAddress) -> tuple[str, str]:
+        question = f"Mail server, such as smtp.agency.example:587, or {_NO_MAIL}"
+        address = self._ask(question, "PPCFETCH_MAIL_URL", self._typed_server or saved_address)
+        if address.lower() == _NO_MAIL:
+            return _NO_MAIL
+        _validate_mail_server(address)
+        if address != self._typed_server:
+            self._typed_user = None
+        self._typed_server = address  # The default for a retry, so Enter keeps mail on.
+
+        if saved_url and saved_server and address == saved_address:
+            user, password = self._ask_for_mail_login(saved_server, email)
+            if (user, password) == (saved_server.user, saved_server.password):
+                return saved_url
+            has_tls = saved_server.tls
+        else:
+            # Never reuse the saved login for a different server.
+            user, password = self._ask_for_mail_login(None, email)
+            has_tls = address.endswith(f":{PORTS['smtps']}")
+        scheme = "smtps" if has_tls else "smtp"
+        if not user:
+            return f"{scheme}://{address}"
+        return f"{scheme}://{quote(user, safe='')}:{quote(password, safe='')}@{address}"
+
+    def _ask_for_mail_login(
+        self, saved_server: MailServer | None, email: EmailAddress
+    ) -> tuple[str, str]:
         """Prompt for user name and password; both are empty if the server needs no login."""
         question = f"User name at the mail server, or {_NO_MAIL}"
-        default_user = (old.user or _NO_MAIL) if old else email.text
+        default_user = email.text
+        if saved_server:
+            default_user = saved_server.user or _NO_MAIL
         user = self._ask(question, "PPCFETCH_MAIL_URL", self._typed_user or default_user)
         self._typed_user = user
         if not user or user.lower() == _NO_MAIL:
             return "", ""
-        default = old.password if old and old.user == user else None
+        default = None
+        if saved_server and saved_server.user == user:
+            default = saved_server.password
         password = self._ask_secret("Password at the mail server", "PPCFETCH_MAIL_URL", default)
         if not password:
             raise ConfigurationError(f"Give a password, or {_NO_MAIL} as the user name.")
@@ -273,15 +317,15 @@ class Questions:
 
         In non-interactive mode, the first error is raised.
         """
-        given = self.given
+        presets = self.given
         while True:
             try:
-                return attempt(given)
+                return attempt(presets)
             except PpcFetchError as error:
                 if not self.is_interactive:
                     raise
                 click.secho(f"That did not work: {printable(error)}", err=True, bold=True)
-                given = {}
+                presets = {}
 
     def _ask(self, question: str, option_name: str, default: str | None) -> str:
         """Prompt the user. In a script, return `default`, or report `option_name` as missing."""
@@ -340,9 +384,12 @@ def _try_control_domain(settings: Settings) -> None:
 
 
 def _describe_plan(account: ProviderAccount) -> str:
-    total = f" of {account.per_month:,} a month" if account.per_month else ""
-    renewal = f"; the plan renews on {account.renews_on}" if account.renews_on else ""
-    warning = ""
+    text = f"Searches left: {account.searches_left:,}"
+    if account.per_month:
+        text += f" of {account.per_month:,} a month"
+    if account.renews_on:
+        text += f"; the plan renews on {account.renews_on}"
+    text += "."
     if account.searches_left <= 0:
-        warning = f" Checks will wait until there are more. {Advice.USED_UP.sentence}"
-    return f"Searches left: {account.searches_left:,}{total}{renewal}.{warning}"
+        text += f" Checks will wait until there are more. {Advice.USED_UP.sentence}"
+    return text
