@@ -1,8 +1,11 @@
 """Views for brand alerts: the settings form, and the page on which findings are reviewed.
 
-An alert searches for a domain's brand words, such as "Oak". Each advertiser or look-alike domain
-that uses one is a finding. A verdict says whether an advertiser is the domain's own account, a
-partner or somebody else; the first two may use the brand. See `ppcfetch.brand_alerts`.
+An agency wants to know who else advertises with its client's name. It creates an alert for
+`oak.example` with the brand word "Oak", and ticks the advertiser accounts that may use that word.
+Each other advertiser or look-alike domain that uses the word is a *finding* to be reviewed.
+
+A *verdict* says whether an advertiser is the domain's own account, a partner or somebody else; the
+first two may use the brand. See `ppcfetch.brand_alerts`.
 """
 
 import re
@@ -58,11 +61,9 @@ def index() -> Response:
     # `read(function, *args)` calls the function with a database connection and those arguments.
     user_id, read = require_user().id, services().catalogue.read
     # The number of companies that await review, by alert ID.
-    counts = Counter(
-        alert_id
-        for company in read(read_companies, user_id)
-        for alert_id in {suspect.alert_id for suspect in company}
-    )
+    counts: Counter[int] = Counter()
+    for company in read(read_companies, user_id):
+        counts.update({suspect.alert_id for suspect in company})
     page = render_template("brands/index.html", alerts=read(read_alerts, user_id), counts=counts)
     return make_response(page)
 
@@ -82,14 +83,14 @@ def show(domain: str) -> Response:
         "brands/findings.html",
         alert=alert,
         found=findings,
-        answers=read(read_cached_suggestions, alert.searches),
+        suggestions_by_search=read(read_cached_suggestions, alert.searches),
         is_following_up=read(has_pending_search, alert.id),
-        is_sent=services().subscriptions.cover_brand(user_id, brand),
+        has_subscription=services().subscriptions.cover_brand(user_id, brand),
         chosen=review_filter,
         reviews=REVIEW_LABELS,
         max_advertisers=MAX_ADVERTISERS,
         max_checked=MAX_CHECKED_SUSPECTS,
-        giant=LARGE_SUSPECT_ADS,
+        large_suspect_ads=LARGE_SUSPECT_ADS,
     )
     return make_response(page)
 
@@ -98,8 +99,9 @@ def show(domain: str) -> Response:
 def edit(domain: str) -> Response:
     """Show an alert's settings form. For a new alert, the domain is looked up first."""
     brand = DomainName.parse(domain)
-    look_up_page = None if _find_alert(brand) else _render_look_up(brand)
-    return look_up_page or _render_form(brand)
+    if _find_alert(brand):
+        return _render_form(brand)
+    return _render_look_up(brand) or _render_form(brand)
 
 
 @blueprint.post("/<domain>/look-up")
@@ -140,11 +142,11 @@ def review(domain: str) -> Response:
         require_user().id, brand, list(map(parse_target, selected)), new_review
     )
     review_filter, page = request.args.get("review"), request.args.get("page")
+    url = url_for("brands.show", domain=brand.name, review=review_filter, page=page)
+    if not selected:
+        return _redirect_with_flash(url, _("Select at least one finding first."))
     message = plural(len(selected), "{} finding was marked.", "{} findings were marked.")
-    return _redirect_with_flash(
-        url_for("brands.show", domain=brand.name, review=review_filter, page=page),
-        message if selected else _("Select at least one finding first."),
-    )
+    return _redirect_with_flash(url, message)
 
 
 @blueprint.post("/<domain>/delete")
@@ -156,9 +158,11 @@ def delete(domain: str) -> Response:
 
 
 def _render_look_up(domain: DomainName) -> Response | None:
-    """Return the page that precedes the form until a first check has ended, in whichever way.
+    """Return the page that asks to check the domain first, or None if the form can be shown.
 
-    Without the domain's accounts to tick, an alert would accuse the brand's own company.
+    Without the domain's accounts to tick, an alert would accuse the brand's own company. So the
+    form waits until a check has ended, in whichever way. The page has a link with the argument
+    `unchecked`, for a user who wants to skip the check.
     """
     state = services().catalogue.state(domain)
     has_ended_check = any(check.state is not CheckState.ACTIVE for check in state.checks)
@@ -171,18 +175,25 @@ def _render_look_up(domain: DomainName) -> Response | None:
 
 
 def _render_form(domain: DomainName, problem: str | None = None) -> Response:
+    """Render the settings form. `problem` says why a submitted form was rejected."""
     alert = _find_alert(domain)
-    if alert and not alert.is_own:
+    if alert and not alert.is_own:  # Another user created it, so this user's form starts afresh.
         alert = None
     accounts = services().catalogue.read(read_brand_accounts, domain, require_user().id)
-    words = ", ".join(alert.words) if alert else _suggest_brand_word(domain)
-    # A new alert also pre-ticks the accounts that already count as own or as partners.
-    allowed = [
-        account.advertiser_id
-        for account in accounts
-        if account.is_allowed
-        or (alert is None and account.seen_as in {Verdict.OWN, Verdict.PARTNER})
-    ]
+    if alert:
+        words = ", ".join(alert.words)
+    else:
+        words = _suggest_brand_word(domain)
+
+    if problem:  # Keep what the user has entered.
+        allowed = request.form.getlist("allowed")
+        wants_mail = "mail" in request.form
+        status = HTTPStatus.UNPROCESSABLE_ENTITY
+    else:
+        is_new = alert is None
+        allowed = _preticked_accounts(accounts, is_new_alert=is_new)
+        wants_mail = is_new
+        status = HTTPStatus.OK
     page = render_template(
         "brands/form.html",
         domain=domain,
@@ -191,19 +202,34 @@ def _render_form(domain: DomainName, problem: str | None = None) -> Response:
         is_checked=services().catalogue.state(domain).complete is not None,
         verdicts=VERDICT_LABELS,
         words=request.form.get("words", words),
-        allowed=request.form.getlist("allowed") if problem else allowed,
+        allowed=allowed,
         offers_mail=_offers_mail(domain),
-        wants_mail="mail" in request.form if problem else alert is None,
+        wants_mail=wants_mail,
         problem=problem,
         max_words=MAX_WORDS,
     )
-    return make_response(page, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+    return make_response(page, status)
+
+
+def _preticked_accounts(accounts: Sequence[BrandAccount], *, is_new_alert: bool) -> list[str]:
+    """Return the IDs of the accounts that the user has allowed to use the brand.
+
+    A new alert adds those that count as own or as partners by an operator's or an inferred verdict.
+    """
+    advertiser_ids = []
+    for account in accounts:
+        seems_allowed = account.seen_as in {Verdict.OWN, Verdict.PARTNER}
+        if account.is_allowed or (is_new_alert and seems_allowed):
+            advertiser_ids.append(account.advertiser_id)
+    return advertiser_ids
 
 
 def _suggest_brand_word(domain: DomainName) -> str:
     """Return a domain's first word if it is long enough to be distinctive, else all its words."""
     words = domain.unicode.partition(".")[0].title().split("-")
-    return words[0] if len(words[0]) > DISTINCTIVE_LENGTH else " ".join(words)
+    if len(words[0]) > DISTINCTIVE_LENGTH:
+        return words[0]
+    return " ".join(words)
 
 
 def _submitted_verdicts(accounts: Sequence[BrandAccount]) -> Mapping[str, Verdict | None]:
@@ -216,13 +242,17 @@ def _submitted_verdicts(accounts: Sequence[BrandAccount]) -> Mapping[str, Verdic
         raise NotAllowedNow(
             _("Please add at most {} accounts at once.").format(MAX_OFFERED_ACCOUNTS)
         )
+    ticked_ids = request.form.getlist("allowed")
+    ids_shown_as_allowed = request.form.getlist("was_allowed")
     changes: dict[str, Verdict | None] = {}
     for account in accounts:
-        if account.advertiser_id in request.form.getlist("allowed"):
-            verdict = account.verdict if account.is_allowed else account.if_allowed
-            changes[account.advertiser_id] = verdict
-        # Remove a verdict only if this form showed it, not one that was given elsewhere meanwhile.
-        elif account.is_allowed and account.advertiser_id in request.form.getlist("was_allowed"):
+        is_ticked = account.advertiser_id in ticked_ids
+        if is_ticked and account.is_allowed:  # The user's earlier verdict stays.
+            changes[account.advertiser_id] = account.verdict
+        elif is_ticked:  # `if_allowed` is the verdict that a new tick gives this account.
+            changes[account.advertiser_id] = account.if_allowed
+        elif account.is_allowed and account.advertiser_id in ids_shown_as_allowed:
+            # Remove only a verdict that this form showed, not one given elsewhere meanwhile.
             changes[account.advertiser_id] = None
     for advertiser in map(parse_advertiser, typed_ids):
         changes[advertiser.name] = changes.get(advertiser.name) or Verdict.PARTNER
@@ -235,7 +265,8 @@ def _offers_mail(domain: DomainName) -> bool:
 
 
 def _find_alert(domain: DomainName) -> Alert | None:
-    return next(iter(services().catalogue.read(read_alerts, require_user().id, domain)), None)
+    alerts = services().catalogue.read(read_alerts, require_user().id, domain)
+    return alerts[0] if alerts else None
 
 
 def _redirect_with_flash(url: str, message: str) -> Response:

@@ -1,9 +1,11 @@
 """Views for a case: the page that shows the ads of one suspect of a brand alert.
 
-A suspect is an advertiser or a look-alike domain that uses a brand word. On this page the user
-reviews the suspect, and downloads its ads as a ZIP file of evidence.
+An alert for the brand word "Oak" has found a stranger whose ads say "Oak sale". Such a *suspect* is
+an advertiser, or a look-alike domain such as `oak-outlet.example`. On the case's page, the user
+reads the suspect's ads, reviews the suspect, and downloads the ads as a ZIP file of evidence.
 """
 
+from collections.abc import Mapping
 from http import HTTPStatus
 from math import ceil
 
@@ -42,16 +44,28 @@ blueprint = Blueprint("cases", __name__, url_prefix="/brands/<domain>/suspects/<
 @blueprint.get("")
 def show(domain: str, suspect: str) -> Response:
     """List a case's ads. A domain with a single advertiser redirects to that advertiser's case."""
-    case, read = _require_case(domain, suspect), services().catalogue.read
-    advertisers = (
-        {} if case.suspect.advertiser_id else read(read_look_alike_advertisers, case.suspect)
-    )
+    case = _require_case(domain, suspect)
+    read = services().catalogue.read
+    advertisers: Mapping[str, object] = {}
+    if not case.suspect.advertiser_id:  # The suspect is a domain, so ask who pays for its ads.
+        advertisers = read(read_look_alike_advertisers, case.suspect)
     if len(advertisers) == 1:
         [advertiser_id] = advertisers
         return redirect(url_for("cases.show", domain=case.brand.name, suspect=advertiser_id))
+
     page_count = max(1, ceil(len(case.ads) / CASE_PAGE_SIZE))
-    page = min(max(1, request.args.get("page", 1, type=int)), page_count)
-    page_ads = case.ads[(page - 1) * CASE_PAGE_SIZE : page * CASE_PAGE_SIZE]
+    requested_page = request.args.get("page", 1, type=int)
+    page = min(max(1, requested_page), page_count)
+    start = (page - 1) * CASE_PAGE_SIZE
+    page_ads = case.ads[start : start + CASE_PAGE_SIZE]
+
+    # Advertisers that share a name with another are shown with their IDs.
+    namesakes = read(read_disambiguated_names, [case.suspect.name, *advertisers])
+    profile = read(read_profiles, [case.suspect.name]).get(case.suspect.name)
+    exhibits = read(read_exhibits, case, page_ads)
+    gaps_context: Mapping[str, object] = {}
+    if case.ads:
+        gaps_context = evidence.gaps_context(case.suspect.name, case.ads)
 
     def highlight_brand(text: str | None, longest: int = MAX_TEXT_LENGTH) -> Markup:
         return highlight_matches(find_brand(ad_text(text, longest), case.words))
@@ -60,15 +74,15 @@ def show(domain: str, suspect: str) -> Response:
         "brands/case.html",
         case=case,
         payers=advertisers,
-        twins=read(read_disambiguated_names, [case.suspect.name, *advertisers]),
-        profile=read(read_profiles, [case.suspect.name]).get(case.suspect.name),
-        exhibits=read(read_exhibits, case, page_ads),
+        twins=namesakes,
+        profile=profile,
+        exhibits=exhibits,
         page=page,
         pages=page_count,
         reviews=REVIEW_LABELS,
         max_ads=MAX_ADS,
         ad_text=highlight_brand,  # The ad cards render their text with this function.
-        **(evidence.gaps_context(case.suspect.name, case.ads) if case.ads else {}),
+        **gaps_context,
     )
     return make_response(html)
 
@@ -81,14 +95,14 @@ def download(domain: str, suspect: str) -> Response:
         return redirect(_case_url(case))
     look_alikes = [look_alike.unicode for look_alike in case.look_alikes]
     case_ads = BrandAds(case.ads, case.words, look_alikes)
-    return evidence.download(case.suspect.name, choice=case_ads)
+    return evidence.download(case.suspect.name, case_ads=case_ads)
 
 
 @blueprint.post("/evidence")
 def complete(domain: str, suspect: str) -> Response:
     """Request the text, pictures and countries that are still missing from a case's ads."""
     case = _require_case(domain, suspect)
-    g.back = _case_url(case)
+    g.back = _case_url(case)  # If the request is refused, the error page links back to the case.
     evidence.request_missing(case.suspect.name, case.ads)
     return redirect(g.back, HTTPStatus.SEE_OTHER)
 

@@ -1,7 +1,10 @@
 """Views for downloading evidence: a ZIP file with one stored ad, or with an advertiser's ads.
 
-Before downloading, a user can see the gaps (ads whose text, picture or countries are not stored
-yet) and ask the workers to fill them. `web.brands.cases` reuses this for a selection of ads.
+A user wants to complain about an advertiser that uses a client's brand, and needs copies of its
+ads. Before the download, a page shows the *gaps*: ads whose text, picture or countries are not
+stored yet. The user can ask the workers to fill them, which may cost searches at a paid provider.
+
+`web.brands.cases` reuses these functions for a selection of an advertiser's ads.
 """
 
 from collections.abc import Mapping, Sequence
@@ -78,15 +81,16 @@ def gaps_context(advertiser_id: str, ads: Sequence[str] | None = None) -> Mappin
     """Return the template context of `brands/gaps.html` for the given ad IDs, by default all."""
     read = services().catalogue.read
     gaps = _read_capped_gaps(advertiser_id, ads)
-    # `next_countries` has the IDs of the next ads whose countries would be requested. The price
-    # names the expected number of paid searches, and the most that the job may spend.
-    ad_count = len(gaps.next_countries)
+    # `next_countries` has the IDs of the next ads whose countries would be requested.
+    expected_searches = len(gaps.next_countries)
+    # The job may spend a margin more than expected, or as much as any job may without agreement.
+    max_searches = max(with_margin(expected_searches), read(read_default_ceiling))
     return {
         "gaps": gaps,
-        "price": describe_price(ad_count, max(with_margin(ad_count), read(read_default_ceiling))),
-        "keeping": read(read_picture_retention, advertiser_id, require_user().id),
+        "price": describe_price(expected_searches, max_searches),
+        "picture_retention": read(read_picture_retention, advertiser_id, require_user().id),
         "max_kept": MAX_KEPT_PICTURES,
-        "at_once": MAX_DETAILS_ADS,
+        "max_ads_per_request": MAX_DETAILS_ADS,
     }
 
 
@@ -95,7 +99,8 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
 
     The form field `what` can restrict this to "ads" (text and pictures) or to "countries".
     """
-    gaps, scope = _read_capped_gaps(advertiser_id, ads), request.form.get("what")
+    gaps = _read_capped_gaps(advertiser_id, ads)
+    scope = request.form.get("what")
     if scope == "countries":
         require_feature(Feature.DETAILS)
     # Never request more than the number of ads whose cost the page showed.
@@ -103,11 +108,14 @@ def request_missing(advertiser_id: str, ads: Sequence[str] | None = None) -> Non
     if priced_count is not None:
         gaps = replace(gaps, next_countries=gaps.next_countries[:priced_count])
     content, user_id = services().content, require_user().id
-    try:
-        if scope != "countries":
+    if scope == "ads":
+        request_unread(gaps, content, user_id)
+    elif scope == "countries":
+        request_countries(gaps, content, user_id, site().pages_per_day)
+    else:
+        try:
             request_unread(gaps, content, user_id)
-    finally:  # The two requests have separate limits, so refusing one must not block the other.
-        if scope != "ads":
+        finally:  # The two requests have separate limits, so refusing one must not block the other.
             request_countries(gaps, content, user_id, site().pages_per_day)
 
 
@@ -115,13 +123,16 @@ def _read_capped_gaps(advertiser_id: str, ads: Sequence[str] | None) -> Evidence
     """Return the ads' gaps, capping country requests by data source and the user's allowance."""
     read, source = services().catalogue.read, site().source
     gaps = read(read_gaps, advertiser_id, ads)
-    limit = None
-    if not source.offers(Feature.DETAILS):
-        limit = 0
-    elif source.is_billed:
-        # An exhausted allowance sets no cap, so that the request is refused with an explanation.
-        limit = allowance_left(read(read_default_ceiling)) or None
-    return replace(gaps, next_countries=gaps.next_countries[:limit])
+    if not source.offers(Feature.DETAILS):  # This source does not say where an ad was shown.
+        return replace(gaps, next_countries=gaps.next_countries[:0])
+    if not source.is_billed:
+        return gaps
+    searches_left = allowance_left(read(read_default_ceiling))
+    if searches_left is None:  # The user has no limit.
+        return gaps
+    if searches_left == 0:  # Set no cap, so that the request is refused with an explanation.
+        return gaps
+    return replace(gaps, next_countries=gaps.next_countries[:searches_left])
 
 
 def _require_downloadable(advertiser_id: str) -> EvidenceSubject:
@@ -140,23 +151,23 @@ def _require_downloadable(advertiser_id: str) -> EvidenceSubject:
 
 
 def download(
-    advertiser_id: str, creative_id: str | None = None, *, choice: BrandAds | None = None
+    advertiser_id: str, creative_id: str | None = None, *, case_ads: BrandAds | None = None
 ) -> Response:
-    """Send the ZIP of an advertiser, of one ad, or of chosen ads. Raises: NotAllowedNow."""
+    """Send the ZIP of an advertiser, of one ad, or of a case's ads. Raises: NotAllowedNow."""
     if not _download_slots.acquire(blocking=False):
         raise NotAllowedNow(_("Other downloads are running. Please try again in a minute."))
     with ExitStack() as stack:
         stack.callback(_download_slots.release)
         archive = site().archive_site or PUBLIC_ARCHIVE
         zip_stream = services().write_evidence(
-            advertiser_id, creative_id, archive=archive, invented=site().invented, choice=choice
+            advertiser_id, creative_id, archive=archive, invented=site().invented, choice=case_ads
         )
         chunks = stack.enter_context(closing(spooled(zip_stream)))
         # Take the first chunk now, so that an early error is raised before the response starts.
         response = Response(chain([next(chunks)], chunks), mimetype="application/zip")
         # From here on the response frees the slot and the stream, once it has been sent.
         response.call_on_close(stack.pop_all().close)
-    kind = "case" if choice else "evidence"
+    kind = "case" if case_ads else "evidence"
     name = secure_filename(f"{kind}-{creative_id or advertiser_id}-{datetime.now(UTC):%F}.zip")
     response.headers["Content-Disposition"] = f"attachment; filename={name}"
     return response

@@ -38,13 +38,16 @@ def list_jobs() -> Response:
     except (InvalidDomain, NotAllowedNow) as refusal:
         jobs, problem = [], str(refusal)
     job_ids = [job.id for job in jobs[:PAGE_SIZE]]
+    next_page_after = None
+    if len(jobs) > PAGE_SIZE:
+        next_page_after = job_ids[-1]
     return page(
         "jobs",
         problem,
         explanations=console().explain_jobs(job_ids),
         filters=filters,
         choices=CHOICES,
-        after=job_ids[-1] if len(jobs) > PAGE_SIZE else None,
+        after=next_page_after,
     )
 
 

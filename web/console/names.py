@@ -20,11 +20,14 @@ _ADVERTISER_ID_PATTERN = re.compile(r"\bAR[0-9]+\b")
 def list_names(problem: str | None = None) -> Response:
     """Show the advertisers whose names are hidden, and the form that hides another."""
     hidden = ops_services().catalogue.read(hidden_advertisers, PAGE_SIZE + 1, after=field("after"))
+    next_page_after = None
+    if len(hidden) > PAGE_SIZE:
+        next_page_after = hidden[PAGE_SIZE - 1]
     return page(
         "names",
         problem,
         hidden=hidden[:PAGE_SIZE],
-        after=hidden[PAGE_SIZE - 1] if len(hidden) > PAGE_SIZE else None,
+        after=next_page_after,
         advertiser=field("advertiser"),
         reason=field("reason"),
     )
@@ -39,11 +42,14 @@ def change_name() -> Response:
             _("Enter an advertiser’s ID, which begins with AR, or a link to its page.")
         )
     hidden = "undo" not in request.form
-    action = operator_action(AuditAction.HIDE_NAME if hidden else AuditAction.SHOW_NAME)
+    if hidden:
+        action = operator_action(AuditAction.HIDE_NAME)
+        message = _("The name of {} is hidden.")
+    else:
+        action = operator_action(AuditAction.SHOW_NAME)
+        message = _("The name of {} will be shown after the next check of its ads.")
     try:
         hide_name(ops_services().writing, match[0], action, hidden=hidden)
     except NotFound as refusal:
         return list_names(sentence(refusal))
-    undo_message = _("The name of {} will be shown after the next check of its ads.")
-    message = _("The name of {} is hidden.") if hidden else undo_message
     return redirect_with_flash("ops.list_names", message.format(match[0]))

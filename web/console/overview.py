@@ -1,7 +1,11 @@
 """The start page of the operators' console: current problems, advice and the worker pools.
 
-`operations.console.overview` reads the data. This module turns its alarms (lasting problems),
-paused or stopped pools, delays and dead (permanently failed) jobs into one list of concerns.
+An operator opens the console to learn whether anything needs attention. The page begins with a list
+of *concerns*, each of which says what is wrong and what to do, such as "Redis does not answer, so
+no job can start. Start it, or correct PPCFETCH_REDIS_URL."
+
+`operations.console.overview` reads the data. Concerns come from its alarms (lasting problems),
+paused or stopped pools, delays and dead (permanently failed) jobs, and from failed invitations.
 """
 
 from collections.abc import Iterator
@@ -81,32 +85,41 @@ def _disabled_features() -> Iterator[tuple[str, str]]:
 
 def _collect_concerns(overview: ConsoleOverview) -> Iterator[OperatorConcern]:
     """Yield outages before mere delays, omitting alarms that would repeat another concern."""
-    alarms = {alarm.name: alarm for alarm in overview.alarms}
+    redundant_alarms = set()
     if not overview.has_redis:
-        alarms.pop("redis_away", None)
+        redundant_alarms.add("redis_away")
         yield OperatorConcern(
             _("Redis does not answer, so no job can start."),
             _("Start it, or correct PPCFETCH_REDIS_URL. Jobs wait safely in the database."),
         )
     for pool in overview.pools:
-        if concern := _pool_concern(pool):
-            alarms.pop(f"stuck_{pool.state.pool}", None)
+        concern = _pool_concern(pool)
+        if concern:
+            redundant_alarms.add(f"stuck_{pool.state.pool}")
             yield concern
-    yield from map(_alarm_concern, alarms.values())
+
+    alarms = {alarm.name: alarm for alarm in overview.alarms if alarm.name not in redundant_alarms}
+    for alarm in alarms.values():
+        yield _alarm_concern(alarm)
+
     if _DELAY_ALARMS.isdisjoint(alarms):
         # A pool's `pace` says whether its requests are delayed.
         paces = [pool.pace for pool in overview.pools]
         delays = [_delay_concern(pace) for pace in paces if pace.continues_at or pace.outage]
         yield from dict.fromkeys(delays)  # Both pools may report the same delay.
-    if unsent := read_undelivered(ops_services().writing):
+
+    unsent = read_undelivered(ops_services().writing)
+    if unsent:
         text = plural(len(unsent), "{} invitation has failed.", "{} invitations have failed.")
         link = _("See the people"), url_for("ops.list_accounts")
         yield OperatorConcern(text, sentence(unsent[0].error), link=link)
+
     dead = sum(pool.state.dead for pool in overview.pools)
     if dead and "jobs_die" not in alarms:
         text = plural(dead, "{} dead job needs a decision.", "{} dead jobs need a decision.")
-        headline = _("At least {}").format(text) if dead >= MAX_JOB_ROWS else text
-        yield OperatorConcern(headline, link=_alarm_link("jobs_die"))
+        if dead >= MAX_JOB_ROWS:  # Counting stopped at this limit.
+            text = _("At least {}").format(text)
+        yield OperatorConcern(text, link=_alarm_link("jobs_die"))
 
 
 def _delay_concern(pace: Pace) -> OperatorConcern:
@@ -114,12 +127,12 @@ def _delay_concern(pace: Pace) -> OperatorConcern:
 
     For a provider's search quota, the advice is the same as in `ppcfetch doctor`.
     """
-    if pace.quota and pace.hold:
+    if pace.quota and pace.hold:  # The provider's quota allows no requests at the moment.
         advice = diagnose_plan(pace.quota).advice
         return OperatorConcern(pace.sentence, _("What to do: {}.").format(advice))
-    if pace.advice:
+    if pace.advice:  # A block or the provider makes work wait, and the operator can help.
         return OperatorConcern(pace.sentence, pace.advice.sentence)
-    if not pace.continues_at:
+    if not pace.continues_at:  # Requests are sent, but all of them fail.
         return OperatorConcern(pace.outage, _("To see why:"), command="ppcfetch status --egresses")
     return OperatorConcern(pace.sentence, _("There is nothing to do: work continues by itself."))
 
@@ -150,14 +163,14 @@ def _pool_concern(pool: PoolOverview) -> OperatorConcern | None:
 
 def _alarm_concern(alarm: Alarm) -> OperatorConcern:
     """Build a concern from an alarm, whose message has the form "cause; advice"."""
-    cause, advice = alarm.message.rsplit("; ", 1) if "; " in alarm.message else (alarm.message, "")
-    return OperatorConcern(
-        sentence(cause),
-        # `sentence` capitalises the first letter, which would spoil a command.
-        f"{advice}." if advice.startswith("ppcfetch ") else sentence(advice),
-        since=alarm.since,
-        link=_alarm_link(alarm.name),
-    )
+    cause, advice = alarm.message, ""
+    if "; " in alarm.message:
+        cause, advice = alarm.message.rsplit("; ", 1)
+    if advice.startswith("ppcfetch "):
+        advice = f"{advice}."  # `sentence` would capitalise the command, and so spoil it.
+    else:
+        advice = sentence(advice)
+    return OperatorConcern(sentence(cause), advice, since=alarm.since, link=_alarm_link(alarm.name))
 
 
 def _alarm_link(alarm_name: str) -> tuple[str, str] | None:

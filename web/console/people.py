@@ -1,14 +1,16 @@
 """Console pages on which operators invite users, change their roles and disable their accounts.
 
-An operator may use this console; a colleague edits the team's domain lists. Routes call users
-"people", so `person` is a user ID. An account is "unused" until its invitation is accepted. A
-view's `problem` is the error from a rejected form.
+When Ann joins an agency, an operator enters her address here, and she gets a link with which she
+chooses a password. Until she does, her account is *unused*. If the link cannot be mailed, the
+operator sees it and passes it on.
+
+An operator may use this console; a colleague edits the team's domain lists. In routes, `person` is
+a user ID. A view's `problem` is the error from a rejected form.
 
 `services()` has the site's services, and `ops_services()` those shared with the CLI, including
 `writing`, the database engine that may write.
 """
 
-from contextlib import suppress
 from datetime import timedelta
 
 from flask import request
@@ -65,13 +67,16 @@ def list_accounts(problem: str | None = None) -> Response:
     people = ops_services().catalogue.read(
         list_people, containing=query, after=field("after"), count=PAGE_SIZE + 1
     )
+    next_page_after = None
+    if len(people) > PAGE_SIZE:
+        next_page_after = people[PAGE_SIZE - 1].email
     return page(
         "people",
         problem,
         people=people[:PAGE_SIZE],
         undelivered=read_undelivered(ops_services().writing),
         query=query,
-        after=people[PAGE_SIZE - 1].email if len(people) > PAGE_SIZE else None,
+        after=next_page_after,
         email=field("email"),
         site_address=site().address,
         is_required=services().second_factors.is_required(),
@@ -127,23 +132,28 @@ def show_account(person: str, problem: str | None = None) -> Response:
 def change_account(person: str) -> Response:
     """Change the role or state of an account, or let its owner set a new password."""
     user = ops_services().catalogue.read(read_person, parse_id(person))
-    audit_entry = operator_action(AuditAction(field("change")))
-    if audit_entry.action in NEED_PASSWORD and not knows_password(require_user()):
+    # The form names the change as the audit log does, so one value both selects and records it.
+    change = AuditAction(field("change"))
+    audit_entry = operator_action(change)
+    if change in NEED_PASSWORD and not knows_password(require_user()):
         return show_account(person, INCORRECT_PASSWORD)
-    if audit_entry.action is AuditAction.SET_PASSWORD:
+
+    if change is AuditAction.SET_PASSWORD:
         if user.disabled_at is not None:
             message = _("{} is disabled, so no link would work. Enable the account first.")
             return show_account(person, message.format(user.email))
         ops_services().audit.note(audit_entry, user_target(user.id))
         return _send_or_show_link(user.email)
-    if audit_entry.action is AuditAction.RESET_SECOND_FACTOR:
+
+    if change is AuditAction.RESET_SECOND_FACTOR:
         reset_second_factor(ops_services().writing, EmailAddress(user.email), audit_entry)
         message = _("{} has no second factor now, and was signed out.")
         return redirect_with_flash("ops.list_accounts", message.format(user.email))
-    if audit_entry.action not in CHANGES:
+
+    if change not in CHANGES:
         raise BadRequest
-    sentences = [CHANGES[audit_entry.action].format(user.email)]
-    if audit_entry.action is AuditAction.DISABLE_USER:
+    sentences = [CHANGES[change].format(user.email)]
+    if change is AuditAction.DISABLE_USER:
         sentences += ops_services().catalogue.read(describe_suspended, user.id)
     change_user(ops_services().writing, EmailAddress(user.email), audit_entry)
     return redirect_with_flash("ops.list_accounts", " ".join(sentences))
@@ -155,10 +165,13 @@ def require_second_factor() -> Response:
     if not knows_password(require_user()):
         return list_accounts(INCORRECT_PASSWORD)
     if "undo" in request.form:
-        services().second_factors.set_required(operator_action(AuditAction.WAIVE_SECOND_FACTOR))
-        return redirect_with_flash("ops.list_accounts", _("A second factor is now optional."))
-    services().second_factors.set_required(operator_action(AuditAction.REQUIRE_SECOND_FACTOR))
-    return redirect_with_flash("ops.list_accounts", _("Everybody now needs a second factor."))
+        change = AuditAction.WAIVE_SECOND_FACTOR
+        message = _("A second factor is now optional.")
+    else:
+        change = AuditAction.REQUIRE_SECOND_FACTOR
+        message = _("Everybody now needs a second factor.")
+    services().second_factors.set_required(operator_action(change))
+    return redirect_with_flash("ops.list_accounts", message)
 
 
 def _require_invitable(existing: UserAccount | None, *, as_colleague: bool) -> None:
@@ -188,24 +201,34 @@ def _has_failed_invitation(user_id: int) -> bool:
 def _send_or_show_link(email: str) -> Response:
     """E-mail an invitation or password link, or show it once if it cannot be mailed."""
     account = _require_account(email)
-    return _send_invitation(account) if account.is_unused else _send_password_link(account)
+    if account.is_unused:
+        return _send_invitation(account)
+    return _send_password_link(account)
 
 
 def _send_invitation(account: UserAccount) -> Response:
     """Queue an invitation. Show its link if the site cannot mail it, or has tried in vain."""
     user = account.user
     services().users.set_inviter(user.id, require_user().id)
-    with suppress(NotAllowedNow):
-        if _has_failed_invitation(user.id):
-            set_invitation_error(ops_services().writing, user.id, None)
-        elif queue_link(EmailAddress(user.email), is_invitation=True):
-            message = _(
-                "A link is on its way to {}. If the mail fails, this page lists the invitation as"
-                " undelivered."
-            )
-            return redirect_with_flash("ops.list_accounts", message.format(user.email))
+    if _has_failed_invitation(user.id):
+        # The operator now passes the link on, so the invitation is no longer listed as failed.
+        set_invitation_error(ops_services().writing, user.id, None)
+    elif _queue_invitation(user.email):
+        message = _(
+            "A link is on its way to {}. If the mail fails, this page lists the invitation as"
+            " undelivered."
+        )
+        return redirect_with_flash("ops.list_accounts", message.format(user.email))
     link = _create_link(account, INVITATION_TTL)
     return page("link", email=user.email, link=link, life=INVITATION_TTL, failure=None)
+
+
+def _queue_invitation(email: str) -> bool:
+    """Return whether the e-mail was queued. It is not if mail is off or cannot go to `email`."""
+    try:
+        return queue_link(EmailAddress(email), is_invitation=True)
+    except NotAllowedNow:
+        return False
 
 
 def _send_password_link(account: UserAccount) -> Response:

@@ -35,7 +35,10 @@ def pause(pool: str) -> Response:
     changed = ops_services().pauses.pause(
         _parse_pool(pool), operator_action(AuditAction.PAUSE), length
     )
-    message = _("You paused the {} pool.") if changed else _("The {} pool was already paused.")
+    if changed:
+        message = _("You paused the {} pool.")
+    else:
+        message = _("The {} pool was already paused.")
     return redirect_with_flash("ops.show_overview", message.format(pool))
 
 
@@ -43,7 +46,10 @@ def pause(pool: str) -> Response:
 def resume(pool: str) -> Response:
     """Resume a pool."""
     changed = ops_services().pauses.resume(_parse_pool(pool), operator_action(AuditAction.RESUME))
-    message = _("You resumed the {} pool.") if changed else _("The {} pool was not paused.")
+    if changed:
+        message = _("You resumed the {} pool.")
+    else:
+        message = _("The {} pool was not paused.")
     return redirect_with_flash("ops.show_overview", message.format(pool))
 
 

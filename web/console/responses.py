@@ -16,9 +16,13 @@ MAX_DIAGNOSTIC_LENGTH = 1000
 
 def page(name: str, problem: str | None = None, **values: object) -> Response:
     """Render a page, or only its live part for htmx. `problem` is a rejected form's error."""
-    layout = "console/update.html" if "HX-Request" in request.headers else "console/layout.html"
+    layout = "console/layout.html"
+    if "HX-Request" in request.headers:
+        layout = "console/update.html"
     body = render_template(f"console/{name}.html", layout=layout, problem=problem, **values)
-    return make_response(body, HTTPStatus.UNPROCESSABLE_ENTITY if problem else HTTPStatus.OK)
+    if problem:
+        return make_response(body, HTTPStatus.UNPROCESSABLE_ENTITY)
+    return make_response(body, HTTPStatus.OK)
 
 
 def redirect_with_flash(endpoint: str, message: str, **values: Any) -> Response:
@@ -36,4 +40,6 @@ def diagnostic(text: str | None) -> str:
 def sentence(clause: object) -> str:
     """Turn a clause that was written for a terminal into a sentence."""
     text = diagnostic(str(clause))
-    return f"{text[:1].upper()}{text[1:].rstrip('.')}." if text else ""
+    if not text:
+        return ""
+    return f"{text[:1].upper()}{text[1:].rstrip('.')}."

@@ -86,7 +86,9 @@ def ad(advertiser_id: str, creative_id: str) -> str:
     page = read_visible_ad(advertiser_id, creative_id)
     stored = page.newest
     domain, ad_key = stored.domain.name, (advertiser_id, creative_id)
-    backlog = catalogue.read(read_backlog, [domain]) if page.awaits_content else Backlog()
+    backlog = Backlog()
+    if page.awaits_content:
+        backlog = catalogue.read(read_backlog, [domain])
     stage = _awaited_stage(page, backlog)
     is_htmx = "HX-Request" in request.headers
     # An open page polls until the ad's content arrives, and sends the stage that it shows.
@@ -222,7 +224,10 @@ def _price_histories(stored: StoredAd) -> Sequence[tuple[OfferSteps, ReportPerio
     Only changes within a year of the ad's last day are included.
     """
     creative = stored.ad
-    last_day = archive_day(creative.last_shown) if creative.last_shown else archive_today()
+    if creative.last_shown:
+        last_day = archive_day(creative.last_shown)
+    else:
+        last_day = archive_today()
     period = ReportPeriod(last_day - ARCHIVE_RETENTION, last_day + ARCHIVE_RETENTION)
     histories = services().catalogue.read(read_steps_of_ad, stored, period)
     return [
@@ -287,5 +292,7 @@ def _describe_platforms(details: AdDetails | None) -> Sequence[str]:
 
 
 def _targeting_labels(details: AdDetails | None, *, excluded: bool) -> Sequence[str]:
-    criteria = details.audience_by(excluded=excluded) if details else ()
+    if not details:
+        return []
+    criteria = details.audience_by(excluded=excluded)
     return [TARGETING_LABELS[criterion] for criterion in criteria]

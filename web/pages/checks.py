@@ -78,6 +78,12 @@ def fetch(domain: str, fetch_id: int) -> str:
     check, user = page.check, current_user()
     is_requester = user is not None and check.is_requested_by(user.id)
     profile = catalogue.read(read_profiles, [target.name]).get(target.name)
+    missed_ads_note = ""
+    if check.state is CheckState.DONE:
+        missed_ads_note = describe_missed_ads(check)
+    political_note = None
+    if profile and profile.is_political:
+        political_note = POLITICAL_NOTE
     return render_template(
         "pages/check.html",
         check=check,
@@ -85,8 +91,8 @@ def fetch(domain: str, fetch_id: int) -> str:
         title=catalogue.read(read_titles, [target])[target],
         searched=target.unicode,
         outcome=_describe_outcome(check, catalogue.read(read_outcome, check)),
-        missed_ads_note=describe_missed_ads(check) if check.state is CheckState.DONE else "",
-        political_note=POLITICAL_NOTE if profile and profile.is_political else None,
+        missed_ads_note=missed_ads_note,
+        political_note=political_note,
         reason=_("Requested by you") if is_requester else REASON_LABELS[check.reason],
         download_summary=_describe_download(check),
         malformed_note=MALFORMED_NOTE,

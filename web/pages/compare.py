@@ -65,7 +65,12 @@ def compare() -> str:
     domains, problems = _parse_domains(request.args.get("domains", ""))
     columns = [_build_column(domain, domains) for domain in domains]
     pages = [column.page for column in columns]
-    has_room = len(domains) < MAX_COMPARED_DOMAINS
+    related = []
+    for domain, count in _related_domains(pages):
+        add_url = None
+        if len(domains) < MAX_COMPARED_DOMAINS:
+            add_url = _compare_url([*domains, domain])
+        related.append((domain, count, add_url))
     return render_template(
         "pages/compare.html",
         columns=columns,
@@ -75,10 +80,7 @@ def compare() -> str:
         partial=describe_partial((page.domain, page.extent) for page in pages),
         shared=_shared_advertisers(pages),
         twins=disambiguated_names([payer for page in pages for payer in page.payers]),
-        related=[
-            (domain, count, _compare_url([*domains, domain]) if has_room else None)
-            for domain, count in _related_domains(pages)
-        ],
+        related=related,
     )
 
 

@@ -52,5 +52,7 @@ def _read_domains_after(cursor: str, *, is_by_name: bool) -> list[str]:
         return list(services().catalogue.read(read_by_name, _PAGE_SIZE + 1, domain))
     if domain and not running_ads:
         raise BadRequest(_INVALID_CURSOR)
-    after = (int(running_ads), domain) if running_ads else None
+    after = None
+    if running_ads:
+        after = (int(running_ads), domain)
     return list(services().catalogue.read(read_by_running_ads, _PAGE_SIZE + 1, after))

@@ -73,7 +73,9 @@ def _sitemap_file(after: str = "") -> Response:
     index = url_for("pages.domain_index", _external=True)
     lines = []
     for domain, checked_at in domains.items():
-        modified = f"<lastmod>{checked_at.date()}</lastmod>" if checked_at else ""
+        modified = ""
+        if checked_at:
+            modified = f"<lastmod>{checked_at.date()}</lastmod>"
         lines.append(f"<url><loc>{escape(f'{index}/{domain}')}</loc>{modified}</url>\n")
     return Response(SITEMAP.format("".join(lines)), mimetype="application/xml")
 

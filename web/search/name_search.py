@@ -131,9 +131,10 @@ def _advertiser_row(advertiser: SuggestedAdvertiser, ad_counts: Mapping[str, int
     details = [country(advertiser.country)] if advertiser.country else []
     if advertiser.ads_min is not None and advertiser.ads_max is not None:
         upper = count_ads(advertiser.ads_max)
-        is_exact = advertiser.ads_min == advertiser.ads_max
-        ads = upper if is_exact else _("{} to {}").format(number(advertiser.ads_min), upper)
-        details.append(ads)
+        if advertiser.ads_min == advertiser.ads_max:
+            details.append(upper)
+        else:
+            details.append(_("{} to {}").format(number(advertiser.ads_min), upper))
     name = sanitise_text(advertiser.name) or advertiser.advertiser_id
     details.append(short_id(advertiser.advertiser_id))
     return SuggestionRow(

@@ -1,8 +1,10 @@
 """The search page and the search box's autocompletion.
 
-Both search the stored domains, advertisers and ad texts. A query that is a domain name, or an ID or
-URL from Google's ad archive, normally redirects straight to the matching page. Visitors who may not
-see what others have looked up (`may_browse`) can only open a domain by its name.
+The site has one search box for everything. "oak.example" opens that domain's page, and an ID or URL
+from Google's ad archive opens the advertiser or the ad. "oak tables" lists the stored domains,
+advertisers and ads that have these words.
+
+Visitors who may not see what others have looked up (`may_browse`) can only open a domain by name.
 """
 
 import re
@@ -51,8 +53,17 @@ CARDS, EXPANDED_CARDS = 12, 60
 """How many cards (groups of identical ads) the page shows at first, and after "more"."""
 MAX_FACET_VALUES = 10
 SUGGEST_CACHE_CONTROL = "public, max-age=60"
+MAX_SUGGESTION_CHARS = 80
 _LINK_PATTERN = re.compile(
-    r"""["'<]?(?:https?://)?\w[\w.-]*\.[^\W\d][\w-]*(?::\d+)?[/?#]\S*""", re.IGNORECASE
+    r"""
+    ["'<]?              # an opening quote or bracket that was pasted with the link
+    (?:https?://)?
+    \w[\w.-]*           # the host, up to its last dot
+    \.[^\W\d][\w-]*     # the top-level domain, which does not begin with a digit
+    (?::\d+)?           # a port
+    [/?#]\S*            # the path, query or fragment
+    """,
+    re.IGNORECASE | re.VERBOSE,
 )
 """Matches a domain with a path, query or fragment, such as `oak.example?campaign=big%20sale`."""
 
@@ -63,22 +74,20 @@ def search() -> str | BaseResponse:
     query = request.args.get("q", "")
     reference = ArchiveReference.parse(query[:MAX_PASTED_URL_CHARS], request.host)
     if not may_browse():
-        return _open_domain(reference.domain if reference and reference.domain else query)
+        if reference and reference.domain:
+            return _open_domain(reference.domain)
+        return _open_domain(query)
     if _has_search_syntax(query):
         return _render_results(_run_search(query))
     if reference is not None:
         return _open_reference(reference, sanitise_text(query, MAX_QUERY_CHARS))
-    domain, domain_error = None, ""
     try:
         domain = _parse_query_target(query)
     except InvalidDomain as error:
-        is_word = query.strip().isalpha() and len(query) <= MAX_QUERY_CHARS
-        domain_error = "" if is_word else _domain_error(query, error)
-    if domain and not _may_mean_something_else(query, domain):
-        return _redirect_to_domain(domain, query)
-    results = _run_search(query)
-    offered_domain = domain or _guess_domain(results)
-    return _render_results(results, offered_domain=offered_domain, domain_error=domain_error)
+        return _search_for_words(query, error)
+    if _may_mean_something_else(query, domain):
+        return _render_results(_run_search(query), offered_domain=domain)
+    return _redirect_to_domain(domain, query)
 
 
 @blueprint.get("/suggest")
@@ -97,6 +106,19 @@ def suggestions() -> Response:
     return response
 
 
+def _search_for_words(query: str, error: InvalidDomain) -> str:
+    """Show the results for a query that is not a domain, for the reason in `error`."""
+    domain_error = ""
+    # A single plain word, such as "oak", was not meant as a domain and needs no error.
+    is_word = query.strip().isalpha() and len(query) <= MAX_QUERY_CHARS
+    if not is_word:
+        domain_error = _domain_error(query, error)
+    results = _run_search(query)
+    return _render_results(
+        results, offered_domain=_guess_domain(results), domain_error=domain_error
+    )
+
+
 def _may_mean_something_else(query: str, domain: DomainName) -> bool:
     """Return whether the query seems to be a typo of a stored domain, or an advertiser's name."""
     read = services().catalogue.read
@@ -112,8 +134,11 @@ def _has_search_syntax(query: str) -> bool:
     words = SearchWords.parse(sanitise_text(query, MAX_QUERY_CHARS))
     if words.filters or words.excluded:
         return True
-    # Symbols and unknown operators (`notes`) do not count beside a slash, which suggests a URL.
-    return "/" not in query and bool(signs_in(query[:MAX_QUERY_CHARS]) or words.notes)
+    if "/" in query:  # This suggests a URL, in which symbols and operators mean nothing.
+        return False
+    has_symbol = bool(signs_in(query[:MAX_QUERY_CHARS]))
+    has_unknown_operator = bool(words.notes)
+    return has_symbol or has_unknown_operator
 
 
 def _redirect_to_domain(domain: DomainName, query: str) -> BaseResponse:
@@ -135,7 +160,9 @@ def _parse_query_target(query: str) -> DomainName:
 
 def _domain_error(query: str, error: InvalidDomain) -> str:
     """Return why the query is not a domain, or "" for several words, which are taken as a name."""
-    return "" if len(query.split()) > 1 else str(error)
+    if len(query.split()) > 1:
+        return ""
+    return str(error)
 
 
 def _run_search(query: str) -> Results:
@@ -182,14 +209,21 @@ def _guess_domain(results: Results) -> DomainName | None:
     Return None if there is no good guess, or if that domain is already among the results.
     """
     search = results.search
-    _local_part, at_sign, name = search.name.rpartition("@")
-    if search.written() != search.name or (not at_sign and "." in name):
-        return None  # the query has filters, quotes or excluded words, or already has a TLD
+    if search.written() != search.name:  # The query has filters, quotes or excluded words.
+        return None
+    if "@" in search.name:
+        guess = search.name.rpartition("@")[2]
+    elif "." in search.name:  # The query already has an ending.
+        return None
+    else:
+        guess = f"{search.name}.com"
     try:
-        domain = DomainName.parse(name if at_sign else f"{name}.com")
+        domain = DomainName.parse(guess)
     except InvalidDomain:
         return None
-    return None if any(hit.domain == domain for hit in results.domains) else domain
+    if any(hit.domain == domain for hit in results.domains):
+        return None
+    return domain
 
 
 def _render_results(
@@ -203,6 +237,11 @@ def _render_results(
     namesakes = services().catalogue.read(read_disambiguated_names, advertiser_ids)
     limit = EXPANDED_CARDS if "more" in request.args else CARDS
 
+    query_text = results.search.written()
+    # The page says how many ads match only in their URL or name, and offers to leave those out.
+    text_match_count = sum(ad_text_matches(stored, results.search) for stored in hits.ads)
+    text_only_search = results.search.filtered([*results.search.filters, IN_TEXT])
+
     def highlight_text(text: str | None, longest: int = MAX_QUERY_CHARS) -> Markup:
         return highlight_matches(results.search.find_in(ad_text(text, longest)))
 
@@ -212,21 +251,20 @@ def _render_results(
     return render_template(
         "search/search.html",
         results=results,
-        searched=results.search.written(),
+        searched=query_text,
         archive=name_search_section(results.search),
-        check=offered_domain,
-        why=domain_error,
+        offered_domain=offered_domain,
+        domain_error=domain_error,
         heading=_heading(hits),
         facets=_facets(hits, results.search, namesakes),
-        twins=namesakes,
+        twins=namesakes,  # the names to show for advertisers that share a name
         filters=_active_filters(results.search),
         cards=cards[:limit],
         card_count=len(cards),
-        more=url_for("pages.search", q=results.search.written(), more=1, _anchor="ads"),
+        more=url_for("pages.search", q=query_text, more=1, _anchor="ads"),
         is_cut=hits.is_cut,
-        # How many ads match in their text, not just in their URL or name, and a link to those.
-        saying=sum(ad_text_matches(stored, results.search) for stored in hits.ads),
-        only_saying=_search_url(results.search.filtered([*results.search.filters, IN_TEXT])),
+        text_match_count=text_match_count,
+        text_only_url=_search_url(text_only_search),
         mark_parts=highlight_name,
         ad_text=highlight_text,  # used by the ad cards to format their text
     )
@@ -252,8 +290,12 @@ def _facets(
     names = {
         stored.ad.advertiser_id: sanitise_text(stored.ad.advertiser_name) for stored in hits.ads
     }
-    names |= {key: id_first(names[key], key) for key in namesakes if key in names}
-    countries = Counter(code for stored in hits.ads for code in stored.content.countries or ())
+    for advertiser_id in namesakes:
+        if advertiser_id in names:
+            names[advertiser_id] = id_first(names[advertiser_id], advertiser_id)
+    countries: Counter[str] = Counter()
+    for stored in hits.ads:
+        countries.update(stored.content.countries or ())
     groups = [
         FacetGroup(_("Domain"), _facet_options(search, "domain", domains, domain_labels)),
         FacetGroup(_("Advertiser"), _facet_options(search, "advertiser", advertisers, names)),
@@ -311,7 +353,7 @@ def _ad_option(stored: StoredAd) -> Mapping[str, str]:
     ad, words, domain = stored.ad, stored.content.words, stored.domain
     return {
         "group": _("Ads"),
-        "words": ad_text(words.headline or words.description, 80),
+        "words": ad_text(words.headline or words.description, MAX_SUGGESTION_CHARS),
         "note": sanitise_text(ad.advertiser_name) if domain.advertiser_id else domain.unicode,
         "address": url_for("pages.ad", advertiser_id=ad.advertiser_id, creative_id=ad.creative_id),
     }
