@@ -1,33 +1,31 @@
-"""Paginate a domain's stored ads. A page costs the same, however many ads the domain has.
+"""Read a domain's stored ads, a page at a time, and turn their rows into `StoredAd` records.
 
-The indexes sort each ad format separately, newest first and undated ads last. Starting at the page
-token, a query reads a few dated and a few undated rows per format and merges them, so filters do
-not scan ads that they discard. The ads of a platform, or of an advertiser with few of the domain's
-ads, are collected into a temporary set first; a large advertiser's ads use the indexes directly.
+A visitor browses the ads of oak.example, newest first, and clicks "Older". That link has a *page
+token*, which names the last ad that the visitor saw, and `list_ads` returns the ads after that one.
+`ad_scan` builds the SQL that finds them, at the same cost however many ads the domain has.
 
-A period filter limits one date through the index, but must test the other row by row. To bound that
-work, a page ends at a *horizon*, the day by which it has scanned enough ads, even if it is not
-full.
+Other modules that select ads use `STORED_AD_COLUMNS`, `CONTENT_COLUMNS` and `JOIN_CONTENT_SQL` with
+`stored_ad`. These fragments need three aliases: `kept` for the selected rows of `ads`, `said` for
+their text, and `seen` for their pictures.
 """
 
 import base64
 import binascii
 import json
 import re
-from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
-from datetime import UTC, date, datetime, timedelta
-from functools import partial
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime, timedelta
 from string.templatelib import Template
 from typing import Any
 
 from sqlalchemy import Connection, Row
 
-from ppcfetch.ad_volume.running import is_listed_sql
 from ppcfetch.archive.ad import Ad, AdFormat, Preview, PreviewKind
-from ppcfetch.archive.ad_codes import FORMAT_CODES, FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
+from ppcfetch.archive.ad_codes import FORMATS_BY_CODE, PREVIEW_KINDS_BY_CODE
 from ppcfetch.archive.content import TextOrigin, Words
-from ppcfetch.catalogue.period import MAX_SCANNED_ADS, in_period_sql
+from ppcfetch.catalogue.ad_scan import AdScan, SortKey, is_small_advertiser
+from ppcfetch.catalogue.period import MAX_SCANNED_ADS
 from ppcfetch.catalogue.views import (
     AdList,
     AdQuery,
@@ -37,11 +35,10 @@ from ppcfetch.catalogue.views import (
     StoredContent,
     StoredPicture,
 )
-from ppcfetch.days import archive_day_sql, end_of, start_of
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.errors import NotFound
 from ppcfetch.infrastructure.database.rows import as_named_tuple, as_named_tuples
-from ppcfetch.infrastructure.database.sql import join_sql, run_sql
+from ppcfetch.infrastructure.database.sql import run_sql
 
 MAX_COLLECTED_ADS = 50_000
 """An advertiser's ads are collected and sorted without the indexes only up to this number."""
@@ -55,9 +52,9 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MICROSECOND = timedelta(microseconds=1)
 _ID_PATTERN = re.compile(r"[\x21-\x7e]{1,64}")
 _LOWEST_ID = "!"
+"""Of all IDs that `_ID_PATTERN` allows, this one sorts first."""
 _TOKEN_PART_COUNT = 4
 _UNREAD_CONTENT = StoredContent()
-_SORT_COLUMNS = {AdSort.FIRST_SHOWN: t"first_shown", AdSort.LAST_SHOWN: t"last_shown"}
 
 STORED_AD_COLUMNS = t"""
 kept.domain, kept.advertiser_id, kept.creative_id, kept.format, kept.first_shown, kept.last_shown,
@@ -102,49 +99,41 @@ class PageToken:
 
     def encoded(self) -> str:
         """Return the token as text for a link."""
-        shown = None if self.shown is None else (self.shown - _EPOCH) // _MICROSECOND
-        parts = [self.sort.value, shown, self.advertiser_id, self.creative_id]
+        microseconds = None
+        if self.shown is not None:
+            microseconds = (self.shown - _EPOCH) // _MICROSECOND
+        parts = [self.sort.value, microseconds, self.advertiser_id, self.creative_id]
         raw = json.dumps(parts, separators=(",", ":")).encode()
         return base64.urlsafe_b64encode(raw).decode("ascii").rstrip("=")
-
-
-@dataclass(frozen=True, slots=True)
-class _DateRange:
-    """The range of the sort column to scan, and whether to add ads that lack that date."""
-
-    since: datetime | None
-    """This bound is exclusive."""
-    until: datetime | None
-    with_undated: bool
-
-
-@dataclass(frozen=True, slots=True)
-class _Scan:
-    """What a listing reads of each ad format, and where it starts."""
-
-    ads: Template
-    """A query for the filtered ads of `wanted.format`. It ends in a WHERE clause."""
-    column: Template
-    """The date by which the ads are sorted."""
-    date_range: _DateRange
-    count: int
-    is_dated: bool
-    """False after an undated token, which only undated ads follow."""
-    shown: datetime | str
-    """The date at which to start, which may be "infinity" or "-infinity"."""
-    key: Template
-    """The advertiser ID and creative ID at which to start among the ads of that date."""
 
 
 def read_page_token(text: str | None, sort: AdSort) -> PageToken | None:
     """Decode a page token. Return None if it is missing, invalid or for another sort order."""
     if text is None or len(text) > MAX_TOKEN_LENGTH or not text.isascii():
         return None
+    padding = "=" * (-len(text) % 4)
     try:
-        parts = json.loads(base64.b64decode(text + "=" * (-len(text) % 4), b"-_", validate=True))
+        parts = json.loads(base64.b64decode(text + padding, b"-_", validate=True))
         return _token_from_json(parts, sort)
     except binascii.Error, ValueError, OverflowError, RecursionError:
         return None
+
+
+def _token_from_json(parts: object, sort: AdSort) -> PageToken | None:
+    if not isinstance(parts, list) or len(parts) != _TOKEN_PART_COUNT or parts[0] != sort.value:
+        return None
+    _, shown, advertiser, creative = parts
+    if not (_is_id(advertiser) and _is_id(creative)):
+        return None
+    if shown is None:
+        return PageToken(sort, None, advertiser, creative)
+    if type(shown) is not int:
+        return None
+    return PageToken(sort, _EPOCH + shown * _MICROSECOND, advertiser, creative)
+
+
+def _is_id(value: object) -> bool:
+    return isinstance(value, str) and _ID_PATTERN.fullmatch(value) is not None
 
 
 def list_ads(
@@ -161,52 +150,61 @@ def list_ads(
     With a period, only about `looked_at` ads are scanned, so a short or empty page need not be
     the last.
     """
-    collect = _is_small_advertiser(connection, query, max_collected)
-    read = partial(_read_rows, connection, query, collect=collect, count=limit + 1)
-    find_horizon = partial(_find_horizon, connection, query, max_ads=looked_at)
-    before = None if query.after else read_page_token(query.before, query.sort)
-    if before is not None:
-        until = None if collect else find_horizon(before, is_backwards=False)
-        rows = read(_newer_ads_sql, before, date_range=_date_range(query, until=until))
-        if len(rows) > limit:
-            page_rows = rows[1:]
-            return _build_page(page_rows, query.sort, newer=page_rows[0], older=page_rows[-1])
-        # Less than a page is left before the token: return the whole first page.
-    after = read_page_token(query.after, query.sort)
-    since = None if collect else find_horizon(after, is_backwards=True)
-    rows = read(_older_ads_sql, after, date_range=_date_range(query, since=since))
+    is_small = is_small_advertiser(connection, query, max_collected)
+    # One ad more than a page shows whether another page follows.
+    scan = AdScan(query, count=limit + 1, is_small_advertiser=is_small)
+
+    if not query.after:
+        end = _read_sort_key(query.before, query.sort)
+        if end is not None:
+            horizon = scan.find_newer_horizon(connection, end, max_ads=looked_at)
+            rows = _read_rows(connection, scan, scan.newer_ads_sql(end, horizon))
+            if len(rows) > limit:
+                page_rows = rows[1:]
+                return AdList(
+                    ads=tuple(stored_ads(page_rows)),
+                    older=_encode_token(page_rows[-1], query.sort),
+                    newer=_encode_token(page_rows[0], query.sort),
+                )
+            # At most one page of ads precedes the token, so return the whole first page instead.
+
+    start = _read_sort_key(query.after, query.sort)
+    horizon = scan.find_older_horizon(connection, start, max_ads=looked_at)
+    rows = _read_rows(connection, scan, scan.older_ads_sql(start, horizon))
     page_rows = rows[:limit]
-    page = _build_page(
-        page_rows,
-        query.sort,
-        newer=page_rows[0] if page_rows and after is not None else None,
-        older=page_rows[-1] if len(rows) > limit else None,
-    )
-    if since is None or page.older:
-        return page
-    # The scan stopped at the horizon, so the next page continues from there.
-    return replace(page, older=PageToken(query.sort, since, _LOWEST_ID, _LOWEST_ID).encoded())
+
+    newer_token = None
+    if page_rows and start is not None:
+        newer_token = _encode_token(page_rows[0], query.sort)
+    older_token = None
+    if len(rows) > limit:
+        older_token = _encode_token(page_rows[-1], query.sort)
+    elif horizon is not None:
+        # The scan stopped at its horizon, so the next page continues from there.
+        older_token = PageToken(query.sort, horizon, _LOWEST_ID, _LOWEST_ID).encoded()
+    return AdList(ads=tuple(stored_ads(page_rows)), older=older_token, newer=newer_token)
 
 
 def newest_ads(
     connection: Connection, query: AdQuery, count: int, *, before: datetime | None = None
 ) -> Sequence[StoredAd]:
     """Return up to `count` ads in the query's order, going back from `before` if given."""
-    start = None if before is None else PageToken(query.sort, before, "", "")
-    collect = _is_small_advertiser(connection, query, MAX_COLLECTED_ADS)
-    rows = _read_rows(connection, query, _older_ads_sql, start, collect=collect, count=count)
-    return stored_ads(rows)
+    start = None
+    if before is not None:
+        start = SortKey(before, advertiser_id="", creative_id="")
+    is_small = is_small_advertiser(connection, query, MAX_COLLECTED_ADS)
+    scan = AdScan(query, count, is_small)
+    return stored_ads(_read_rows(connection, scan, scan.older_ads_sql(start)))
 
 
 def unread_or_young_ads(
     connection: Connection, query: AdQuery, count: int, young_from: datetime
 ) -> Sequence[StoredAd]:
     """Filter `newest_ads` to ads whose content is unread or that began since `young_from`."""
-    collect = _is_small_advertiser(connection, query, MAX_COLLECTED_ADS)
-    where = t"WHERE coalesce(state, 'waiting') = 'waiting' OR first_shown >= {young_from}"
-    rows = _read_rows(
-        connection, query, _older_ads_sql, None, collect=collect, count=count, where=where
-    )
+    is_small = is_small_advertiser(connection, query, MAX_COLLECTED_ADS)
+    scan = AdScan(query, count, is_small)
+    is_unread_or_young = t"coalesce(state, 'waiting') = 'waiting' OR first_shown >= {young_from}"
+    rows = _read_rows(connection, scan, scan.older_ads_sql(start=None), is_unread_or_young)
     return stored_ads(rows)
 
 
@@ -228,210 +226,30 @@ def read_ad_records(
     return tuple(map(stored_ad, rows))
 
 
-def _date_range(
-    query: AdQuery, *, since: datetime | None = None, until: datetime | None = None
-) -> _DateRange:
-    """Return the range of sort dates that the query covers; `since` and `until` are horizons."""
-    bounds, period = query.bounds, query.period
-    if query.sort is AdSort.FIRST_SHOWN:
-        since = since or bounds.first_after
-        return _DateRange(since, until or period.end, with_undated=since is None)
-    # Sorted by last showing. The lower bound is exclusive, so it lies just before the period.
-    since = since or bounds.last_after
-    before_period = period.start - _MICROSECOND if period.start else None
-    lower_bound = max(filter(None, [since, before_period]), default=None)
-    return _DateRange(lower_bound, until or bounds.last_until, with_undated=since is None)
-
-
-def _find_horizon(
-    connection: Connection,
-    query: AdQuery,
-    token: PageToken | None,
-    *,
-    max_ads: int,
-    is_backwards: bool,
-) -> datetime | None:
-    """Return the time at which a scan has passed `max_ads` ads, or None if no limit is needed."""
-    by_first_shown = query.sort is AdSort.FIRST_SHOWN
-    # A horizon is needed only if the period limits the date that the index is not sorted by.
-    unindexed_bound = query.period.first if by_first_shown else query.period.last
-    if query.platform or not unindexed_bound:
-        return None
-    token_date = token.shown if token else None
-    if is_backwards and token and not token_date:  # Only undated ads are left.
-        return None
-    date_range = _date_range(query)
-    if is_backwards:
-        since, until = date_range.since, token_date or date_range.until
-    else:
-        since, until = token_date, date_range.until
-    since_day = archive_day_sql(t"CAST({since or '-infinity'} AS timestamptz)")
-    until_day = archive_day_sql(t"CAST({until or 'infinity'} AS timestamptz)")
-    advertiser_id = query.advertiser_id or ""
-    direction = -1 if is_backwards else 1
-    # The day comes from a running total of the daily counters. Only whole days count, so that the
-    # result is always inside the range.
-    statement = t"""
-        SELECT day FROM (
-            SELECT day, sum(sum(CASE WHEN {by_first_shown} THEN started ELSE ended END))
-                OVER (ORDER BY (day - date 'epoch') * {direction}) AS passed
-            FROM ad_days
-            WHERE domain = {query.domain.name} AND advertiser_id = {advertiser_id}
-                AND day > {since_day} AND day < {until_day}
-            GROUP BY day
-        ) days
-        WHERE passed > {max_ads} ORDER BY passed, (day - date 'epoch') * {direction} LIMIT 1
-    """
-    day: date | None = run_sql(connection, statement).scalar()
-    if day is None:
-        return None
-    return start_of(day) - _MICROSECOND if is_backwards else end_of(day)
-
-
-def _read_rows(  # noqa: PLR0913 - keywords with defaults
-    connection: Connection,
-    query: AdQuery,
-    scan_sql: Callable[[_Scan], Template],
-    token: PageToken | None,
-    *,
-    collect: bool,
-    count: int,
-    date_range: _DateRange | None = None,
-    where: Template = t"",
+def _read_rows(
+    connection: Connection, scan: AdScan, select_ads: Template, condition: Template = t"true"
 ) -> Sequence[Row[Any]]:
-    """Return the ads that `scan_sql` finds from a token on, newest first, with their content.
+    """Run one of a scan's queries, and return its ads with their content, newest first.
 
-    `collect` gathers the advertiser's ads first. `where` filters the `count` ads that were found.
+    `condition` filters the ads that the scan has found, and may use their content.
     """
-    with_clause, source = _source_sql(query, collect=collect)
-    scan = _plan_scan(query, source, token, date_range or _date_range(query), count=count)
-    formats = sorted(FORMATS_BY_CODE) if query.format is None else [FORMAT_CODES[query.format]]
-    statement = t"""
-        {with_clause}
-        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS} FROM (
-            SELECT found.* FROM unnest(CAST({formats} AS smallint[])) AS wanted (format)
-            {scan_sql(scan)}
-        ) kept LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
+    select_with_content = t"""
+        {scan.with_clause_sql()}
+        SELECT kept.*, advertisers.name, {CONTENT_COLUMNS}
+        FROM ({select_ads}) kept
+        LEFT JOIN advertisers ON advertisers.advertiser_id = kept.advertiser_id
         {JOIN_CONTENT_SQL}
-        {where}
-        ORDER BY {scan.column} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
+        WHERE {condition}
+        ORDER BY {scan.sort_column} DESC NULLS LAST, kept.advertiser_id, kept.creative_id
     """
-    return run_sql(connection, statement).all()
+    return run_sql(connection, select_with_content).all()
 
 
-def _source_sql(query: AdQuery, *, collect: bool) -> tuple[Template, Template]:
-    """Return a WITH clause, which may be empty, and the table in which to look for the ads."""
-    if query.platform:
-        collected = t"""
-            SELECT ad.* FROM ad_content content CROSS JOIN LATERAL (
-                SELECT * FROM ads
-                WHERE domain = {query.domain.name} AND advertiser_id = content.advertiser_id
-                    AND creative_id = content.creative_id
-                OFFSET 0
-            ) ad
-            WHERE content.domain = {query.domain.name}
-                AND CAST({query.platform} AS text) = ANY(platforms)
-        """
-    elif collect:
-        collected = t"""
-            SELECT * FROM ads
-            WHERE domain = {query.domain.name} AND advertiser_id = {query.advertiser_id}
-        """
-    else:
-        return t"", t"ads"
-    return t"WITH collected AS MATERIALIZED ({collected})", t"collected"
-
-
-def _plan_scan(
-    query: AdQuery, source: Template, token: PageToken | None, date_range: _DateRange, *, count: int
-) -> _Scan:
-    conditions = [t"domain = {query.domain.name} AND format = wanted.format"]
-    if query.advertiser_id is None:
-        conditions.append(t"true")
-    else:
-        conditions.append(t"advertiser_id = {query.advertiser_id}")
-    if query.bounds.listing:
-        conditions.append(is_listed_sql(query.bounds.listing))
-    if query.period:
-        conditions.append(in_period_sql(query.period))
-
-    if token is None:  # All ads qualify.
-        shown, advertiser_id, creative_id = date_range.until or "infinity", "", ""
-    else:
-        shown = token.shown or "-infinity"
-        advertiser_id, creative_id = token.advertiser_id, token.creative_id
-    return _Scan(
-        ads=t"SELECT * FROM {source} WHERE {join_sql(t' AND ', conditions)}",
-        column=_SORT_COLUMNS[query.sort],
-        date_range=date_range,
-        count=count,
-        is_dated=token is None or token.shown is not None,
-        shown=shown,
-        key=t"({advertiser_id}, {creative_id})",
-    )
-
-
-def _older_ads_sql(scan: _Scan) -> Template:
-    """Return the join and sorting by which `_read_rows` finds the ads after the page token."""
-    column, since = scan.column, scan.date_range.since or "-infinity"
-    return t"""
-        CROSS JOIN LATERAL (
-            (
-                {scan.ads} AND {column} > {since} AND {column} <= {scan.shown}
-                    AND ({column} < {scan.shown} OR (advertiser_id, creative_id) > {scan.key})
-                ORDER BY {column} DESC NULLS LAST, advertiser_id, creative_id LIMIT {scan.count}
-            ) UNION ALL (
-                -- Undated ads come last. After a dated token, they are read from their start.
-                {scan.ads} AND {scan.date_range.with_undated} AND {column} IS NULL
-                    AND ({scan.is_dated} OR (advertiser_id, creative_id) > {scan.key})
-                ORDER BY advertiser_id, creative_id LIMIT {scan.count}
-            )
-        ) found
-        ORDER BY {column} DESC NULLS LAST, advertiser_id, creative_id LIMIT {scan.count}
-    """
-
-
-def _newer_ads_sql(scan: _Scan) -> Template:
-    """Return the join and sorting for the ads that directly precede the page token."""
-    column, until = scan.column, scan.date_range.until or "infinity"
-    return t"""
-        CROSS JOIN LATERAL (
-            (
-                {scan.ads} AND NOT {scan.is_dated} AND {column} IS NULL
-                    AND (advertiser_id, creative_id) < {scan.key}
-                ORDER BY advertiser_id DESC, creative_id DESC LIMIT {scan.count}
-            ) UNION ALL (
-                {scan.ads} AND {column} >= {scan.shown} AND {column} <= {until}
-                    AND ({column} > {scan.shown} OR (advertiser_id, creative_id) < {scan.key})
-                ORDER BY {column} NULLS FIRST, advertiser_id DESC, creative_id DESC
-                LIMIT {scan.count}
-            )
-        ) found
-        ORDER BY {column} NULLS FIRST, advertiser_id DESC, creative_id DESC LIMIT {scan.count}
-    """
-
-
-def _is_small_advertiser(connection: Connection, query: AdQuery, max_collected: int) -> bool:
-    """Return whether the query's advertiser has at most `max_collected` ads, and no majority."""
-    if query.advertiser_id is None:
-        return False
-    # If an advertiser has most of the domain's ads, scanning the domain's index is faster.
-    statement = t"""
-        SELECT advertiser.ads <= least({max_collected}, domains.ads - advertiser.ads)
-        FROM domain_advertisers advertiser JOIN domains USING (domain)
-        WHERE domain = {query.domain.name} AND advertiser_id = {query.advertiser_id}
-    """
-    return run_sql(connection, statement, plan_once=True).scalar() is not False
-
-
-def _build_page(
-    rows: Sequence[Row[Any]], sort: AdSort, *, newer: Row[Any] | None, older: Row[Any] | None
-) -> AdList:
-    return AdList(
-        ads=tuple(stored_ads(rows)),
-        older=None if older is None else _encode_token(older, sort),
-        newer=None if newer is None else _encode_token(newer, sort),
-    )
+def _read_sort_key(token_text: str | None, sort: AdSort) -> SortKey | None:
+    token = read_page_token(token_text, sort)
+    if token is None:
+        return None
+    return SortKey(token.shown, token.advertiser_id, token.creative_id)
 
 
 def _encode_token(row: Row[Any], sort: AdSort) -> str:
@@ -466,11 +284,16 @@ def _ad_from_row(row: Row[Any]) -> StoredAd:
         first_check_id=row.first_fetch_id,
         last_check_id=row.last_fetch_id,
         changed_check_id=row.changed_fetch_id,
-        content=_content_from_row(row) if row.state else _UNREAD_CONTENT,
+        content=_content_from_row(row),
     )
 
 
 def _content_from_row(row: Row[Any]) -> StoredContent:
+    if not row.state:  # The ad has no row in `ad_content`.
+        return _UNREAD_CONTENT
+    picture = None
+    if row.hash is not None:
+        picture = StoredPicture(row.hash, row.width, row.height)
     return StoredContent(
         state=ContentState(row.state),
         problem=row.problem,
@@ -486,7 +309,7 @@ def _content_from_row(row: Row[Any]) -> StoredContent:
             language=row.language,
             video_id=row.video_id,
         ),
-        picture=None if row.hash is None else StoredPicture(row.hash, row.width, row.height),
+        picture=picture,
         look=row.look,
         wording=row.wording,
         countries=None if row.countries is None else tuple(row.countries),
@@ -497,20 +320,3 @@ def _content_from_row(row: Row[Any]) -> StoredContent:
         unread=row.unread,
         edited_at=row.edited_at,
     )
-
-
-def _token_from_json(parts: object, sort: AdSort) -> PageToken | None:
-    if not isinstance(parts, list) or len(parts) != _TOKEN_PART_COUNT or parts[0] != sort.value:
-        return None
-    _, shown, advertiser, creative = parts
-    if not (_is_id(advertiser) and _is_id(creative)):
-        return None
-    if shown is None:
-        return PageToken(sort, None, advertiser, creative)
-    if type(shown) is not int:
-        return None
-    return PageToken(sort, _EPOCH + shown * _MICROSECOND, advertiser, creative)
-
-
-def _is_id(value: object) -> bool:
-    return isinstance(value, str) and _ID_PATTERN.fullmatch(value) is not None

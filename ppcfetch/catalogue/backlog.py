@@ -8,12 +8,12 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from datetime import timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.downloads import DownloadEstimate, estimate_downloads
 from ppcfetch.catalogue.transcriber import read_transcriber
 from ppcfetch.formatting import _, duration, format_moment, plural
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.sql import run_sql
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,38 +29,35 @@ class Backlog:
     @property
     def ads(self) -> int:
         """How many ads will be read. Ads that wait for OCR count only if a transcriber runs."""
-        return self.ads_to_download + (self.ads_to_transcribe if self.has_transcriber else 0)
+        if self.has_transcriber:
+            return self.ads_to_download + self.ads_to_transcribe
+        return self.ads_to_download
 
     def __bool__(self) -> bool:
         return self.ads > 0
 
 
-_COUNT_WORK_SQL = """
-WITH downloads AS (
-    SELECT coalesce(sum(ads), 0) AS ads_to_download,
-        -- Domains take turns, so the one that needs the most downloads finishes last.
-        coalesce(max(pictures), 0) AS max_pictures, coalesce(max(scripts), 0) AS max_scripts
-    FROM preview_backlog  -- one row per domain
-    WHERE {domain_filter}
-), ocr AS (
-    SELECT count(*) AS ads_to_transcribe, count(DISTINCT picture) AS stored_pictures
-    FROM ad_content
-    WHERE to_transcribe AND picture IS NOT NULL AND {domain_filter}
-)
-SELECT * FROM downloads, ocr
-"""
-_COUNT_ALL_WORK = text(_COUNT_WORK_SQL.format(domain_filter="true"))
-_COUNT_WORK_OF_DOMAINS = planned_once(
-    _COUNT_WORK_SQL.format(domain_filter="domain = ANY(CAST(:domains AS text[]))")
-)
-
-
 def read_backlog(connection: Connection, domains: Collection[str] | None = None) -> Backlog:
     """Return the combined backlog of the given domains, or of all domains for None."""
-    if domains is None:
-        work = connection.execute(_COUNT_ALL_WORK).one()
-    else:
-        work = connection.execute(_COUNT_WORK_OF_DOMAINS, {"domains": list(domains)}).one()
+    is_selected_domain = t"true"
+    if domains is not None:
+        is_selected_domain = t"domain = ANY(CAST({list(domains)} AS text[]))"
+    # A single row, with the work that is left for downloads and for OCR.
+    count_work = t"""
+        WITH downloads AS (
+            SELECT coalesce(sum(ads), 0) AS ads_to_download,
+                -- Domains take turns, so the one that needs the most downloads finishes last.
+                coalesce(max(pictures), 0) AS max_pictures, coalesce(max(scripts), 0) AS max_scripts
+            FROM preview_backlog  -- one row per domain
+            WHERE {is_selected_domain}
+        ), ocr AS (
+            SELECT count(*) AS ads_to_transcribe, count(DISTINCT picture) AS stored_pictures
+            FROM ad_content
+            WHERE to_transcribe AND picture IS NOT NULL AND {is_selected_domain}
+        )
+        SELECT * FROM downloads, ocr
+    """
+    work = run_sql(connection, count_work, plan_once=domains is not None).one()
     if not work.ads_to_download and not work.ads_to_transcribe:
         return Backlog()
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.catalogue.figures import ALL_ADVERTISERS, Bounds
 from ppcfetch.catalogue.period import Period
@@ -18,24 +18,10 @@ from ppcfetch.catalogue.views import AdQuery, AdSort
 from ppcfetch.days import start_of
 from ppcfetch.errors import InvalidFilter
 from ppcfetch.formatting import _, day
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _EXCLUSIVE_FILTERS = ("started", "ended", "shown", "from", "to", "platform")
 """A cohort cannot be combined with these filters: the daily counters cannot count the result."""
-
-_COUNT_COHORT = text("""
-SELECT CAST(coalesce(sum(CASE WHEN :by_start THEN started ELSE ended END), 0) AS bigint)
-FROM ad_days
-WHERE domain = :domain AND advertiser_id = :advertiser AND day BETWEEN :first AND :last
-    AND format = ANY(CAST(:formats AS smallint[]))
-""")
-
-# An ad's last day before a gap is `first_day - 1`. An empty :advertiser matches all advertisers.
-_COUNT_RESUMED = text("""
-SELECT count(DISTINCT (advertiser_id, creative_id))
-FROM ad_pauses JOIN ads USING (domain, advertiser_id, creative_id)
-WHERE domain = :domain AND first_day - 1 BETWEEN :first AND :last AND last_shown > :end
-    AND format = ANY(CAST(:formats AS smallint[])) AND :advertiser IN ('', advertiser_id)
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,13 +43,15 @@ class Cohort:
                 _("“{}” cannot be combined with “{}”.").format(name, conflicting[0])
             )
         first, dots, last = arguments[name].partition("..")
-        return cls(Period.parse(first, last if dots else first), by_start=name == "started")
+        if not dots:  # A single day.
+            last = first
+        return cls(Period.parse(first, last), by_start=name == "started")
 
     def __str__(self) -> str:
         template = _("first shown {}") if self.by_start else _("last shown {}")
-        return template.format(
-            day(self.days.first) if self.days.first == self.days.last else self.days
-        )
+        if self.days.first == self.days.last:
+            return template.format(day(self.days.first))
+        return template.format(self.days)
 
     @property
     def arguments(self) -> dict[str, str]:
@@ -83,7 +71,18 @@ class Cohort:
 
 def count_cohort(connection: Connection, cohort: Cohort, query: AdQuery) -> int:
     """Return how many ads of a query's domain, format and advertiser are in a cohort."""
-    count: int = connection.execute(_COUNT_COHORT, _query_parameters(cohort, query)).scalar_one()
+    advertiser_id = query.advertiser_id or ALL_ADVERTISERS
+    first_day, last_day = cohort.days.first or date.min, cohort.days.last or date.max
+    count_ads = t"""
+        SELECT CAST(
+            coalesce(sum(CASE WHEN {cohort.by_start} THEN started ELSE ended END), 0) AS bigint
+        )
+        FROM ad_days
+        WHERE domain = {query.domain.name} AND advertiser_id = {advertiser_id}
+            AND day BETWEEN {first_day} AND {last_day}
+            AND format = ANY(CAST({format_codes(query.format)} AS smallint[]))
+    """
+    count: int = run_sql(connection, count_ads).scalar_one()
     return count
 
 
@@ -91,17 +90,18 @@ def count_resumed(connection: Connection, cohort: Cohort, query: AdQuery) -> int
     """Return how many ads have left a cohort of ended ads, because they were shown again."""
     if cohort.by_start:
         return 0
-    count: int = connection.execute(_COUNT_RESUMED, _query_parameters(cohort, query)).scalar_one()
+    advertiser_id = query.advertiser_id or ALL_ADVERTISERS
+    first_day, last_day = cohort.days.first or date.min, cohort.days.last or date.max
+    count_ads = t"""
+        SELECT count(DISTINCT (advertiser_id, creative_id))
+        FROM ad_pauses
+        JOIN ads USING (domain, advertiser_id, creative_id)
+        WHERE domain = {query.domain.name}
+            -- The ad's last day before the pause is within the cohort's days.
+            AND ad_pauses.first_day - 1 BETWEEN {first_day} AND {last_day}
+            AND last_shown > {cohort.days.end}
+            AND format = ANY(CAST({format_codes(query.format)} AS smallint[]))
+            AND {advertiser_id} IN ('', advertiser_id)  -- An empty ID matches all advertisers.
+    """
+    count: int = run_sql(connection, count_ads).scalar_one()
     return count
-
-
-def _query_parameters(cohort: Cohort, query: AdQuery) -> dict[str, object]:
-    return {
-        "by_start": cohort.by_start,
-        "first": cohort.days.first or date.min,
-        "last": cohort.days.last or date.max,
-        "end": cohort.days.end,
-        "domain": query.domain.name,
-        "advertiser": query.advertiser_id or ALL_ADVERTISERS,
-        "formats": format_codes(query.format),
-    }

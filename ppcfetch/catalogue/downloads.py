@@ -7,26 +7,12 @@ downloads. Pictures and scripts have separate rate limits, and are downloaded in
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
 
-from sqlalchemy import Connection, text
+from sqlalchemy import Connection
 
 from ppcfetch.archive.pace import Pace, RequestKind, read_pace
+from ppcfetch.infrastructure.database.sql import run_sql
 
 _DOWNLOADS_PER_SECOND_WITHOUT_LIMIT = 10.0
-
-_SELECT_DOWNLOAD_QUEUE = text("""
-SELECT clock_timestamp() AS now,
-    coalesce(sum(least(pictures, :own_pictures)), 0) AS all_pictures,
-    coalesce(sum(least(scripts, :own_scripts)), 0) AS all_scripts,
-    EXISTS (SELECT FROM pauses WHERE pool = 'bulk') AS is_paused,
-    (
-        -- Null if any download job is due within a minute.
-        SELECT min(due_at) FROM jobs
-        WHERE kind = 'previews' AND state IN ('queued', 'running')
-            AND kind <> 'walk'  -- Redundant, but it lets the planner use a partial index.
-        HAVING min(due_at) > clock_timestamp() + interval '1 minute'
-    ) AS jobs_postponed_until
-FROM preview_backlog  -- One row per domain, with the downloads that it needs.
-""")
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,8 +33,21 @@ def estimate_downloads(
     connection: Connection, own_pictures: int, own_scripts: int
 ) -> DownloadEstimate:
     """Return the estimate for a domain that needs this many downloads of each kind."""
-    parameters = {"own_pictures": own_pictures, "own_scripts": own_scripts}
-    queue = connection.execute(_SELECT_DOWNLOAD_QUEUE, parameters).one()
+    select_queue = t"""
+        SELECT clock_timestamp() AS now,
+            coalesce(sum(least(pictures, {own_pictures})), 0) AS all_pictures,
+            coalesce(sum(least(scripts, {own_scripts})), 0) AS all_scripts,
+            EXISTS (SELECT FROM pauses WHERE pool = 'bulk') AS is_paused,
+            (
+                -- Null if any download job is due within a minute.
+                SELECT min(due_at) FROM jobs
+                WHERE kind = 'previews' AND state IN ('queued', 'running')
+                    AND kind <> 'walk'  -- Redundant, but it lets the planner use a partial index.
+                HAVING min(due_at) > clock_timestamp() + interval '1 minute'
+            ) AS jobs_postponed_until
+        FROM preview_backlog  -- One row per domain, with the downloads that it needs.
+    """
+    queue = run_sql(connection, select_queue).one()
     picture_pace = read_pace(connection, RequestKind.PICTURES)
     script_pace = read_pace(connection, RequestKind.SCRIPTS)
     picture_duration = _duration(picture_pace, queue.all_pictures)
@@ -57,8 +56,11 @@ def estimate_downloads(
     script_outage = script_pace.outage if own_scripts else ""
     # A block or a used-up daily budget stops both kinds alike, so either pace has the time.
     resumes_at = picture_pace.continues_at or queue.jobs_postponed_until
+    delay = timedelta(0)
+    if resumes_at:
+        delay = resumes_at - queue.now
     return DownloadEstimate(
-        delay=resumes_at - queue.now if resumes_at else timedelta(0),
+        delay=delay,
         resumes_at=resumes_at,
         duration=max(picture_duration, script_duration),
         all_pictures=queue.all_pictures,

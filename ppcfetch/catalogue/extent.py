@@ -1,11 +1,18 @@
-"""Say whether the stored ads of a target (a domain or advertiser) are all or a part, and why.
+"""Say whether all ads of a target (a domain or advertiser) are stored or only a part, and why.
 
-Pages, reports, notifications, downloads, the API and the commands all take this from an `Extent`,
-so that none of them presents a part as the whole. `ppcfetch.checks.lifecycle.coverage` explains how
-a check comes to miss ads.
+Suppose that the first check of oak.example is stopped after 120 of about 400 ads. Its page must
+then say "at least 120 ads", and give the reason. Pages, reports, notifications, downloads, the API
+and the commands all take this from an `Extent`, so that none of them presents a part as the whole.
 
-An `Extent` also has the target's latest count of running ads, which can be a minimum although all
-listed ads are stored (see `ppcfetch.ad_volume.minimums`).
+An `Extent` answers four separate questions:
+
+- `is_partial`: may any ads be missing? If so, `reason` says why.
+- `is_lower_bound`: are the counts of all ads and advertisers minimums, shown with "at least"?
+- `is_running_lower_bound`: is the count of running ads a minimum? It can be one although all listed
+  ads are stored (see `ppcfetch.ad_volume.minimums`), and exact although older ads are missing.
+- `may_lack_running_ads`: may checks have missed an ad that still runs, so that it seems stopped?
+
+`ppcfetch.checks.lifecycle.coverage` explains how a check comes to miss ads.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -65,19 +72,25 @@ _REMEDIES = {
 
 REASON_SQL = t"""
 CASE
+    -- No check is complete, but ads are stored, or the archive has said that there are some.
     WHEN domains.checked_at IS NULL THEN
         CASE WHEN domains.ads > 0 OR domains.total_lower > 0 THEN {PartialReason.UNFINISHED} END
-    WHEN domains.stays_short THEN
-        CASE WHEN domains.may_be_cut_since IS NULL
-            THEN {PartialReason.SHORT_LIST} ELSE {PartialReason.MAY_BE_CUT} END
+
+    -- The archive's listing ends early. If that is only suspected, may_be_cut_since is set.
+    WHEN domains.stays_short AND domains.may_be_cut_since IS NULL THEN {PartialReason.SHORT_LIST}
+    WHEN domains.stays_short THEN {PartialReason.MAY_BE_CUT}
+
+    -- The checks since gap_after may have missed running ads. The last complete check shows why.
     WHEN domains.gap_after IS NOT NULL THEN
         CASE WHEN (
-            -- The gap is that of the last complete check, unless its loss of ads is unconfirmed.
-            SELECT broke_off FROM fetches
-            WHERE domain = domains.domain AND state = 'done' AND NOT is_doubted
+            SELECT broke_off FROM fetches  -- one row for each check
+            WHERE domain = domains.domain AND state = 'done'
+                AND NOT is_doubted  -- Skip a check whose loss of ads is unconfirmed.
             ORDER BY id DESC LIMIT 1
         ) THEN {PartialReason.SHORT_LIST} ELSE {PartialReason.DELAYED} END
-    -- Comparing the times spares most domains the look-up of their checks.
+
+    -- A check after the last complete one has ended midway. Comparing the times first spares most
+    -- domains the look-up of their checks.
     WHEN domains.attempted_at > domains.checked_at THEN (
         SELECT {PartialReason.INTERRUPTED} FROM fetches
         WHERE domain = domains.domain AND id > domains.complete_fetch_id
@@ -86,7 +99,7 @@ CASE
     )
 END
 """
-"""`Extent.reason` for a row of `domains`."""
+"""`Extent.reason` for a row of `domains`; null if no ads are known to be missing."""
 IS_PARTIAL_SQL = t"{REASON_SQL} IS NOT NULL"
 """`Extent.is_partial` for a row of `domains`."""
 IS_LOWER_BOUND_SQL = HAS_GAP_SQL
@@ -97,7 +110,8 @@ JOIN_COUNT_SQL = t"""
 LEFT JOIN (
     SELECT domain AS counted_domain, fetch_id AS counted_check, checked_on AS counted_on,
         running_ads, {KNOWN_UNTIL_SQL} AS known_until,
-        -- Earlier rules replace a count without updating its mark.
+        -- `rules` is the version of the counting rules. A worker with rules before version 2
+        -- stores a new count without updating is_minimum, which may therefore be outdated.
         CASE WHEN rules >= 2 THEN is_minimum END AS is_count_minimum
     FROM domain_activity
 ) latest_count ON counted_domain = domains.domain
@@ -106,6 +120,7 @@ LEFT JOIN (
 EXTENT_COLUMNS = t"""
 {REASON_SQL} AS partial_reason, {MAY_LACK_RUNNING_ADS_SQL} AS has_recent_gap,
 domains.total_lower, domains.total_upper, running_ads, counted_on, is_count_minimum, known_until,
+-- The time of the counted check, but only if that is not the last complete check.
 CASE WHEN counted_check <> domains.complete_fetch_id THEN coalesce(
     (SELECT checked_at FROM complete_checks WHERE id = counted_check),
     {start_of_sql(t"counted_on")} -- Retention has deleted the check.
@@ -135,11 +150,12 @@ class Extent:
     total: TotalRange | None = None
     """The archive's own estimate of the number of ads."""
     early_count: EarlyCount | None = None
-    """The running ads, until a check is complete."""
+    """A count of the running ads that is made before the first check is complete."""
     running: RunningCount | None = None
     """The latest count of running ads, or else the early count, if there is one."""
     counted_at: datetime | None = None
-    """The time of the check that `running` describes, if a newer complete check is not counted."""
+    """Usually None, because `running` is from the last complete check. If `running` is from an
+    earlier check, this is the time of that check; see `time_of_count`."""
     known_until: date | None = None
     """The last day on which a trusted check has read all running ads."""
 
@@ -156,21 +172,27 @@ class Extent:
     @property
     def is_running_lower_bound(self) -> bool:
         """Whether the count of running ads is a minimum."""
-        return self.running.is_lower_bound if self.running else self.is_lower_bound
+        if self.running is None:
+            return self.is_lower_bound
+        return self.running.is_lower_bound
 
     @property
     def running_ads(self) -> int | None:
         """The number in `running`, if there is one."""
-        return self.running.ads if self.running else None
+        if self.running is None:
+            return None
+        return self.running.ads
 
     @property
     def cause(self) -> str:
-        """A clause such as "no check is complete yet"; empty if the ads are whole."""
-        return _CAUSES[self.reason] if self.reason else ""
+        """A clause such as "no check is complete yet"; empty if no ads are missing."""
+        if self.reason is None:
+            return ""
+        return _CAUSES[self.reason]
 
     @property
     def explanation(self) -> str:
-        """A sentence on why ads may be missing, which a client can understand; or nothing."""
+        """The `cause` as a whole sentence, which a client can understand; or nothing."""
         if self.reason is None:
             return ""
         if not self.is_lower_bound:
@@ -184,19 +206,24 @@ class Extent:
     @property
     def note(self) -> str:
         """The `explanation`, and a sentence on what will change that; or nothing."""
-        return f"{self.explanation} {_REMEDIES[self.reason]}" if self.reason else ""
+        if self.reason is None:
+            return ""
+        return f"{self.explanation} {_REMEDIES[self.reason]}"
 
     def time_of_count(self, checked_at: datetime | None) -> datetime | None:
-        """Return the time to give beside `running`. `checked_at` is the last complete check's.
+        """Return the time of the check whose ads `running` counts.
 
-        A worker counts the ads of a scheduled check some seconds after its end, and does not count
-        those of a check whose loss of ads is unconfirmed.
+        That is usually `checked_at`, the time of the last complete check. But a worker counts the
+        ads of a scheduled check some seconds after its end, and does not count those of a check
+        whose loss of ads is unconfirmed. In both cases, the count is still from an earlier check.
         """
         return self.counted_at or checked_at
 
     def gone_quiet(self, counted: int) -> int:
         """Return how many of the ads that were `counted` as gone quiet are known to be so."""
-        return 0 if self.may_lack_running_ads else counted
+        if self.may_lack_running_ads:
+            return 0
+        return counted
 
     def format_count(self, count: int | None) -> str:
         """Format a count of the target's ads or advertisers for a table: see `format_minimum`."""
@@ -204,18 +231,25 @@ class Extent:
 
     def at_least(self, phrase: str) -> str:
         """Put "at least" before a phrase such as "12 ads", if counts are minimums."""
-        return _("at least {}").format(phrase) if self.is_lower_bound else phrase
+        if self.is_lower_bound:
+            return _("at least {}").format(phrase)
+        return phrase
 
     @property
     def fields(self) -> dict[str, Any]:
         """The values of `EXTENT_FIELDS` by name, ready for JSON."""
+        early_count_on = total_min = total_max = None
+        if self.early_count:
+            early_count_on = self.early_count.day.isoformat()
+        if self.total:
+            total_min, total_max = self.total.lower, self.total.upper
         values = (
             self.is_partial,
             self.reason,
             self.is_running_lower_bound,
-            self.early_count and self.early_count.day.isoformat(),
-            self.total and self.total.lower,
-            self.total and self.total.upper,
+            early_count_on,
+            total_min,
+            total_max,
         )
         return dict(zip(EXTENT_FIELDS, values, strict=True))
 
@@ -235,7 +269,9 @@ def format_minimum(count: int | None, *, is_lower_bound: bool) -> str:
     """Format a count as "12", or a lower bound as "at least 12" or "none found"."""
     if count is None or not is_lower_bound:
         return number(count)
-    return _("at least {}").format(number(count)) if count else _("none found")
+    if count == 0:
+        return _("none found")
+    return _("at least {}").format(number(count))
 
 
 def has_missed_ads(check: Check) -> bool:
@@ -253,36 +289,53 @@ def describe_missed_ads(check: Check) -> str:
 
 
 def extent_of(row: Row[Any]) -> Extent:
-    """Return the extent in a row with `EXTENT_COLUMNS`. Some counts need `extents_of`."""
-    reason = row.partial_reason and PartialReason(row.partial_reason)
+    """Return the extent in a row with `EXTENT_COLUMNS`, without any further query.
+
+    Its `running` is None in two cases for which `extents_of` can look the count up.
+    """
+    reason = None
+    if row.partial_reason:
+        reason = PartialReason(row.partial_reason)
     running = None
     if row.is_count_minimum is not None:
-        running = RunningCount(row.running_ads, row.counted_on, row.is_count_minimum)
-    may_lack_running_ads = row.has_recent_gap or reason is PartialReason.UNFINISHED
+        running = RunningCount(row.running_ads, row.counted_on, is_lower_bound=row.is_count_minimum)
     return Extent(
-        reason, may_lack_running_ads, total_of(row), None, running, row.counted_at, row.known_until
+        reason=reason,
+        may_lack_running_ads=row.has_recent_gap or reason is PartialReason.UNFINISHED,
+        total=total_of(row),
+        running=running,
+        counted_at=row.counted_at,
+        known_until=row.known_until,
     )
 
 
 def extents_of(connection: Connection, rows: Sequence[Row[Any]]) -> Mapping[str, Extent]:
-    """Return the extents in rows with `domain` and `EXTENT_COLUMNS`, with all their counts."""
+    """Return the extents in rows with `domain` and `EXTENT_COLUMNS`, by domain.
+
+    Unlike `extent_of`, this also looks up the counts of running ads that the rows cannot supply.
+    """
     extents = {row.domain: extent_of(row) for row in rows}
-    unfinished = [
-        DomainName(name)
-        for name, extent in extents.items()
-        if extent.reason is PartialReason.UNFINISHED
-    ]
-    early_counts = read_early_counts(connection, unfinished) if unfinished else {}
-    for target, count in early_counts.items():
-        running = RunningCount(count.ads, count.day, not count.is_exact)
-        extents[target.name] = replace(extents[target.name], early_count=count, running=running)
-    # After an upgrade, a count has no stored mark until a worker has counted its domain again.
-    unmarked = [
-        DomainName(row.domain) for row in rows if row.counted_on and row.is_count_minimum is None
-    ]
-    for name, activity in read_each_activity(connection, unmarked):
+
+    # Until its first check is complete, a target can have only an early count.
+    unfinished = []
+    for name, extent in extents.items():
+        if extent.reason is PartialReason.UNFINISHED:
+            unfinished.append(DomainName(name))
+    if unfinished:
+        for target, count in read_early_counts(connection, unfinished).items():
+            running = RunningCount(count.ads, count.day, is_lower_bound=not count.is_exact)
+            extents[target.name] = replace(extents[target.name], early_count=count, running=running)
+
+    # A count that an earlier release has stored does not say whether it is a minimum. Until a
+    # worker counts the domain again, that has to be worked out from the domain's daily counts.
+    with_old_count = []
+    for row in rows:
+        if row.counted_on and row.is_count_minimum is None:
+            with_old_count.append(DomainName(row.domain))
+    for name, activity in read_each_activity(connection, with_old_count):
         day = activity.checked_on
-        running = RunningCount(activity.running_ads, day, is_count_minimum(activity, day))
+        is_minimum = is_count_minimum(activity, day)
+        running = RunningCount(activity.running_ads, day, is_lower_bound=is_minimum)
         extents[name] = replace(extents[name], running=running)
     return extents
 
@@ -291,12 +344,16 @@ def read_extents(
     connection: Connection, targets: Collection[DomainName]
 ) -> Mapping[DomainName, Extent]:
     """Return the extent of each target, also of those that nobody has looked up."""
+    if not targets:
+        return {}
     names = [target.name for target in targets]
-    query = t"""
-        SELECT domain, {EXTENT_COLUMNS} FROM domains {JOIN_COUNT_SQL}
+    select_extents = t"""
+        SELECT domain, {EXTENT_COLUMNS}
+        FROM domains
+        {JOIN_COUNT_SQL}
         WHERE domain = ANY(CAST({names} AS text[]))
     """
-    rows = run_sql(connection, query).all() if names else ()
+    rows = run_sql(connection, select_extents).all()
     extents = extents_of(connection, rows)
     return {target: extents.get(target.name, Extent()) for target in targets}
 
@@ -308,11 +365,14 @@ def read_extent(connection: Connection, target: DomainName) -> Extent:
 
 def read_partial_domains(connection: Connection) -> Mapping[DomainName, Extent]:
     """Return all domains of which only a part of the ads is stored, in alphabetical order."""
-    query = t"""
-        SELECT domain, {EXTENT_COLUMNS} FROM domains {JOIN_COUNT_SQL}
-        WHERE {is_domain_sql(t"domain")} AND {IS_PARTIAL_SQL} ORDER BY domain
+    select_partial = t"""
+        SELECT domain, {EXTENT_COLUMNS}
+        FROM domains
+        {JOIN_COUNT_SQL}
+        WHERE {is_domain_sql(t"domain")} AND {IS_PARTIAL_SQL}
+        ORDER BY domain
     """
-    extents = extents_of(connection, run_sql(connection, query).all())
+    extents = extents_of(connection, run_sql(connection, select_partial).all())
     return {DomainName(name): extent for name, extent in extents.items()}
 
 

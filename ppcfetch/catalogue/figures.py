@@ -1,9 +1,15 @@
 """Count a domain's active, new and quiet ads, for pages, reports and the API.
 
-Counts refer to one day, usually that of the last complete check. An ad is *active* if it was shown
-in the 30 days before, *new* if it was first shown in the last 7, and *gone quiet* if it stopped
-being active in the last 7 (say, last shown 33 days ago). So last week's active ads, plus the new,
-minus the quiet, give today's active ads.
+A page says "40 active ads, 5 new, 2 gone quiet". Such counts refer to one day, usually that of the
+last complete check. `AsOf` holds that day, and derives three cut-off days from it. For 31 May:
+
+| An ad is   | if it was                                | Cut-off days                   |
+| ---------- | ---------------------------------------- | ------------------------------ |
+| new        | first shown after 24 May                 | `recent`, 7 days earlier       |
+| active     | last shown after 1 May                   | `quiet`, 30 days earlier       |
+| gone quiet | last shown after 24 April, but by 1 May  | `quieter`, 37 days earlier     |
+
+So last week's active ads, plus the new, minus those gone quiet, give today's active ads.
 
 In a *takedown*, almost all running ads leave the archive early. Until they return, only ads shown
 after the takedown are active or new. Ads taken down in their first week count as gone quiet
@@ -50,6 +56,13 @@ class Shown(StrEnum):
     ALL = "all"
 
 
+# The combinations of categories that one ad can have.
+_EARLIER_CATEGORIES = (Shown.EARLIER, Shown.ALL)
+_QUIET_CATEGORIES = (Shown.QUIET, *_EARLIER_CATEGORIES)
+_ACTIVE_CATEGORIES = (Shown.ACTIVE, Shown.ALL)
+_NEW_CATEGORIES = (Shown.NEW, *_ACTIVE_CATEGORIES)
+
+
 @dataclass(frozen=True, slots=True)
 class Figures:
     """The number of ads in each category, as of one day."""
@@ -83,12 +96,12 @@ class Figures:
 
     def __add__(self, other: Figures) -> Figures:
         return Figures(
-            self.held + other.held,
-            self.active + other.active,
-            self.new + other.new,
-            self.quiet + other.quiet,
-            self.new_before_takedown + other.new_before_takedown,
-            self.running + other.running,
+            held=self.held + other.held,
+            active=self.active + other.active,
+            new=self.new + other.new,
+            quiet=self.quiet + other.quiet,
+            new_before_takedown=self.new_before_takedown + other.new_before_takedown,
+            running=self.running + other.running,
         )
 
 
@@ -111,7 +124,11 @@ def new_ad_cutoff(checked_at: datetime) -> datetime:
 
 @dataclass(frozen=True)
 class AsOf:
-    """The day that counts refer to, and the cut-off dates that follow from it."""
+    """The day that counts refer to, and the cut-off days that follow from it.
+
+    Three things apply the cut-offs, and must agree: `categories` classifies one loaded ad, `bounds`
+    selects a category's ads from the database, and `recent_counts_sql` counts them.
+    """
 
     day: date
     until: date = date.max
@@ -119,7 +136,8 @@ class AsOf:
     taken_down_on: date | None = None
     """The day of an ongoing takedown."""
     removed_on: date | None = None
-    """The day of a takedown whose ads have not returned, even if the domain now runs new ads."""
+    """The day of a takedown whose ads have not returned. Unlike `taken_down_on`, it stays set when
+    the domain runs new ads. The cut-offs depend on this day."""
     running: RunningAds | None = field(default=None, compare=False)
     """Loaded by `ppcfetch.catalogue.running`; always None for a past day."""
 
@@ -130,7 +148,7 @@ class AsOf:
     @classmethod
     def past(cls, day: date) -> AsOf:
         """Return the view from a past day, which ignores everything that has happened since."""
-        return cls(day, day)
+        return cls(day, until=day)
 
     @cached_property
     def recent(self) -> date:
@@ -139,7 +157,7 @@ class AsOf:
 
     @cached_property
     def quiet(self) -> date:
-        """The cut-off for active ads, which were last shown after this day."""
+        """The day by which an ad was last shown if it is no longer active."""
         return max(self.day - ACTIVE_PERIOD, self.removed_on or date.min)
 
     @cached_property
@@ -153,25 +171,29 @@ class AsOf:
 
     def has_ended(self, last_shown: datetime | None) -> bool:
         """Return whether an ad was last shown too long ago to be running, or was taken down."""
-        day = archive_day(last_shown) if last_shown else date.min
-        return day < self.day - ARCHIVE_LAG or day <= (self.removed_on or date.min)
+        last_day = archive_day(last_shown) if last_shown else date.min
+        was_taken_down = last_day <= (self.removed_on or date.min)
+        return last_day < self.day - ARCHIVE_LAG or was_taken_down
 
     def categories(self, ad: Ad) -> Sequence[Shown]:
         """Return all categories that an ad belongs to, except `RUNNING` (see `is_running`)."""
-        first = archive_day(ad.first_shown) if ad.first_shown else None
-        last = archive_day(ad.last_shown) if ad.last_shown else date.min
-        if first is not None and first > self.until:
+        # An unknown date counts as long ago.
+        first_day = archive_day(ad.first_shown) if ad.first_shown else date.min
+        last_day = archive_day(ad.last_shown) if ad.last_shown else date.min
+        if first_day > self.until:
             return ()
-        if last <= self.quieter:
+        if last_day <= self.quieter:
             return _EARLIER_CATEGORIES
-        if last <= self.quiet:
+        if last_day <= self.quiet:
             return _QUIET_CATEGORIES
-        return _NEW_CATEGORIES if first is not None and first > self.recent else _ACTIVE_CATEGORIES
+        if first_day > self.recent:
+            return _NEW_CATEGORIES
+        return _ACTIVE_CATEGORIES
 
     def is_running(self, ad: Ad, last_check_id: int) -> bool:
         """Return whether an ad is running. `last_check_id` is the last check that found it."""
-        running, last = self.running, ad.last_shown
-        if running is None or last is None or last < running.since:
+        running = self.running
+        if running is None or ad.last_shown is None or ad.last_shown < running.since:
             return False
         # The archive must also still have listed the ad when the running ads were counted.
         return running.listing.has(ad, last_check_id)
@@ -181,9 +203,8 @@ class AsOf:
         match shown:
             case Shown.RUNNING:
                 running = self.running or RunningAds(start_of(self.day - ARCHIVE_LAG))
-                return Bounds(
-                    last_after=running.since - timedelta.resolution, listing=running.listing
-                )
+                just_before = running.since - timedelta.resolution  # `last_after` is exclusive.
+                return Bounds(last_after=just_before, listing=running.listing)
             case Shown.NEW:
                 return Bounds(first_after=end_of(self.recent))
             case Shown.ACTIVE:
@@ -198,12 +219,6 @@ class AsOf:
     def is_new(self, first_shown: datetime | None) -> bool:
         """Return whether an ad that was first shown at this time counts as new."""
         return first_shown is not None and archive_day(first_shown) > self.recent
-
-
-_EARLIER_CATEGORIES = (Shown.EARLIER, Shown.ALL)
-_QUIET_CATEGORIES = (Shown.QUIET, *_EARLIER_CATEGORIES)
-_ACTIVE_CATEGORIES = (Shown.ACTIVE, Shown.ALL)
-_NEW_CATEGORIES = (Shown.NEW, *_ACTIVE_CATEGORIES)
 
 
 @dataclass(frozen=True, slots=True)
@@ -223,31 +238,31 @@ def total_ads_sql(until: date) -> Template:
 
 def recent_counts_sql(cutoffs: AsOf | Cutoffs) -> Template:
     """Return SQL for the active, new and quiet counts. It needs only recent rows of `ad_days`."""
-    # Counting back from the reference day, `recent` is normally 7 days earlier, `quiet` 30 and
-    # `quieter` 37. Ads that started after `until` are ignored; they also ended after `quiet`, so
-    # they can simply be subtracted from `active`.
     until, recent, quiet, quieter = cutoffs.until, cutoffs.recent, cutoffs.quiet, cutoffs.quieter
+    shown_lately = t"coalesce(sum(ended) FILTER (WHERE day > {quiet}), 0)"
+    # Ads that started after `until` are ignored. All of them are among those shown lately.
+    started_later = t"coalesce(sum(started) FILTER (WHERE day > {until}), 0)"
+    new = t"coalesce(sum(started) FILTER (WHERE day > {recent} AND day <= {until}), 0)"
+    gone_quiet = t"coalesce(sum(ended) FILTER (WHERE day > {quieter} AND day <= {quiet}), 0)"
     return t"""
-        CAST(coalesce(sum(ended) FILTER (WHERE day > {quiet}), 0)
-            - coalesce(sum(started) FILTER (WHERE day > {until}), 0) AS bigint) AS active,
-        CAST(coalesce(sum(started) FILTER (WHERE day > {recent} AND day <= {until}), 0) AS bigint)
-            AS new,
-        CAST(coalesce(sum(ended) FILTER (WHERE day > {quieter} AND day <= {quiet}), 0) AS bigint)
-            AS quiet
+        CAST({shown_lately} - {started_later} AS bigint) AS active,
+        CAST({new} AS bigint) AS new,
+        CAST({gone_quiet} AS bigint) AS quiet
     """
 
 
 def read_as_of(connection: Connection, domain: DomainName) -> AsOf:
     """Return the `AsOf` of a domain's last complete check, or of today if there is none."""
-    query = t"""
+    select_days = t"""
         SELECT coalesce(
                 (SELECT checked_at FROM domains WHERE domain = {domain.name}), clock_timestamp()
-            ) AS at,
+            ) AS checked_at,
             (SELECT max(day) FROM takedowns WHERE domain = {domain.name}) AS taken_down_on,
             (SELECT max(day) FROM removals WHERE domain = {domain.name}) AS removed_on
     """
-    row = run_sql(connection, query, plan_once=True).one()
-    return AsOf(archive_day(row.at), taken_down_on=row.taken_down_on, removed_on=row.removed_on)
+    row = run_sql(connection, select_days, plan_once=True).one()
+    day = archive_day(row.checked_at)
+    return AsOf(day, taken_down_on=row.taken_down_on, removed_on=row.removed_on)
 
 
 def read_figures(
@@ -255,9 +270,10 @@ def read_figures(
 ) -> Mapping[AdFormat, Figures]:
     """Return the figures of a domain, or of one of its advertisers, by format."""
     week_ago, recent = as_of.day - RECENT_PERIOD, as_of.recent
-    query = t"""
+    count_by_format = t"""
         SELECT format, CAST({total_ads_sql(as_of.until)} AS bigint) AS held,
             {recent_counts_sql(as_of)},
+            -- These two days differ only after a takedown within the last week.
             CAST(
                 coalesce(sum(started) FILTER (WHERE day > {week_ago} AND day <= {recent}), 0)
             AS bigint) AS new_before_takedown
@@ -266,28 +282,41 @@ def read_figures(
         GROUP BY format ORDER BY format
     """
     by_format: dict[AdFormat, Figures] = {}
-    for row in run_sql(connection, query):
+    for row in run_sql(connection, count_by_format):
         ad_format = FORMATS_BY_CODE.get(row.format, AdFormat.UNKNOWN)
-        figures = Figures(row.held, row.active, row.new, row.quiet, row.new_before_takedown)
+        figures = Figures(
+            held=row.held,
+            active=row.active,
+            new=row.new,
+            quiet=row.quiet,
+            new_before_takedown=row.new_before_takedown,
+        )
         by_format[ad_format] = by_format.get(ad_format, Figures()) + figures
     if as_of.running is None:
         return by_format
-    all_running = as_of.running
-    running = all_running.ads.get(advertiser_id, {}) if advertiser_id else all_running.by_format
-    return {key: replace(counts, running=running.get(key, 0)) for key, counts in by_format.items()}
+
+    if advertiser_id == ALL_ADVERTISERS:
+        running_by_format = as_of.running.by_format
+    else:
+        running_by_format = as_of.running.ads.get(advertiser_id, {})
+    return {
+        ad_format: replace(figures, running=running_by_format.get(ad_format, 0))
+        for ad_format, figures in by_format.items()
+    }
 
 
 def read_months(connection: Connection, domain: DomainName, as_of: AsOf) -> Mapping[date, int]:
     """Count the ads first shown in each recent month, keyed by the month's first day."""
     months = [as_of.day.replace(day=1)]
     while len(months) < MONTHS:
-        months.append((months[-1] - timedelta(days=1)).replace(day=1))
-    query = t"""
+        end_of_previous_month = months[-1] - timedelta(days=1)
+        months.append(end_of_previous_month.replace(day=1))
+    count_by_month = t"""
         SELECT CAST(date_trunc('month', day) AS date) AS month, CAST(sum(started) AS bigint) AS ads
         FROM ad_days
-        WHERE domain = {domain.name} AND advertiser_id = ''
+        WHERE domain = {domain.name} AND advertiser_id = {ALL_ADVERTISERS:literal}
             AND day BETWEEN {months[-1]} AND {as_of.until}
         GROUP BY 1
     """
-    ads_by_month = {row.month: row.ads for row in run_sql(connection, query)}
+    ads_by_month = {row.month: row.ads for row in run_sql(connection, count_by_month)}
     return {month: ads_by_month.get(month, 0) for month in reversed(months)}
