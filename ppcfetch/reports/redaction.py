@@ -9,6 +9,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import combinations
 
+from sqlalchemy import Connection
+
 from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import sanitise_text
 from ppcfetch.news.event import Event
@@ -17,6 +19,7 @@ from ppcfetch.reports.brand_use import BrandUse
 from ppcfetch.reports.current_offers import CurrentOffer, Shop
 from ppcfetch.reports.facts import Facts
 from ppcfetch.reports.hidden_domains import HiddenDomains
+from ppcfetch.reports.report import ReportOptions
 from ppcfetch.reports.saved_ads import SavedAd
 from ppcfetch.text.folding import fold_text
 from ppcfetch.verdicts.names import Likeness, likeness
@@ -107,6 +110,19 @@ def redact_saved_ads(hidden: HiddenDomains, ads: Sequence[SavedAd]) -> list[Save
         return []
     revealing = hidden.domains_revealed_by_ads(ads, hidden.domains)
     return [ad for ad in ads if ad.id not in revealing]
+
+
+def read_revealing_targets(
+    connection: Connection,
+    options: ReportOptions,
+    findings: Mapping[str, BrandUse],
+    saved_ads: Mapping[str, SavedAd],
+) -> set[str]:
+    """Return the findings and saved ads that redaction would remove."""
+    hidden = HiddenDomains(connection, options)
+    harmless = {finding.target for finding in redact_brand_uses(hidden, list(findings.values()))}
+    harmless |= {str(ad.id) for ad in redact_saved_ads(hidden, list(saved_ads.values()))}
+    return {*findings, *saved_ads} - harmless
 
 
 def _brand_of(domain: DomainName) -> str:

@@ -19,7 +19,6 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from hashlib import sha256
 
-from sqlalchemy import Connection
 from werkzeug.datastructures import MultiDict
 
 from ppcfetch.catalogue.views import StoredAd
@@ -29,10 +28,9 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.formatting import _, number, plural
 from ppcfetch.news.queries.details import read_ads_by_key
 from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
-from ppcfetch.reports.hidden_domains import HiddenDomains
 from ppcfetch.reports.mention_rows import read_mentions_of_client
 from ppcfetch.reports.period import ReportPeriod
-from ppcfetch.reports.redaction import redact_brand_uses, redact_saved_ads
+from ppcfetch.reports.redaction import read_revealing_targets
 from ppcfetch.reports.report import (
     ReportOptions,
 )
@@ -188,7 +186,7 @@ def _read_content(options: ReportOptions) -> _Content:
     saved_ads = {str(ad.id): ad for ad in all_saved if ad.domain in domains}
     all_findings = _read_findings(options)
     findings = {finding.target: finding for finding in all_findings[:_MAX_FINDINGS]}
-    revealing = services().catalogue.read(_read_revealing_targets, options, findings, saved_ads)
+    revealing = services().catalogue.read(read_revealing_targets, options, findings, saved_ads)
 
     opt_in_keys = {target: _opt_in_key(options.client, "use", target) for target in findings}
     # A revealing target gets a different key, so that a tick given while the report still named
@@ -218,19 +216,6 @@ def _read_findings(options: ReportOptions) -> Sequence[BrandUse]:
     for mention in read(read_mentions_of_client, options):
         rivals.update((mention.advertiser_id, mention.rival.name))
     return [finding for finding in findings if finding.to_client or finding.target not in rivals]
-
-
-def _read_revealing_targets(
-    connection: Connection,
-    options: ReportOptions,
-    findings: Mapping[str, BrandUse],
-    saved_ads: Mapping[str, SavedAd],
-) -> set[str]:
-    """Return the targets that redaction would remove, because they point to an unnamed rival."""
-    hidden = HiddenDomains(connection, options)
-    harmless = {finding.target for finding in redact_brand_uses(hidden, list(findings.values()))}
-    harmless |= {str(ad.id) for ad in redact_saved_ads(hidden, list(saved_ads.values()))}
-    return {*findings, *saved_ads} - harmless
 
 
 def _confirm_new_ticks(form: MultiDict[str, str], content: _Content) -> None:
