@@ -125,8 +125,8 @@ def _event_card(page: DomainPage, event: DetailedRow) -> NewsCard:
         # been noticed later than that, so its day would not match.
         last_day = event.day
 
-    # The card stands beside the count of running ads, so any other number says what it counts.
     url = site().prefix + text.path
+    # The card stands beside the count of running ads, so any other number says what it counts.
     if event.kind is Kind.TAKEN_DOWN:
         url += f"?shown={Shown.EARLIER}#ads"
         if event.ads > 1:
@@ -135,7 +135,8 @@ def _event_card(page: DomainPage, event: DetailedRow) -> NewsCard:
         text = _reword_new_ads(page, text, event.ads, day_count=(last_day - first_day).days + 1)
 
     is_significant = is_update(event)  # Neither a minor change nor routine new ads.
-    may_lead = not event.is_only_listed  # A stop that was confirmed in June must not lead in May.
+    # A stop that was confirmed only in June is listed for May, but is no top story there.
+    may_lead = not event.is_only_listed
     return NewsCard(
         line=text,
         label=label,

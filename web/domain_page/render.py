@@ -48,9 +48,7 @@ from web.domain_page.user_bar import build_bar, is_unknown_to_demo, withdrawal_n
 from web.domain_page.wordings import MAX_TAB_ITEMS
 from web.http import flash
 from web.http.visitor import cookie, current_user, may_browse, services, site
-from web.rendering.costs import (
-    cost_of_watch,
-)
+from web.rendering.costs import cost_of_watch
 from web.rendering.template_globals import is_quiet
 
 _MAX_SUGGESTIONS = 3

@@ -52,6 +52,7 @@ from web.review import rows
 INBOX_REVIEW_ROWS = 2
 """The number of companies to review that are shown beside the news."""
 WATCH_ROWS = 10
+"""The number of watched domains that are listed until their section is expanded."""
 EXPANDED_WATCH_ROWS = 500
 
 

@@ -161,7 +161,7 @@ def _render_list(domain_list: UserDomainList, *, is_update: bool = False) -> str
     if bar.checked:
         news_limits = _read_news_limits(domain_list, table, overview)
 
-    watch_cost = ""  # Only a list without regular checks offers to watch it.
+    watch_cost = ""  # The cost is named only while the list has no regular checks.
     if not (domain_list.watched or domain_list.refresh_every):
         watch_cost = cost_of_watching_list(list_id)
     tab_labels = dict(TABS)

@@ -66,7 +66,7 @@ class ShownFacts:
     remark: str = ""
     """The second part, which names the baseline: "up from about 28" or "June: 20"."""
     caveat: str = ""
-    """The third part, which the numbers do not say: "none since 26 December (provisional)"."""
+    """The third part, with what the numbers omit: "none since 26 December (provisional)"."""
     endings: tuple[str, str] = ("", "")
     """The `remark` and the `caveat` with their punctuation, as `change` ends with them."""
     direction: int = 0

@@ -127,9 +127,8 @@ def _removal_markers(activity: Activity, axis: TimeAxis, today: date) -> Iterato
 def _event_marker(event: DetailedRow) -> ChartMark:
     line = describe(event)
     edge = event.day
-    if (
-        event.kind in FALL_KINDS
-    ):  # It is dated to the ads' last day, so the chart drops a day later.
+    if event.kind in FALL_KINDS:
+        # A cutback or stop is dated to the ads' last day, so the chart drops one day later.
         edge += _DAY
     ads = 0
     if event.volume_change:

@@ -31,9 +31,7 @@ from ppcfetch.reports.brand_use import BrandUse, read_brand_uses
 from ppcfetch.reports.mention_rows import read_mentions_of_client
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.redaction import read_revealing_targets
-from ppcfetch.reports.report import (
-    ReportOptions,
-)
+from ppcfetch.reports.report import ReportOptions
 from ppcfetch.reports.saved_ads import SavedAd
 from web.http.visitor import services
 from web.pages.ad import title_of
@@ -42,7 +40,7 @@ from web.reports.edit_fields import ROW_KEY
 _MAX_FINDINGS = 100
 """This many findings get a checkbox."""
 _MAX_PRETICKED = 12
-"""Only the first so many findings can be ticked by default."""
+"""Of this many first findings, those marked "somebody else" are ticked by default."""
 _MAX_KEYS = 5_000
 """At most this many unticked keys are stored per client, and as many confirmed keys per draft."""
 

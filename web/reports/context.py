@@ -157,7 +157,7 @@ def _show_facts(report: CompetitorReport) -> Mapping[DomainName, ShownFacts]:
     shown_by_domain = {}
     for domain, facts in report.facts.items():
         shown = show_facts(facts, today, axis)
-        # Mark only the period's events: a client cannot open an earlier mark, which has no label.
+        # Mark only the period's events. Earlier marks get no label, and a client cannot open them.
         marks = [mark for mark in shown.chart.events if mark.day >= facts.period.first]
         fall_dependency = idle_dependency = ""
         if shown.direction < 0:

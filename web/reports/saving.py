@@ -7,7 +7,8 @@ only differences from the baseline are saved.
 There are three kinds of field:
 
 - *Client fields*, such as the title and the rivals, apply to all of one client's reports.
-- *Presets*, the pinned offers and the names given to domains, also apply to every period.
+- *Presets*, the pinned offers and the names given to domains, also apply to every period. If an
+  editor of the list sets them, they are saved for the whole list.
 - The others, such as the comment, form the *draft* of one period. The hidden field `draft_of` names
   the period that the page showed. A script that posts the form sends no `draft_of`.
 
