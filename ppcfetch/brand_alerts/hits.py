@@ -81,6 +81,8 @@ def _is_new_ad_sql(alert_id: int, saved_at: datetime, now: datetime) -> Template
             > greatest({saved_at}, coalesce(previous_check.ended_at, first_check.ended_at))
     """
     # An older ad is new too if the archive listed it late, so that the previous check lacked it.
+    # It must have begun within the longest listing delay, or else belong to a confirmed third party
+    # and have run until about the previous check or later.
     began_within_listing_delay = t"""
         {archive_day_sql(t"ads.first_shown")}
             >= {archive_day_sql(t"first_check.ended_at")} - {MAX_LISTING_DELAY.days:literal}

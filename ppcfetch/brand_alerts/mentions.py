@@ -295,7 +295,7 @@ def _is_common_word(name: str, rows: Sequence[Row[Any]]) -> bool:
     if len(name) <= _MAX_SHORT_NAME_LENGTH and spellings == {lower_name}:
         return True
     if name == lower_name:
-        return False
+        return False  # Lower case says nothing about a name that has no capitals itself.
     return lower_case_texts >= _MIN_LOWER_CASE_TEXTS and lower_case_texts >= len(texts) / 2
 
 

@@ -22,7 +22,7 @@ from ppcfetch.errors import NotAllowedNow
 from ppcfetch.infrastructure.database.sql import run_sql
 
 _BATCH_SIZE = MAX_DETAILS_ADS
-"""The number of ads that one request asks for, whether it is for content or for countries."""
+"""The most ads whose content, or whose countries, a user can request at a time."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -4,7 +4,8 @@ A user uploads clients.xlsx, or pastes a few lines of an e-mail. The site, or th
 wraps the file in a `DomainList` and iterates over it. Afterwards it can tell the user how the file
 was understood, as in "a workbook with the column “Website”", and what to check.
 
-`sources` detects the file's format, and `scanning` finds the domains in its lines or rows.
+`sources` detects the file's format, `scanning` finds the domains in its lines or rows, and
+`role_reader` decides whether each is a client or a rival.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence

@@ -10,7 +10,8 @@ A user may paste this, and expects oak.example to become a client and the other 
 A heading such as "Competitors" opens a *section*, whose lines inherit its role. A table can also
 have a *title*, which is the name of its sheet or a line above its header. In a table, the role
 comes from the first of these that gives one: the row's own cells, its section, its column's header,
-and the title.
+and the title. There is one exception: if the domain columns differ in role, as in "Website,
+Competitor URL", a header that names a role overrides the row.
 
 Where a role is doubtful, the user gets a warning. Most warnings concern rivals, because nobody is
 asked to review the advertisers of a client that was mistaken for a rival.

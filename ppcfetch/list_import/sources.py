@@ -36,7 +36,7 @@ _EXCEL_SEP_PATTERN = re.compile(r'"?sep=([^"\w ]|\t)"?[,;]*', re.IGNORECASE)
 _JSON_START_PATTERN = re.compile(
     r"""
     \s* (?:\[\s*)? (?:\{\s*)?   # [ or { or [{
-    (?<=[\[{\s])                # not none of them, since CSV can begin with a quote too
+    (?<=[\[{\s])                # one is required, since CSV can begin with a quote too
     (?:"|\Z)                    # a quote, or the end of the line
     """,
     re.VERBOSE,

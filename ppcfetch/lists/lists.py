@@ -4,8 +4,8 @@ An agency may keep a list "Oak" with its client oak.example and the rivals elm.e
 ash.example. A list has one owner. If it is `shared`, every signed-in user can see it. If it is
 `for_team`, colleagues and operators are its *editors* too, besides the owner.
 
-Each method of `Lists` that changes a list checks the user's right and makes the change in one
-transaction. Afterwards it cancels the checks that nobody needs any more. `watching` explains what
+`Lists` checks the user's permission and makes a change in one transaction. After a change that can
+leave checks unwanted, such as removing a domain, it cancels those checks. `watching` explains what
 it means to watch a list.
 """
 

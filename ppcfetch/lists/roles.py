@@ -75,7 +75,8 @@ def with_roles(connection: Connection, user_id: int, events: Sequence[Event]) ->
     rivals presumably knows of Oak's own launches and new offers, so those events get `is_known`
     and rank lower.
     """
-    # Roles matter only for events that are not routine, so the other domains are not looked up.
+    # Roles matter only for copy changes and events that are not routine, so only their domains are
+    # looked up.
     notable = {event.domain for event in events if event.copy_change or not is_routine(event)}
     rivals = read_rivals(connection, user_id, [*notable]) if notable else frozenset()
 
