@@ -13,12 +13,10 @@ An execution with a long array still gets its own plan.
 
 from collections.abc import Mapping
 from enum import Enum
-from functools import cache
 from typing import Any, Self
 
 import psycopg
 from psycopg.pq import TransactionStatus
-from sqlalchemy import TextClause, text
 
 from ppcfetch.infrastructure.database.connection import GuardedConnection
 from ppcfetch.infrastructure.database.driver import array
@@ -26,12 +24,6 @@ from ppcfetch.infrastructure.database.driver import array
 PLAN_ONCE_MARKER = "/* planned once */"
 _MAX_ARRAY_LENGTH = 200
 """A generic plan assumes arrays of ten elements, and may compare each row with every element."""
-
-
-@cache
-def planned_once(statement: str) -> TextClause:
-    """Mark a statement in plain text as `run_sql(..., plan_once=True)` marks a template."""
-    return text(f"{PLAN_ONCE_MARKER} {statement}")
 
 
 class _PlanMode(Enum):

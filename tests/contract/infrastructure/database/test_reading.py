@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import exc, text
 
-from ppcfetch.infrastructure.database.cached_plans import planned_once
+from ppcfetch.infrastructure.database.cached_plans import PLAN_ONCE_MARKER
 from ppcfetch.infrastructure.database.engine import make_engine
 from ppcfetch.infrastructure.database.snapshot import snapshot
 
@@ -22,6 +22,10 @@ def engine(database_url):
 def read(engine, statement, **values):
     with snapshot(engine) as connection:
         return connection.execute(statement, values).all()
+
+
+def planned_once(statement):
+    return text(f"{PLAN_ONCE_MARKER} {statement}")
 
 
 def test_only_a_marked_statement_keeps_its_plan_from_one_transaction_to_the_next(engine):
