@@ -55,6 +55,7 @@ class CheckEvidence:
 
 def read_check_evidence(engine: Engine, domains: Sequence[str]) -> list[CheckEvidence]:
     """Return every check of the domains, oldest first."""
+    # One row per check. The columns are in the order of the fields of `CheckEvidence`.
     checks = t"""
         SELECT fetches.domain, fetches.state,
             extract(epoch FROM fetches.started_at - fetches.asked_at)::float8 AS waited,

@@ -47,14 +47,13 @@ from ppcfetch.wiring.addresses import find_addresses, find_source
 from ppcfetch.wiring.connections import open_engine, open_redis, pruner
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.origin import open_pauses, refuse_mistyped_country
-from ppcfetch.wiring.pacing import (
-    publish_limits,
-)
+from ppcfetch.wiring.pacing import publish_limits
 from ppcfetch.wiring.worker_handlers import build_handlers
 from ppcfetch.wiring.worker_tasks import with_periodic_tasks
 from ppcfetch.wiring.worker_tools import Tools
 
-__all__ = ["Tools", "build_handlers", "open_worker"]  # What a custom worker needs.
+# Custom workers import all three names from here, as `docs/custom_job.py` shows.
+__all__ = ["Tools", "build_handlers", "open_worker"]
 
 EXTRA_CONNECTIONS = 5
 """Connections on top of one per job thread: for admission, sweeps, events, alarms and pauses."""

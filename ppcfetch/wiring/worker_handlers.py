@@ -46,10 +46,7 @@ from ppcfetch.settings import Settings
 from ppcfetch.wiring.addresses import find_source
 from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.origin import with_database_country
-from ppcfetch.wiring.pacing import (
-    Limiters,
-    build_pace_limits,
-)
+from ppcfetch.wiring.pacing import Limiters, build_pace_limits
 from ppcfetch.wiring.worker_tools import Tools, preview_slots, rate_limiters, search_gate
 
 

@@ -14,11 +14,7 @@ from ppcfetch.infrastructure.local_servers.running import Addresses
 from ppcfetch.infrastructure.redis.connections import Connections
 from ppcfetch.queue.postgres.kinds import HooksByKind, JobStepStore
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.pacing import (
-    Limiters,
-    open_gate,
-    open_limiters,
-)
+from ppcfetch.wiring.pacing import Limiters, open_gate, open_limiters
 
 _EGRESSES_PER_PREVIEW_SLOT = 4
 

@@ -74,7 +74,7 @@ class PagingState:
         if paused_at is None or self.times.received_at is None:
             return False
         pause = self.times.received_at - paused_at
-        if self.provider:
+        if self.provider:  # Billed pages justify the lower limit.
             return pause > MAX_READING_TIME
         return pause > REREAD_TOP_AFTER
 

@@ -1,8 +1,8 @@
 """The main loop of a check's job: page through a domain's ads in Google's ad archive.
 
-When a user looks up a domain with 250 ads, a worker calls `run_job`. It requests a page, lets
-`decide_next_step` evaluate the response, and stores the page with a checkpoint, until all three
-pages are read. Prefetching would hide the write time, but a crash would then repeat two requests.
+When a user looks up a domain, a worker calls `run_job`. It requests a page, lets
+`decide_next_step` evaluate the response, and stores the page with a checkpoint before it requests
+the next. Prefetching would hide the write time, but a crash would then repeat two requests.
 
 Ads move to the listing's first page (the *top*) while a check reads, so the check may read from the
 top more than once. Each such reading is a *pass*, and `Checkpoint.lap` is its number, from 0.

@@ -113,6 +113,7 @@ def _read_backlog(
     """Return each requester's backlog as two made-up jobs: ahead of `target`, and behind it."""
     background = [request for request in queue.requests if request.urgency is Urgency.BACKGROUND]
     requesters = list({request.requester for request in background})
+    # One row per requester: how many jobs of its backlog are ahead of the target, and behind it.
     count_backlog = t"""
         SELECT name AS requester,
             count(*) FILTER (WHERE is_ahead) AS ahead,

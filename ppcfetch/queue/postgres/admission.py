@@ -46,7 +46,7 @@ WHERE id = ANY(CAST(%(ids)s AS bigint[])) AND state = 'queued' AND admitted
 # Whether a ready job takes a place in the window. A job that crashed two workers within an hour
 # takes none: such jobs run one at a time, so they may wait while threads are free.
 _TAKES_A_PLACE = t"""
-    -- `fence` counts a job's leases. Two crashes need three, so most jobs are spared the lookup.
+    -- `fence` counts a job's leases. Two crashes need three leases, so few jobs need the lookup.
     jobs.fence < 3 OR (SELECT count(*) < 2 FROM {RECENT_RECOVERIES})
 """
 

@@ -17,11 +17,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from ppcfetch.errors import WaitReason
-from ppcfetch.infrastructure.database.driver import (
-    RawConnection,
-    array,
-    run_prepared,
-)
+from ppcfetch.infrastructure.database.driver import RawConnection, array, run_prepared
 from ppcfetch.infrastructure.database.sql import fragment_text, verbatim_sql
 from ppcfetch.pool import Pool
 from ppcfetch.queue.job import Job, JobState

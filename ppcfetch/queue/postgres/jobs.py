@@ -20,10 +20,7 @@ from string.templatelib import Template
 
 from sqlalchemy import Connection, Engine
 
-from ppcfetch.infrastructure.database.driver import (
-    borrow_raw,
-    driver,
-)
+from ppcfetch.infrastructure.database.driver import borrow_raw, driver
 from ppcfetch.infrastructure.database.engine import translate_db_errors
 from ppcfetch.infrastructure.database.sql import run_sql
 from ppcfetch.pool import Pool

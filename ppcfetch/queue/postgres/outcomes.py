@@ -155,8 +155,8 @@ def _row_change(outcome: Outcome) -> _RowChange:
             return requeue(delay=delay, error=error, reason=reason)
         case WaitForPermit(checkpoint):
             return requeue(needs_permit=True, checkpoint=checkpoint)
-        case HandBack():  # The worker is stopping or paused, so the job keeps its place.
-            return requeue(needs_admission=False)
+        case HandBack():  # The worker stops, pauses or makes way for a suspect job.
+            return requeue(needs_admission=False)  # The job keeps its place.
         case Spill():  # The job has run for long enough, and gives way to others.
             return requeue(pool=Pool.BULK)
         case Dead(error):

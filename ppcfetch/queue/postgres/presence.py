@@ -74,11 +74,11 @@ state = 'running'
     -- `fence` numbers a job's leases. If `process_fence` differs, `process_key` was stored with an
     -- earlier lease, and does not identify the current worker.
     AND process_fence = fence
-    -- A job that keeps crashing workers must not use up its starts in seconds. So it must either
+    -- A job that keeps crashing workers must not use up its starts in seconds.
     AND (
-        -- have saved a step under this lease,
+        -- The job has saved a step under this lease.
         starts = 0
-        -- or be on its first start, without having been taken over from another worker.
+        -- The job is on its first start, and was not taken over from another worker.
         OR (starts = 1 AND NOT EXISTS (
             SELECT FROM recoveries WHERE job_id = jobs.id AND recoveries.request = jobs.request
         ))

@@ -37,7 +37,7 @@ def mark_dead_workers(engine: Engine, consumer: str) -> None:
 
 
 def _record_deaths(engine: Engine, processes: list[str]) -> None:
-    """Date each death at the expiry of the worker's registration, or else now."""
+    """Date each death when the worker's registration expired, or now if it is missing or valid."""
     mark_dead = t"""
         UPDATE worker_runs SET died_at = least(
             clock_timestamp(),

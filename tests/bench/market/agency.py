@@ -21,7 +21,8 @@ from ppcfetch.queue.outcome import outcome_for_error
 from ppcfetch.queue.ports import LeaseRequest
 from ppcfetch.queue.sweep import sweep
 from ppcfetch.settings import Settings
-from ppcfetch.wiring.worker import build_handlers, open_worker
+from ppcfetch.wiring.worker import open_worker
+from ppcfetch.wiring.worker_handlers import build_handlers
 from tests.bench.market.pictures import ON_A_SLOW_DAY, NumberedPictures
 from tests.contract.database_rig import RealRig
 from tests.contract.over_time.year.installation import Person, migrate_with_clock

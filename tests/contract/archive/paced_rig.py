@@ -22,7 +22,8 @@ from ppcfetch.settings import Settings
 from ppcfetch.wiring.connections import open_client
 from ppcfetch.wiring.kinds import KINDS
 from ppcfetch.wiring.pacing import build_pace_limits, open_gate, open_limiters
-from ppcfetch.wiring.worker import Tools, build_handlers
+from ppcfetch.wiring.worker_handlers import build_handlers
+from ppcfetch.wiring.worker_tools import Tools
 from tests.contract.database_rig import ANNA
 from tests.support.archives.emulated import InProcess, LoneRun
 from tests.support.logins import as_login

@@ -213,7 +213,7 @@ def _insert_resumed_ads(
     raw: RawConnection, domain: str, changes: PageChanges, known: StoredPageData
 ) -> None:
     """Record the ads that were not active at the last check, but would be with their new dates."""
-    # A jump of 30 days in an ad's last-shown time is a gap either in its showings or in our checks.
+    # If the last-shown time has jumped by 30 days or more, the ad or our checks have had a gap.
     candidates = []
     for stored in changes.ads:
         ad = stored.ad
