@@ -74,7 +74,7 @@ def _cancel_batch(connection: Connection, check_ids: Sequence[int]) -> int:
     job_ids = [row.job_id for row in unwanted]
     domains = [row.domain for row in unwanted]
 
-    # Pass no hooks, which would end the jobs' checks: some are to be deleted instead.
+    # The usual hooks would end every job's check. Leave them out, since empty checks are deleted.
     cancel(connection, job_ids, kinds={})
     last_attempts = _lock_domains(connection, domains)
     deleted = _delete_checks_without_ads(connection, job_ids, domains)

@@ -232,7 +232,7 @@ def _select_old_checks(
     is_superseded = t"""
         NOT ({is_needed_for_comparison}) AND NOT ({is_last_complete}) AND {has_successor}
     """
-    # All checks of such a domain expire, even its last.
+    # If a domain has no ads, no recent check and is not tracked, even its last check expires.
     is_domain_unused = t"domains.ads = 0 AND domains.attempted_at < {cutoff} AND NOT {is_tracked}"
 
     query = t"""
@@ -343,7 +343,7 @@ def _delete_hidden_pictures_sql(count: int) -> Template:
 
 
 def _evict_pictures_sql(max_bytes: int, count: int) -> Template:
-    """Delete up to `count` pictures, the least valuable first, until the rest fit `max_bytes`."""
+    """Delete up to `count` pictures, in `deletion_order`, until the rest fit `max_bytes`."""
     # One row per picture of a tracked domain.
     tracked_pictures = t"""
         SELECT picture, bool_or(is_wanted) AS is_wanted

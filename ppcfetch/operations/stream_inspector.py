@@ -180,7 +180,7 @@ class RedisInspector:
         for waited_at_ms in last_waits_ms:
             if not waited_at_ms:
                 continue  # This limit has no record of a wait.
-            # The age is negative if the server's clock was set back.
+            # A wait far in the future means that the server's clock was set back, so ignore it.
             age_seconds = now_seconds - float(waited_at_ms) / 1000
             if abs(age_seconds) < within.total_seconds():
                 return True

@@ -133,7 +133,6 @@ def read_restore_findings(connection: Connection) -> list[Diagnosis]:
         summary = f"{origin.problem} Nothing is checked or sent."
         warnings.append(warn("drill", summary, origin.advice))
     if notice := read_restore_notice(connection):
-        # All parts of the notice are sentences: first what has happened, and then what to do.
         summary = " ".join((notice.summary, *notice.effects))
         advice = " ".join((notice.request, *notice.checklist, notice.last_step))
         warnings.append(warn("restore", summary, advice))

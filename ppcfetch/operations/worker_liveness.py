@@ -64,12 +64,11 @@ def read_liveness(engine: Engine, inspector: RedisInspector) -> Liveness:
             has_given_up = False
 
         worker = (row.consumer, process_label(row.process))
-        if has_missed_heartbeat:
-            if row.process_key in without_sign:
-                dead.add(worker)
-        elif row.was_busy and not has_given_up and row.process_key in without_sign:
+        is_sign_expected = row.was_busy and not has_given_up
+        is_session_expected = row.was_busy or row.is_registration_overdue
+        if row.process_key in without_sign and (is_sign_expected or has_missed_heartbeat):
             dead.add(worker)
-        elif row.was_busy or row.is_registration_overdue:
+        elif is_session_expected and not has_missed_heartbeat:
             # It still reaches Redis, and should have used the database by now.
             cut_off.add(worker)
     return Liveness(frozenset(dead), frozenset(cut_off))

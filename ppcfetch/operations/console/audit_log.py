@@ -50,9 +50,8 @@ def read_audit_log(
     `action` restricts the result to one action, and `without` lists actions to exclude.
     """
     before = after or _MAX_BIGINT
-    # One page of entries; an empty `action` matches all. The log stores references as text ("user
-    # 7", "AR123: ..."), so the joins extract those IDs to look up e-mail addresses and advertiser
-    # names.
+    # One page of entries; an empty `action` matches all. The log stores references as text, such as
+    # "user 7" or "AR123: ...". The joins extract those IDs to look up addresses and names.
     entries_query = t"""
         SELECT entry.id, at, coalesce(actor.email, who) AS who, action,
             coalesce(person.email, target) AS target, reason, advertisers.name,

@@ -33,7 +33,7 @@ class Situation:
     max_sweep_gap: timedelta
     """The longest time until the next sweep."""
     ahead: int = 0
-    """How many jobs are ahead in the queue, counted up to a limit."""
+    """How many jobs are ahead in the queue, up to `reading._MAX_JOBS_AHEAD`."""
     admitted: bool = True
     """Whether the job's turn has come, so that it may be published to Redis."""
     pause: Pause | None = None
@@ -52,7 +52,7 @@ class Situation:
     needs_permit: bool = False
     """Whether the job's admission depends on the rate limit."""
     is_holder_dead: bool = False
-    """Whether the holder, the worker that has the job's lease, has crashed."""
+    """Whether the worker that holds the job's lease has crashed, or reaches neither server."""
     is_holder_cut_off: bool = False
     is_suspect: bool = False
     """Whether the job recently lost a worker. Each worker runs only one such job at a time."""
