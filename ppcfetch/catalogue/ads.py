@@ -5,8 +5,8 @@ token*, which names the last ad that the visitor saw, and `list_ads` returns the
 `ad_scan` builds the SQL that finds them, at the same cost however many ads the domain has.
 
 Other modules that select ads use `STORED_AD_COLUMNS`, `CONTENT_COLUMNS` and `JOIN_CONTENT_SQL` with
-`stored_ad`. These fragments need three aliases: `kept` for the selected rows of `ads`, `said` for
-their text, and `seen` for their pictures.
+`stored_ad`. Their query must give the selected ads the alias `kept`. The join then adds their text
+as `said`, and their pictures as `seen`.
 """
 
 import base64

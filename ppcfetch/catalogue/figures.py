@@ -157,7 +157,7 @@ class AsOf:
 
     @cached_property
     def quiet(self) -> date:
-        """The day by which an ad was last shown if it is no longer active."""
+        """The cut-off for active ads, which were last shown after this day."""
         return max(self.day - ACTIVE_PERIOD, self.removed_on or date.min)
 
     @cached_property

@@ -41,7 +41,7 @@ def count_pictures_awaiting_models(connection: Connection) -> dict[str, int]:
     query = t"""
         SELECT unread AS writing_system, count(DISTINCT picture) AS pictures
         FROM ad_content
-        -- `unread` says why OCR failed. Any other value is a writing system without a model.
+        -- `unread` says why OCR failed. Any value but these is a writing system without a model.
         WHERE unread NOT IN ({UNCLEAR:literal}, {UNSUPPORTED:literal}) AND picture IS NOT NULL
         GROUP BY unread
         ORDER BY pictures DESC, unread

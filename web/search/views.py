@@ -107,7 +107,7 @@ def suggestions() -> Response:
 
 
 def _search_for_words(query: str, error: InvalidDomain) -> str:
-    """Show the results for a query that is not a domain, for the reason in `error`."""
+    """Show the results for a query that is not a domain. `error` says why it is not one."""
     domain_error = ""
     # A single plain word, such as "oak", was not meant as a domain and needs no error.
     is_word = query.strip().isalpha() and len(query) <= MAX_QUERY_CHARS

@@ -53,7 +53,8 @@ class AdPage:
     sightings: Sequence[StoredAd]
     """The ad, once for each domain that the archive lists it under."""
     newest: StoredAd
-    """The record to display: that of the requested domain, or else the most recently checked."""
+    """The record to display: that of the requested domain, or else the most recently checked.
+    It may be stored under the ad's advertiser."""
     checks: Mapping[int, datetime]
     """When the checks that first and last found the ad ended, by ID. Deleted checks are missing."""
     earlier: Sequence[EarlierWords]

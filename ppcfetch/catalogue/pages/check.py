@@ -40,7 +40,7 @@ class CheckOutcome:
     """How many ads are new in a check."""
 
     before: datetime | None = None
-    """End of the last complete check before it; None if there is nothing to compare with."""
+    """End of the previous check; None if there is nothing to compare with."""
     new_ads: int = 0
     may_be_more: bool = False
     """Whether the scan hit its limit before it had found all the ads that were added."""
@@ -61,7 +61,7 @@ class CheckPage:
 
     check: Check
     before: datetime | None
-    """End of the last complete check before it; None if there is nothing to compare with."""
+    """End of the previous check; None if there is nothing to compare with."""
     new: CheckAds = CheckAds()
     """Ads that are new since `before`, the newest first."""
     changed: CheckAds = CheckAds()
