@@ -73,7 +73,7 @@ def list_ads(arguments: AdChoice) -> Answer:
             describe_known_until(page.extent.known_until),
             *filter_caveats(page, selection),
             describe_known_words(page, selection),
-            plural(len(wordings), "They have {} wording.", "They have {} wordings."),
+            plural(len(wordings), "{} wording is known.", "{} wordings are known."),
         ],
         items=[f"- {describe_wording(group)}" for group in listed],
         start=arguments.start,

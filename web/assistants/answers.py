@@ -78,6 +78,8 @@ class Answer:
 def _site_notes() -> list[str]:
     """Return what every page of this site says about its data."""
     notes = []
+    if site().source_problem:  # The site may be an old copy, restored for a drill.
+        notes.append(f"Nothing is checked or sent. {site().source_problem}")
     if site().invented:
         notes.append("This site is a demo, and all its ads are invented.")
     if site().only_country:

@@ -44,9 +44,13 @@ def request_check(arguments: OneDomain) -> Answer:
     if site().source.is_billed:
         cost = _approve_cost(page, user_id)
     # As after a click on a button that shows no price, the check stops at the default ceiling.
-    request_look_up(domain, user_id, Trigger.CLICK, read_all=ReadAll.NO)
+    check = request_look_up(domain, user_id, Trigger.CLICK, read_all=ReadAll.NO)
 
     status = describe_checks(services().catalogue.state(domain))
+    if not services().requesters.include(check.id, user_id):
+        # The user would have had to take over its cost, and cannot afford it or has not agreed.
+        reason = "Nothing was requested, because the user cannot join the check that has begun."
+        return Answer(lines=[reason, status], url=domain_url(domain))
     lines = [f"A check of {domain.name} is requested.", cost, status, _ASK_AGAIN]
     return Answer(lines=lines, url=domain_url(domain))
 

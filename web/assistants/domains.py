@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from pydantic import Field
 
+from ppcfetch.catalogue.extent import format_minimum
 from ppcfetch.catalogue.figures import Shown
 from ppcfetch.catalogue.payers import PayingAdvertiser
 from ppcfetch.catalogue.views import DomainPage, DomainQuery
@@ -12,6 +13,7 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.formatting import day, number, plural
 from ppcfetch.lists.roles import Roles
 from ppcfetch.news.queries.history import describe_wording_limit
+from ppcfetch.news.queries.selection import read_tracking_began
 from ppcfetch.reports.facts import read_chart_events
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.period_texts import read_main_offer_texts
@@ -23,6 +25,7 @@ from web.assistants.sentences import (
     MAX_NAME_LENGTH,
     describe_checks,
     describe_known_until,
+    describe_late_start,
     describe_offers,
     domain_url,
     never_checked,
@@ -67,19 +70,24 @@ def get_domain(arguments: OneDomain) -> Answer:
 def _describe_payers(page: DomainPage) -> list[str]:
     """Return the page's box "Who pays"."""
     shares = shares_of(page, is_signed_in=True)
+    # A count of running ads can be a minimum even if all the listed ads are stored.
+    is_minimum = page.extent.is_lower_bound or page.extent.is_running_lower_bound
     heading = "Who pays"
     if page.as_of:
         heading += f", as of {day(page.as_of.day)}"
-    if page.extent.is_lower_bound:
+    if is_minimum:
         heading += ", from the ads found so far"
     lines = [f"{heading}:"]
 
     for payer, ad_count in shares.rows:
-        ads = page.extent.at_least(plural(ad_count, "{} running ad", "{} running ads"))
+        ads = plural(ad_count, "{} running ad", "{} running ads")
+        if is_minimum:
+            ads = f"at least {ads}"
         lines.append(f"- {_name_payer(payer)}: {ads}.")
     if shares.other_payers > 0:
         others = plural(shares.other_payers, "{} more advertiser", "{} more advertisers")
-        lines.append(f"- Left out: {others} with {number(shares.other_ads)} ads. See the site.")
+        other_ads = format_minimum(shares.other_ads, is_lower_bound=is_minimum)
+        lines.append(f"- Left out: {others} with {other_ads} ads. See the site.")
 
     for payer in shares.idle:
         lines.append(f"- {_name_payer(payer)}: no running ads found.")
@@ -125,6 +133,9 @@ def _describe_news(page: DomainPage, period: ReportPeriod) -> list[str]:
     known_days = read(read_known_days, [page.domain.name], period.first, period.last)
     active_ads = sum(figures.active for figures in page.figures.values())
     lines.append(describe_known_until(page.extent.known_until))
+    if page.as_of:
+        first_check_day = read(read_tracking_began, [page.domain]).get(page.domain.name)
+        lines.append(describe_late_start(first_check_day, ReportPeriod.until(page.as_of.day).first))
     lines += warnings_by_domain(known_days).values()
     lines.append(describe_wording_limit(site().previews, active_ads))
     return lines

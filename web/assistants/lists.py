@@ -8,10 +8,12 @@ from flask import url_for
 from pydantic import Field
 
 from ppcfetch.catalogue.extent import format_minimum
+from ppcfetch.days import archive_day
 from ppcfetch.formatting import day, number, plural
 from ppcfetch.lists.choice import RowChoice, Sort
 from ppcfetch.lists.clients import read_first_clients
 from ppcfetch.lists.rows import ListedDomain
+from ppcfetch.news.queries.selection import read_tracking_began
 from ppcfetch.reports.list_records import read_list_records
 from ppcfetch.reports.period import ReportPeriod
 from ppcfetch.reports.report import MAX_COMPARED
@@ -22,6 +24,7 @@ from web.assistants.answers import MAX_ITEMS, Answer, Start, quote
 from web.assistants.sentences import (
     MAX_NAME_LENGTH,
     describe_known_until,
+    describe_late_start,
     describe_offers,
     never_checked,
     warnings_by_domain,
@@ -101,9 +104,12 @@ def get_list(arguments: ListChoice) -> Answer:
 
     listed_names = [row.domain.name for row, _record in listed]
     warnings = warnings_by_domain(read(read_known_days, listed_names, period.first, period.last))
+    first_check_days = read(read_tracking_began, listed_names)
     items = []
     for row, record in listed:
-        lines = [*_describe_row(row, record, period), warnings.get(row.domain.name, "")]
+        lines = _describe_row(row, record, period)
+        lines.append(describe_late_start(first_check_days.get(row.domain.name), period.first))
+        lines.append(warnings.get(row.domain.name, ""))
         indented_lines = "".join(f"\n  {line}" for line in lines if line)
         items.append(f"- {row.domain.name} ({row.role}){indented_lines}")
 
@@ -147,7 +153,8 @@ def _describe_row(row: ListedDomain, record: Mapping[str, Any], period: ReportPe
 
 
 def _describe_payers(row: ListedDomain) -> str:
-    if row.advertiser_id is None:
+    """Name who paid at the last complete check, which may be long before or after the period."""
+    if row.advertiser_id is None or row.checked_at is None:
         return ""
     name = quote(row.payer_label, MAX_NAME_LENGTH)
     payers = f"{name} (whose account: {VERDICT_LABELS[row.verdict]})"
@@ -155,7 +162,10 @@ def _describe_payers(row: ListedDomain) -> str:
         payers = f"mostly {quote(row.largest_label, MAX_NAME_LENGTH)}, but also {payers}"
     if row.payers > 1:
         payers += f", of {row.extent.format_count(row.payers)} active advertisers"
-    return f"Who pays: {payers}."
+    checked_on = day(archive_day(row.checked_at))
+    if not row.active:
+        return f"Paid earlier, but no ad was found for the 30 days to {checked_on}: {payers}."
+    return f"Who paid in the 30 days to {checked_on}: {payers}."
 
 
 def _describe_counts(row: ListedDomain, record: Mapping[str, Any], period: ReportPeriod) -> str:

@@ -7,6 +7,7 @@ from flask import url_for
 from pydantic import Field
 
 from ppcfetch.domains.domain_name import DomainName
+from ppcfetch.domains.targets import parse_target
 from ppcfetch.formatting import day, number, plural
 from ppcfetch.inbox.watched import NewsPage, WatchedDomainNews
 from ppcfetch.news.sentences.descriptions import describe
@@ -16,7 +17,12 @@ from web.api.news import Since, read_news
 from web.api.questions import Day, Question
 from web.assistants.answers import MAX_ITEMS, Answer, Start, quote
 from web.assistants.lists import ListId
-from web.assistants.sentences import MAX_NAME_LENGTH, describe_known_until, warnings_by_domain
+from web.assistants.sentences import (
+    MAX_NAME_LENGTH,
+    describe_known_until,
+    describe_late_start,
+    warnings_by_domain,
+)
 from web.http.visitor import services
 from web.inbox.summary import count_more, history_address
 
@@ -29,7 +35,9 @@ class NewsChoice(Question):
 
     since: Day = Field(default=None, description="by default a week ago")
     list_id: ListId | None = None
-    domain: str | None = Field(default=None, description="a followed domain, to get all its news")
+    domain: str | None = Field(
+        default=None, description="a followed domain or advertiser's ID, to get all its news"
+    )
     start: Start = 0
 
 
@@ -44,16 +52,15 @@ def get_news(arguments: NewsChoice) -> Answer:
     known_days = services().catalogue.read(read_known_days, names, news.since.date(), date.max)
     warnings = warnings_by_domain(known_days)
     if arguments.domain:
-        return _answer_for_domain(
-            DomainName.parse(arguments.domain), news, warnings, arguments.start
-        )
+        return _answer_for_domain(parse_target(arguments.domain), news, warnings, arguments.start)
 
     notable = []
     quiet_until = []
     for entry in news.domains:
         known_until = entry.status.extent.known_until
         is_uncertain = entry.status.domain.name in warnings or entry.status.failing_since
-        if entry.events or is_uncertain or known_until is None:
+        began_late = describe_late_start(entry.began, news.since.date())
+        if entry.events or is_uncertain or began_late or known_until is None:
             notable.append(entry)
         else:
             quiet_until.append(known_until)
@@ -98,7 +105,7 @@ def _answer_for_domain(
     items = [f"- {line}" for line in _describe_events(entry)]
     if entry.more:
         items.append(f"Left out: {count_more(entry.more)}. See the site.")
-    count = plural(len(entry.events), "{} entry", "{} entries")
+    count = plural(len(entry.events), "{} entry is known", "{} entries are known")
     return Answer(
         lines=[
             f"News since {day(news.since)} on {domain.name}: {count}.",
@@ -129,6 +136,8 @@ def _describe_limits(
     """Say until which day a domain is known, and why its news may be missing."""
     status = entry.status
     lines = [describe_known_until(status.extent.known_until)]
+    if late_start := describe_late_start(entry.began, news.since.date()):
+        lines.append(late_start)
     if status.domain.name in warnings:
         lines.append(warnings[status.domain.name])
     elif status.failing_since:

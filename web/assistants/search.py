@@ -6,11 +6,12 @@ from collections.abc import Sequence
 from flask import url_for
 from pydantic import Field
 
-from ppcfetch.catalogue.search.results import Results
+from ppcfetch.catalogue.search.results import MAX_NAME_HITS, Results
 from ppcfetch.catalogue.views import StoredAd
 from ppcfetch.catalogue.wordings import group_into_cards
 from ppcfetch.catalogue.words import count_ads
-from ppcfetch.formatting import number, sanitise_text
+from ppcfetch.days import archive_day
+from ppcfetch.formatting import day, number, sanitise_text
 from ppcfetch.lists.search import search_for
 from web.api.questions import MAX_ADS_PER_RESPONSE, MAX_API_QUERY_LENGTH, Question
 from web.assistants.answers import Answer, Start, quote
@@ -42,7 +43,7 @@ def search(arguments: SearchQuery) -> Answer:
     items += _describe_names(results)
     items += _describe_ads(results.ads.ads)
     return Answer(
-        lines=_describe_matches(results),
+        lines=[*_describe_matches(results), _describe_name_limit(results)],
         items=items[arguments.start :],
         start=arguments.start,
         item_count=len(items),
@@ -52,6 +53,8 @@ def search(arguments: SearchQuery) -> Answer:
 
 def _describe_matches(results: Results) -> list[str]:
     """Say how many ads match, and which ads were not searched."""
+    if not results.search.is_specific:
+        return ["No ads were searched, because the query has no word, domain: or list:."]
     hits = results.ads
     matches = count_ads(hits.count)
     if hits.is_cut:
@@ -73,8 +76,22 @@ def _describe_matches(results: Results) -> list[str]:
     return lines
 
 
+def _describe_name_limit(results: Results) -> str:
+    if max(len(results.domains), len(results.advertisers)) < MAX_NAME_HITS:
+        return ""
+    return (
+        f"At most {MAX_NAME_HITS} domains and {MAX_NAME_HITS} advertisers are listed by name."
+        " To find others, search for more of the name."
+    )
+
+
 def _describe_names(results: Results) -> list[str]:
-    items = [f"- Domain {hit.domain.name}: {hit.size} in all." for hit in results.domains]
+    items = []
+    for hit in results.domains:
+        size = hit.size
+        if hit.checked_at:
+            size += f" in all, as of {day(archive_day(hit.checked_at))}"
+        items.append(f"- Domain {hit.domain.name}: {size}.")
     for advertiser in results.advertisers:
         name = quote(advertiser.name, MAX_NAME_LENGTH)
         items.append(f"- Advertiser {name} (ID {advertiser.advertiser_id}): {advertiser.size}.")
@@ -91,7 +108,8 @@ def _describe_ads(ads: Sequence[StoredAd]) -> list[str]:
     for domain, domain_ads in ads_by_domain.items():
         items = []
         for group in group_into_cards(domain_ads):
-            payer = quote(group.face.ad.advertiser_name, MAX_NAME_LENGTH)
+            ad = group.face.ad
+            payer = quote(ad.advertiser_name or ad.advertiser_id, MAX_NAME_LENGTH)
             items.append(f"- {domain}, paid by {payer}: {describe_wording(group)}")
         first_items.append(items[0])
         further_items += items[1:]

@@ -52,6 +52,13 @@ def describe_known_until(known_until: date | None) -> str:
     return f"Its ads are known until {day(known_until)}. Later days are unknown."
 
 
+def describe_late_start(first_check_day: date | None, first_day: date) -> str:
+    """Warn if a domain's checks began too late to notice every change from `first_day` on."""
+    if first_check_day is None or first_check_day < first_day:
+        return ""
+    return f"Its first complete check was on {day(first_check_day)}. Earlier news may be missing."
+
+
 def warnings_by_domain(known_days: KnownDays) -> dict[str, str]:
     """Return a warning such as "News about oak.example may be missing, because …" by domain."""
     sentences = {}

@@ -62,6 +62,9 @@ def assert_same_as_the_api(readers, first_day):
     assert f"{SHOP}: {all_ads} ads." in assistant.ask("list_ads", domain=SHOP, shown="all").lower()
     assert f"Domain {SHOP}: {all_ads} ads" in assistant.ask("search", query="oak")
 
+    for payer in re.findall(r"(?m)^- «.*: (.* running ads?)\.$", overview):
+        assert payer.startswith("at least") or not domain["is_running_ads_minimum"]
+
     counts = re.search(r"Running ads: (.*)", table)[1]
     start = "unknown"
     if row["running_ads_at_start"] is not None:
@@ -110,6 +113,25 @@ def test_the_tools_say_that_a_partial_domain_has_at_least_so_many_ads(start, pro
 
     assert readers.json(PAGE)["is_running_ads_minimum"]
     assert_same_as_the_api(readers, archive_day(readers.site.now) - 3 * DAY)
+
+
+def test_the_days_before_a_first_check_are_not_called_quiet(start):
+    readers = Rival.start(start).readers
+    assistant, today = assistant_of(readers.site), archive_day(readers.site.now)
+    list_id = int(readers.list.rpartition("/")[2])
+    warning = "Earlier news may be missing"
+
+    news = assistant.ask("get_news")
+    table = assistant.ask("get_list", list_id=list_id, **{"from": str(today - 5 * DAY)})
+
+    assert "they have no news" not in news
+    assert warning in about_shop(news)
+    assert warning in about_shop(table)
+    assert warning in assistant.ask("get_domain", domain=SHOP)
+
+    readers.checker.passes(2 * DAY)
+
+    assert warning not in assistant.ask("get_news", since=str(today + DAY))
 
 
 @pytest.fixture

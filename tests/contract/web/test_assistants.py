@@ -4,6 +4,7 @@ import json
 import re
 import subprocess
 import sys
+from datetime import timedelta
 from io import StringIO
 
 import pytest
@@ -15,9 +16,10 @@ from ppcfetch.domains.domain_name import DomainName
 from ppcfetch.infrastructure import logs
 from ppcfetch.text.comparing.index import build_tsvector
 from tests.contract.web.test_routes import everything
+from tests.contract.web.test_shared_checks import want
 from tests.support.assistant import ACCEPT, Assistant, message, tool_call
 from tests.support.long_lists import store_long_list
-from tests.support.routes import KEY, store_examples
+from tests.support.routes import CHECKED, KEY, store_examples
 from tests.support.site import ADA, ADVERTISER, BOB, DOMAIN, NOW, a_fetch, an_ad, send
 from web.assistants.answers import quote
 
@@ -238,6 +240,82 @@ def test_a_search_says_if_it_lists_only_a_part_of_its_matches(site, assistant):
 
     assert "Found 101 ads" in answer
     assert "Only the 100 most recently shown are listed" in answer
+
+
+def test_a_search_dates_its_domains_and_says_what_it_did_not_look_at(site, assistant):
+    store_long_list(site, 1, 11, ADA)
+
+    names = assistant.ask("search", query="shop1x")
+
+    assert len(re.findall(r"(?m)^- Domain .* in all, as of \d", names)) == 10
+    assert "At most 10 domains and 10 advertisers are listed" in names
+    assert "No ads were searched" in assistant.ask("search", query="-tents")
+
+
+def test_ads_whose_words_are_unknown_are_not_said_to_have_none(site, assistant):
+    site.store(a_fetch(found=1), ads=[an_ad(1)])
+
+    assert "0 wordings are known" in assistant.ask("list_ads", domain=DOMAIN.name, shown="all")
+
+
+def test_a_list_dates_its_payers_and_tells_former_ones_apart(site, assistant):
+    long_ago = NOW - timedelta(days=90)
+    site.store(a_fetch(found=1), ads=[an_ad(1, first_shown=long_ago, last_shown=long_ago)])
+    list_id = site.services.lists.create(ADA.id, "Shops", [DOMAIN])
+
+    assert "Paid earlier, but no ad was found" in assistant.ask("get_list", list_id=list_id)
+
+    site.store(a_fetch(id=42, found=1), ads=[an_ad(2, last_shown=NOW)])
+    site.run("DELETE FROM domain_summaries")
+
+    assert re.search(r"Who paid in the 30 days to \d", assistant.ask("get_list", list_id=list_id))
+
+
+def test_all_the_news_of_a_followed_advertiser_can_be_asked_for(site, assistant):
+    store_examples(site)
+    send(site.signed_in(), f"/advertisers/{CHECKED}/watch", "/account")
+
+    assert f"on {CHECKED}: " in assistant.ask("get_news", domain=CHECKED)
+
+
+def test_a_copy_for_a_drill_says_so(site):
+    drill = site.variant(source_problem="This site is a copy.")
+
+    answer = Assistant.of(drill, ADA).ask("list_lists")
+
+    assert "Nothing is checked or sent. This site is a copy." in answer
+
+
+def test_a_check_that_the_user_cannot_take_over_is_not_called_requested(site):
+    site.run("INSERT INTO quota (source, per_month) VALUES ('serpapi', 10000)")
+    want(site, "person", ADA)
+    site.run("UPDATE jobs SET wait_reason = 'daily_allowance'")
+    site.run("""
+        INSERT INTO spending (sent_at, user_id, purpose, searches)
+        SELECT now(), id, 'ordinary', 5 FROM users
+    """)
+    bob = Assistant.of(site.variant(pages_per_day=5), BOB, may_request=True)
+
+    answer = bob.ask("request_check", domain=DOMAIN.name)
+
+    assert site.run("SELECT user_id FROM followers") == [(ADA.id,)]
+    assert "Nothing was requested" in answer
+
+
+@pytest.mark.parametrize("day", ["0001-01-01", "9999-12-31"])
+def test_a_remote_day_is_no_crash(site, assistant, day):
+    store_examples(site)
+    calls = [tool_call("get_news", since=day)]
+    for end in ("from", "to"):
+        calls.append(tool_call("get_list", list_id=5, **{end: day}))
+        calls.append(tool_call("list_ads", domain=DOMAIN.name, **{end: day}))
+    stream = StringIO()
+    logs.configure(stream=stream)
+
+    for call in calls:
+        assistant.send(call)
+
+        assert "http.failed" not in stream.getvalue(), call
 
 
 def test_every_domain_of_a_long_list_is_reached_and_none_unknown_is_a_zero(site, assistant):
