@@ -27,7 +27,7 @@ from ppcfetch.ad_copy.history import (
     Sighting,
     last_seen,
 )
-from ppcfetch.ad_copy.offer_keys import variant_hash
+from ppcfetch.ad_copy.offer_keys import exact_offer_hash
 from ppcfetch.ad_copy.runs import OfferRun, join_runs
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECENT_PERIOD
 from ppcfetch.news_kinds import CopyChangeKind
@@ -76,7 +76,7 @@ def widen_share_by_old_ads(history: PhraseHistory, *events: CopyEvent) -> None:
 
     @cache  # Thousands of changes may replace one phrase.
     def count_replaced(phrase_id: int, day: date, last_day: date) -> tuple[int, date] | None:
-        sightings = history.sightings.get(variant_hash(history.phrases[phrase_id]), ())
+        sightings = history.sightings.get(exact_offer_hash(history.phrases[phrase_id]), ())
         replaced = [
             sighting
             for sighting in sightings
@@ -96,7 +96,7 @@ def widen_share_by_old_ads(history: PhraseHistory, *events: CopyEvent) -> None:
             _raise_share(history, event, ad_count, counted_on)
 
 
-def find_outgrown(
+def find_grown_offer(
     history: PhraseHistory, log: CopyEventLog, day: date, shown: Sequence[Sighting]
 ) -> CopyEvent | None:
     """Return an `OFFER_SPREAD` event if an offer too small to report has since grown enough."""
@@ -138,7 +138,7 @@ def mark_single_day(history: PhraseHistory, event: CopyEvent) -> None:
         is_single_day = False
     else:
         day = event.away_since or event.day
-        versions = [sighting.version for sighting in history.sample(change.topic)]
+        versions = [sighting.version for sighting in history.latest_sightings(change.topic)]
         run = _find_run(versions, day)
         if run is None:
             return  # The ads of that day are not loaded, so the flag stays as it is.

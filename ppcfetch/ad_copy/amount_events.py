@@ -28,7 +28,9 @@ def build_amount_event(
         return event
 
     event = event.replacing(claim.old)
-    is_confirmed = history.is_confirmed(evidence.new) and history.is_confirmed(evidence.old)
+    is_confirmed = history.is_amount_confirmed(evidence.new) and history.is_amount_confirmed(
+        evidence.old
+    )
     event.is_doubted = not is_confirmed
 
     direction, _size = change_of([claim.new], [claim.old])
@@ -68,7 +70,11 @@ def reevaluate(
         if claim.old and not has_old_resumed:
             event.restate(build_amount_event(history, log, evidence, claim))
 
-    if event.is_doubted and history.is_confirmed(new) and (not old or history.is_confirmed(old)):
+    if (
+        event.is_doubted
+        and history.is_amount_confirmed(new)
+        and (not old or history.is_amount_confirmed(old))
+    ):
         event.is_doubted = False
 
 

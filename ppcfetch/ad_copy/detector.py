@@ -124,8 +124,8 @@ class CopyChangeDetector:
         if day >= self._first_day:
             for topic, shown in shown_by_topic.items():
                 if shown[0].phrase.terms:
-                    earlier_by_offer[topic] = history.related(shown)
-                elif not history.sample(topic):
+                    earlier_by_offer[topic] = history.related_offers(shown)
+                elif not history.latest_sightings(topic):
                     new_phrases.append(shown)
         previous_versions = {version.ad: history.latest.get(version.ad) for version in versions}
 
@@ -162,7 +162,7 @@ class CopyChangeDetector:
             topic = shown[0].phrase.topic
             earlier = list(earlier_by_offer[topic])
             # The offers of this day that have already been judged count as earlier too.
-            for sighting in history.related(shown[:1]):
+            for sighting in history.related_offers(shown[:1]):
                 if sighting.phrase.topic in judged_topics:
                     earlier.append(sighting)
 
@@ -236,11 +236,11 @@ def quote_offers(
 ) -> None:
     """Join each offer with its ad's headline, so that news can say "Tents - From $60".
 
-    The joined phrases are added to `phrases`, and their IDs to each version's `named_ids`.
+    The joined phrases are added to `phrases`, and their IDs to each version's `quoted_offer_ids`.
     """
     unquoted_ads: dict[AdVersion, list[Phrase]] = {}
     for version in versions:
-        if version.named_ids:
+        if version.quoted_offer_ids:
             continue
         ad_phrases = [phrases[phrase_id] for phrase_id in version.phrase_ids]
         if any(phrase.terms for phrase in ad_phrases):
@@ -252,7 +252,7 @@ def quote_offers(
         book = Phrasebook(phrases.values())
     offers_by_ad = book.quote(list(unquoted_ads.values()))
     for version, offers in zip(unquoted_ads, offers_by_ad, strict=True):
-        version.named_ids[:] = [offer.id for offer in offers]
+        version.quoted_offer_ids[:] = [offer.id for offer in offers]
         phrases.update({offer.id: offer for offer in offers})
     phrases.update({phrase.id: phrase for phrase in book.added})
 

@@ -18,7 +18,7 @@ from ppcfetch.ad_copy.history import (
     Sighting,
     ads_of,
     best_phrase,
-    is_certain,
+    is_reliably_read,
     last_seen,
 )
 from ppcfetch.ad_copy.launches import day_of_end, is_unnamed_perk
@@ -46,7 +46,7 @@ class EndingDetector:
 
         endings = []
         for topic in sorted(topics):
-            latest_sightings = history.sample(topic)
+            latest_sightings = history.latest_sightings(topic)
             if not latest_sightings:
                 continue
             last_shown = last_seen(latest_sightings)
@@ -99,7 +99,7 @@ class EndingDetector:
 
         # In these cases, say only that the offer is no longer seen, and not that it has ended.
         is_minor_sale = phrase.is_sale and is_minor
-        may_be_misread = not is_certain(self._history.sample(topic))
+        may_be_misread = not is_reliably_read(self._history.latest_sightings(topic))
         is_edit_of_one_ad = was_edited_out and len(ads_of(final_sightings)) == 1
         if is_minor_sale or may_be_misread or is_edit_of_one_ad:
             return CopyChangeKind.OFFER_UNSEEN
@@ -123,7 +123,7 @@ class EndingDetector:
 
     def _does_part_live_on(self, offer: Phrase) -> bool:
         """Return whether part of an offer outlasts it, like the 20% of "20% Off, From $50"."""
-        offer_sightings = self._history.sample(offer.topic)
+        offer_sightings = self._history.latest_sightings(offer.topic)
         if not offer_sightings:
             return False
         terms = terms_of(offer)
@@ -131,7 +131,7 @@ class EndingDetector:
         if terms.of_role(AmountRole.THRESHOLD):  # Free delivery may outlast its minimum order.
             part_hashes |= mentioned_hashes(offer.text, terms) - {ANY_SALE}
         for part_hash in part_hashes:
-            part_sightings = self._history.sample(part_hash, offer.advertiser_id)
+            part_sightings = self._history.latest_sightings(part_hash, offer.advertiser_id)
             if part_sightings and last_seen(part_sightings) > last_seen(offer_sightings):
                 return True
         return False
@@ -142,7 +142,7 @@ class EndingDetector:
         The other offer counts only if its launch is on record. Its ending is then reported instead.
         """
         benefits = benefit_hashes(offer)
-        for version, other in self._history.sample(benefits[0], offer.advertiser_id):
+        for version, other in self._history.latest_sightings(benefits[0], offer.advertiser_id):
             if version.last_day != last_shown or benefit_hashes(other) != benefits:
                 continue
             if other.is_offer and other.topic in self._log.began:

@@ -138,7 +138,7 @@ def _product_words(history: PhraseHistory, sighting: Sighting, day: date) -> set
             continue
         recent_versions = [
             version
-            for version, _phrase in history.sample(phrase.topic, phrase.advertiser_id)
+            for version, _phrase in history.latest_sightings(phrase.topic, phrase.advertiser_id)
             if version.first_day < day <= version.last_day + RECENT_PERIOD
         ]
         if all(offer.topic in history.topics_in(version) for version in recent_versions):

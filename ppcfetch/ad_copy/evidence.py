@@ -29,7 +29,7 @@ from ppcfetch.ad_copy.history import (
     Sighting,
     first_seen,
 )
-from ppcfetch.ad_copy.offer_keys import variant_hash, wording_hash
+from ppcfetch.ad_copy.offer_keys import exact_offer_hash, wording_hash
 from ppcfetch.ad_copy.phrase import Phrase, terms_of
 from ppcfetch.news_kinds import CopyChangeKind
 
@@ -74,7 +74,11 @@ def split_by_wording(
 
 def _similarity_keys(history: PhraseHistory, sighting: Sighting) -> list[int | AdKey]:
     """Return what similar sightings may share: the wording, the ad's other phrases, or the ad."""
-    return [wording_hash(sighting.phrase), history.rest_of_ad(sighting), sighting.version.ad]
+    return [
+        wording_hash(sighting.phrase),
+        history.other_phrases_hash(sighting),
+        sighting.version.ad,
+    ]
 
 
 def group_by_amount(
@@ -83,7 +87,7 @@ def group_by_amount(
     """For "Tents $60", return the recent ads with "Tents $60", "Tents $80" and so on, by topic."""
     offer = new[0].phrase
     by_topic = defaultdict(list)
-    for sighting in dict.fromkeys([*known, *history.related(new)]):
+    for sighting in dict.fromkeys([*known, *history.related_offers(new)]):
         other = sighting.phrase
         if other.advertiser_id != offer.advertiser_id or sighting.version.last_day < since:
             continue
@@ -108,12 +112,12 @@ def gather_evidence(
     third_amounts = by_topic.values()
 
     kind, _size = change_of(new, old)
-    ad_texts = {history.rest_of_ad(sighting) for sighting in new + old}
+    ad_texts = {history.other_phrases_hash(sighting) for sighting in new + old}
     is_disputed = False
     for third in third_amounts:
         if first_seen(third) > day:
             continue
-        if not any(history.rest_of_ad(sighting) in ad_texts for sighting in third):
+        if not any(history.other_phrases_hash(sighting) in ad_texts for sighting in third):
             continue
         # An older third amount may be the real old amount. Otherwise it may be the real new amount.
         if first_seen(third) < day:
@@ -141,7 +145,7 @@ def new_and_old_ads(
 
 def _sightings_of(history: PhraseHistory, offer: Phrase) -> list[Sighting]:
     """Return an advertiser's latest sightings of this amount in these words."""
-    shown = history.sample(variant_hash(offer), offer.advertiser_id)
+    shown = history.latest_sightings(exact_offer_hash(offer), offer.advertiser_id)
     return [sighting for sighting in shown if is_same_wording(offer, sighting.phrase)]
 
 

@@ -139,6 +139,6 @@ def _is_direction_sure(history: PhraseHistory, evidence: AmountSightings) -> boo
         return False
     new_terms = terms_of(evidence.new[0].phrase)
     old_terms = terms_of(evidence.old[0].phrase)
-    if not history.is_confirmed(evidence.new) and may_be_reversed(new_terms, old_terms):
+    if not history.is_amount_confirmed(evidence.new) and may_be_reversed(new_terms, old_terms):
         return False
-    return history.is_confirmed(evidence.old) or not may_be_reversed(old_terms, new_terms)
+    return history.is_amount_confirmed(evidence.old) or not may_be_reversed(old_terms, new_terms)

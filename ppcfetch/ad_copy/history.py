@@ -50,7 +50,7 @@ class AdVersion:
     """Whether this text replaced an earlier text of the same ad."""
     picture: bytes | None = None
     """Identifies the picture that OCR read the text from. None if the text is exact."""
-    named_ids: list[int] = field(default_factory=list)
+    quoted_offer_ids: list[int] = field(default_factory=list)
     """The IDs of the ad's offers as news quotes them: "Tents - From $80" for "From $80"."""
     longest_pause: int = 0
     """The longest observed gap in the ad's showings, in days."""
@@ -76,14 +76,15 @@ class PhraseHistory:
         phrases: Mapping[int, Phrase],
         today: date,
         *,
-        topics: Collection[int] | None = None,
-        active: Counter[str] | None = None,
+        keys_to_index: Collection[int] | None = None,
+        active_ad_counts: Counter[str] | None = None,
         count_ads: Callable[[str, date], int] | None = None,
     ) -> None:
         """Start an empty history, to be filled with `add`.
 
-        A large domain is loaded only in part. Then `topics` has the keys to index, and the caller
-        supplies `active` and `count_ads`, because the added versions would give too low a count.
+        The keyword arguments are for a domain of which only some versions are loaded. Only
+        `keys_to_index` are then indexed, and the caller supplies the counts of ads, which would be
+        too low if they were taken from the loaded versions.
         """
         self.phrases = phrases if isinstance(phrases, dict) else dict(phrases)
         self.today = today
@@ -93,15 +94,15 @@ class PhraseHistory:
         """The last version of each ad."""
         self.sightings: defaultdict[int, list[Sighting]] = defaultdict(list)
         """All sightings by index key."""
-        self.active = active or Counter[str]()
+        self.active_ad_counts = active_ad_counts or Counter[str]()
         """The number of active ads by advertiser ID."""
         self.count_ads = count_ads or self._count_ads
         """Counts the ads that an advertiser, or `ALL_ADVERTISERS`, showed on a day."""
 
-        self._keys_to_index = topics
-        self._must_count_active = active is None
+        self._keys_to_index = keys_to_index
+        self._must_count_active = active_ad_counts is None
         self._versions: list[AdVersion] = []
-        self._samples: defaultdict[int, dict[str, list[Sighting]]] = defaultdict(dict)
+        self._latest_by_key: defaultdict[int, dict[str, list[Sighting]]] = defaultdict(dict)
         """The latest `MAX_SIGHTINGS` sightings, by index key and then by advertiser ID."""
 
     @property
@@ -116,25 +117,25 @@ class PhraseHistory:
         self.first_day = min(self.first_day, version.first_day)
         is_active = version.is_current and version.last_day > self.today - ACTIVE_PERIOD
         if self._must_count_active and is_active:
-            self.active[version.advertiser_id] += 1
+            self.active_ad_counts[version.advertiser_id] += 1
 
         for key, phrase in index_keys(version, self.phrases):
             if self._keys_to_index is not None and key not in self._keys_to_index:
                 continue
             sighting = Sighting(version, phrase)
             self.sightings[key].append(sighting)
-            sample = self._samples[key].setdefault(version.advertiser_id, [])
-            insort(sample, sighting, key=_recency)
-            del sample[:-MAX_SIGHTINGS]
+            latest = self._latest_by_key[key].setdefault(version.advertiser_id, [])
+            insort(latest, sighting, key=_recency)
+            del latest[:-MAX_SIGHTINGS]
 
-    def sample(self, key: int, advertiser_id: str | None = None) -> list[Sighting]:
+    def latest_sightings(self, key: int, advertiser_id: str | None = None) -> list[Sighting]:
         """Return the latest sightings under an index key, for one advertiser or for all."""
-        by_advertiser = self._samples.get(key, {})
+        by_advertiser = self._latest_by_key.get(key, {})
         if advertiser_id is not None:
             return list(by_advertiser.get(advertiser_id, ()))
         sightings: list[Sighting] = []
-        for sample in by_advertiser.values():
-            sightings += sample
+        for latest in by_advertiser.values():
+            sightings += latest
         return sightings
 
     def topics_in(self, version: AdVersion | None) -> Mapping[int, Phrase]:
@@ -149,23 +150,27 @@ class PhraseHistory:
 
     def offers_in(self, version: AdVersion) -> list[Phrase]:
         """Return the offers of a version, each joined with its headline."""
-        return [self.phrases[phrase_id] for phrase_id in version.named_ids]
+        return [self.phrases[phrase_id] for phrase_id in version.quoted_offer_ids]
 
-    def rest_of_ad(self, sighting: Sighting) -> int:
+    def other_phrases_hash(self, sighting: Sighting) -> int:
         """Return a hash of the ad's other phrases, ignoring their amounts."""
-        return offer_keys.rest_of_ad_hash(sighting.phrase, self.phrases_in(sighting.version))
+        return offer_keys.other_phrases_hash(sighting.phrase, self.phrases_in(sighting.version))
 
-    def related(self, shown: Iterable[Sighting]) -> list[Sighting]:
-        """Return recent offers that share a wording, a benefit or the other phrases of an ad."""
+    def related_offers(self, sightings: Iterable[Sighting]) -> list[Sighting]:
+        """Return recent offers that these offers might replace or repeat.
+
+        They have the same words apart from the amount, promise the same benefit (such as 20% off),
+        or stand beside the same other phrases.
+        """
         keys: set[int] = set()
-        for version, offer in shown:
+        for version, offer in sightings:
             keys.update(offer_keys.offer_hashes(offer, self.phrases_in(version)))
             keys.update(offer_keys.benefit_hashes(offer))
             keys.add(offer_keys.former_price_hash(offer))
-        sightings: list[Sighting] = []
+        related: list[Sighting] = []
         for key in sorted(keys):
-            sightings += self.sample(key)
-        return list(dict.fromkeys(sightings))
+            related += self.latest_sightings(key)
+        return list(dict.fromkeys(related))
 
     def offers_for_same_product(self, sighting: Sighting) -> list[Sighting]:
         """For the price in "Tents - From $60", return the offers of recent ads that say "Tents"."""
@@ -174,28 +179,29 @@ class PhraseHistory:
         for phrase in self.phrases_in(sighting.version):
             if phrase.text not in offer.own_words:
                 continue
-            for version, _phrase in self.sample(phrase.topic, offer.advertiser_id):
+            for version, _phrase in self.latest_sightings(phrase.topic, offer.advertiser_id):
                 offer_sightings += [Sighting(version, other) for other in self.offers_in(version)]
         return offer_sightings
 
-    def is_confirmed(self, shown: Sequence[Sighting]) -> bool:
+    def is_amount_confirmed(self, sightings: Sequence[Sighting]) -> bool:
         """Return whether an amount is exact text, or was read from two different pictures.
 
-        Besides `shown`, ads count that have the same amount and began or ended on the same day.
+        Unlike `is_reliably_read`, this also counts other ads with the same amount, if they began or
+        ended on the same day.
         """
-        if not shown:
+        if not sightings:
             return False
-        if is_certain(shown):
+        if is_reliably_read(sightings):
             return True
-        version, offer = shown[0]
+        version, offer = sightings[0]
         has_ended = version.last_day < self.today
-        witnesses = list(shown)
-        for other in self.sample(offer.topic, offer.advertiser_id):
+        witnesses = list(sightings)
+        for other in self.latest_sightings(offer.topic, offer.advertiser_id):
             began_together = other.version.first_day == version.first_day
             ended_together = has_ended and other.version.last_day == version.last_day
             if began_together or ended_together:
                 witnesses.append(other)
-        return is_certain(witnesses)
+        return is_reliably_read(witnesses)
 
     def count_showing(self, offer: Phrase, day: date) -> int:
         """Return how many of an advertiser's ads showed an offer on a day."""
@@ -226,10 +232,10 @@ def _count_shown_on(versions: Iterable[AdVersion], advertiser_id: str, day: date
 def topics_of(version: AdVersion, phrases: Mapping[int, Phrase]) -> Mapping[int, Phrase]:
     """Map each topic in a version to its first phrase. Offers include their headline."""
     ad_phrases = [phrases[phrase_id] for phrase_id in version.phrase_ids]
-    if version.named_ids:
+    if version.quoted_offer_ids:
         # Swap the plain offers for their copies that are joined with the headline.
         ad_phrases = [phrase for phrase in ad_phrases if not phrase.terms]
-        ad_phrases += [phrases[phrase_id] for phrase_id in version.named_ids]
+        ad_phrases += [phrases[phrase_id] for phrase_id in version.quoted_offer_ids]
     # Go backwards, so that a topic's first phrase overwrites its later ones.
     return {phrase.topic: phrase for phrase in reversed(ad_phrases)}
 
@@ -237,7 +243,7 @@ def topics_of(version: AdVersion, phrases: Mapping[int, Phrase]) -> Mapping[int,
 def index_keys(version: AdVersion, phrases: Mapping[int, Phrase]) -> list[tuple[int, Phrase]]:
     """Return the (key, phrase) pairs that index a version: its topics and its `offer_keys`."""
     ad_phrases = [phrases[phrase_id] for phrase_id in version.phrase_ids]
-    offers = [phrases[phrase_id] for phrase_id in version.named_ids]
+    offers = [phrases[phrase_id] for phrase_id in version.quoted_offer_ids]
 
     entries = list(topics_of(version, phrases).items())
     for offer in offers:
@@ -257,7 +263,7 @@ def ads_of(sightings: Iterable[Sighting]) -> frozenset[AdKey]:
     return frozenset(sighting.version.ad for sighting in sightings)
 
 
-def is_certain(sightings: Iterable[Sighting]) -> bool:
+def is_reliably_read(sightings: Iterable[Sighting]) -> bool:
     """Return whether any sighting is exact text, or OCR read two different pictures."""
     pictures = {sighting.version.picture for sighting in sightings}
     return None in pictures or len(pictures) > 1

@@ -19,7 +19,7 @@ from ppcfetch.ad_copy.history import (
     PhraseHistory,
     Sighting,
     best_phrase,
-    is_certain,
+    is_reliably_read,
 )
 from ppcfetch.ad_copy.keys import content_words, sale_name, without_amounts
 from ppcfetch.ad_copy.messages import are_job_ads
@@ -78,7 +78,7 @@ def find_launch(
         return build_event(CopyChangeKind.NEW_AMOUNT, day, [claim.new])
 
     launch = build_event(claim.kind, day, [claim.new], size=claim.size)
-    launch.is_doubted = claim.kind is CopyChangeKind.PRICE_CUT and not is_certain(shown)
+    launch.is_doubted = claim.kind is CopyChangeKind.PRICE_CUT and not is_reliably_read(shown)
     return launch
 
 
@@ -100,7 +100,7 @@ def _recent_offer_keys(
     if offer.says_was:
         product_words = content_words(without_amounts(offer.quote, offer.terms))
 
-    own_ad_count = history.active[offer.advertiser_id]
+    own_ad_count = history.active_ad_counts[offer.advertiser_id]
     keys = set()
     for version, other in earlier:
         if version.last_day < day - ACTIVE_PERIOD:
@@ -108,7 +108,7 @@ def _recent_offer_keys(
         if product_words and product_words.isdisjoint(content_words(other.quote)):
             continue
         # A reseller's offer is news again when an advertiser with more ads adopts it.
-        if history.active[other.advertiser_id] < own_ad_count:
+        if history.active_ad_counts[other.advertiser_id] < own_ad_count:
             continue
         keys.add(other.topic)
         keys.update(mentioned_hashes(other.text, terms_of(other)))
@@ -150,11 +150,14 @@ def _accompanies_new_discount(history: PhraseHistory, offer: Phrase, day: date) 
     if not offer.is_sale:
         return False
     sale_hash = benefit_hashes(offer)[0]
-    for version, _sale in history.sample(sale_hash, offer.advertiser_id):
+    for version, _sale in history.latest_sightings(sale_hash, offer.advertiser_id):
         for other in history.offers_in(version):
             if not terms_of(other).of_role(AmountRole.DISCOUNT):
                 continue
-            if all(sighting.version.first_day == day for sighting in history.sample(other.topic)):
+            if all(
+                sighting.version.first_day == day
+                for sighting in history.latest_sightings(other.topic)
+            ):
                 return True
     return False
 
@@ -169,7 +172,7 @@ def _is_routine_sale(history: PhraseHistory, shown: list[Sighting], day: date) -
     """Return whether a sale joins two other sales, or is only mentioned in a long text."""
     sale = best_phrase(shown)
     other_sales = set()
-    for version, other in history.sample(ANY_SALE, sale.advertiser_id):
+    for version, other in history.latest_sightings(ANY_SALE, sale.advertiser_id):
         if other.is_sale and version.first_day < day <= version.last_day + RECENT_PERIOD:
             other_sales.add(other.topic)
     if len(other_sales) > 1:

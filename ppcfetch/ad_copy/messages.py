@@ -7,7 +7,7 @@ of known messages do not count.
 from collections.abc import Collection, Sequence
 
 from ppcfetch.ad_copy.copy_changes import MANY
-from ppcfetch.ad_copy.history import PhraseHistory, Sighting, best_phrase, is_certain
+from ppcfetch.ad_copy.history import PhraseHistory, Sighting, best_phrase, is_reliably_read
 from ppcfetch.ad_copy.keys import has_stop_word, is_message
 from ppcfetch.ad_copy.phrase import QUOTE_JOINER, Phrase
 from ppcfetch.ad_copy.splitting import Place, ends_in_ellipsis
@@ -98,7 +98,7 @@ def _is_widespread(shown: Sequence[Sighting]) -> bool:
     """Return whether enough ads show a phrase to rule out a misreading and a chance preview."""
     is_headline = any(sighting.phrase.place is Place.HEADLINE for sighting in shown)
     ad_count = len({sighting.version.ad for sighting in shown})
-    if not is_certain(shown):
+    if not is_reliably_read(shown):
         return False
     if is_headline:
         return ad_count > 1

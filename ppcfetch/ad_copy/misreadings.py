@@ -12,7 +12,7 @@ from ppcfetch.ad_copy.changes import may_be_misread
 from ppcfetch.ad_copy.copy_changes import MANY, SMALL_CHANGE
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
 from ppcfetch.ad_copy.evidence import change_of, new_and_old_ads
-from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, is_certain
+from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, is_reliably_read
 from ppcfetch.ad_copy.phrase import terms_of
 from ppcfetch.days import ARCHIVE_LAG
 from ppcfetch.news_kinds import CopyChangeKind
@@ -38,7 +38,7 @@ def is_misread(
         and None not in pictures
         and len(pictures) < MANY < len(other_pictures)
     )
-    return (is_rare or not history.is_confirmed(read)) and may_be_misread(
+    return (is_rare or not history.is_amount_confirmed(read)) and may_be_misread(
         terms_of(read[0].phrase),
         terms_of(other[0].phrase),
         tolerance=tolerance,
@@ -57,8 +57,8 @@ def without_misread_repeats(
 
     def is_repeat(candidate: CopyEvent) -> bool:
         advertiser = candidate.advertiser_id
-        old_ads = history.sample(candidate.change.old_topic or 0, advertiser)
-        if not old_ads or is_certain(old_ads):
+        old_ads = history.latest_sightings(candidate.change.old_topic or 0, advertiser)
+        if not old_ads or is_reliably_read(old_ads):
             return False
         recent = log.changes_to(candidate.change.topic, advertiser, candidate.day - ARCHIVE_LAG)
         topics = {
@@ -66,7 +66,12 @@ def without_misread_repeats(
             for event in (*changes, *recent)
             if not (event.is_doubted or event.change.is_minor)
         }
-        shown = (seen for topic in topics if topic for seen in history.sample(topic, advertiser))
+        shown = (
+            seen
+            for topic in topics
+            if topic
+            for seen in history.latest_sightings(topic, advertiser)
+        )
         same_ad = (seen for seen in shown if seen.version.ad == old_ads[0].version.ad)
         return any(is_misread(history, old_ads, [sighting]) for sighting in same_ad)
 
@@ -112,8 +117,8 @@ def credibility(history: PhraseHistory, read: Sequence[Sighting]) -> tuple[bool,
         f"{term.amount.value:f}"[-1] in "059" for term in terms_of(offer).amounts
     )
     return (
-        history.is_confirmed(read),
-        len(history.sample(offer.topic)),
+        history.is_amount_confirmed(read),
+        len(history.latest_sightings(offer.topic)),
         has_usual_ending,
         -offer.topic,
     )

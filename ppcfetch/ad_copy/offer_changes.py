@@ -13,7 +13,7 @@ from collections.abc import Collection
 from datetime import date, timedelta
 from itertools import chain
 
-from ppcfetch.ad_copy.affected_ads import find_outgrown
+from ppcfetch.ad_copy.affected_ads import find_grown_offer
 from ppcfetch.ad_copy.amount_events import build_amount_event
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
 from ppcfetch.ad_copy.evidence import (
@@ -31,7 +31,7 @@ from ppcfetch.ad_copy.history import (
     PhraseHistory,
     Sighting,
     first_seen,
-    is_certain,
+    is_reliably_read,
     last_seen,
 )
 from ppcfetch.ad_copy.launches import find_launch
@@ -67,7 +67,7 @@ class OfferChangeDetector:
         """
         if changes := self._find_changes(day, shown, earlier, replaced):
             return changes
-        if spread := find_outgrown(self._history, self._log, day, shown):
+        if spread := find_grown_offer(self._history, self._log, day, shown):
             return [spread]
         not_ended = [sighting for sighting in earlier if not self._log.has_ended(sighting, day)]
         launch = find_launch(self._history, day, shown, not_ended)
@@ -150,7 +150,7 @@ class OfferChangeDetector:
         if last_event and last_event.change.kind is CopyChangeKind.PERHAPS_CHANGED:
             # The amount was taken for an OCR error. If a second picture shows it, treat it as new.
             all_sightings = new + precedents
-            if not is_certain(all_sightings):
+            if not is_reliably_read(all_sightings):
                 return None
             change_day = max(last_event.day, day - RECENT_PERIOD)
             return self._compare_amounts(change_day, all_sightings, other_amounts, precedents=[])
@@ -203,10 +203,13 @@ class OfferChangeDetector:
         history = self._history
         older_amounts = [amount for amount in other_amounts if first_seen(amount) < day]
         known_ads = {sighting.version.ad for sighting in precedents}
-        known_texts = {history.rest_of_ad(sighting) for sighting in precedents}
+        known_texts = {history.other_phrases_hash(sighting) for sighting in precedents}
         changed = []
         for sighting in new:
-            if sighting.version.ad in known_ads or history.rest_of_ad(sighting) in known_texts:
+            if (
+                sighting.version.ad in known_ads
+                or history.other_phrases_hash(sighting) in known_texts
+            ):
                 continue
             if have_equal_ads(history, [sighting], chain.from_iterable(older_amounts)):
                 changed.append(sighting)

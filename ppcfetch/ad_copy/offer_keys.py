@@ -1,8 +1,9 @@
 """Hash an offer in several ways, to find the older ads that it should be compared with.
 
 For a new ad with "Tents $60", the rules look up the ads with tents at any price (`wording_hash`),
-with tents at $60 (`variant_hash`), and with $60 for anything (`benefit_hashes`). A *benefit* is one
-thing that an offer promises: an amount, a trial, a bundle, a sale, or a perk such as free delivery.
+with tents at $60 (`exact_offer_hash`), and with $60 for anything (`benefit_hashes`). A *benefit* is
+one thing that an offer promises: an amount, a trial, a bundle, a sale, or a perk such as free
+delivery.
 
 `PhraseHistory` indexes ads by these hashes and by *topic* (the positive ID of equivalent phrases).
 The hashes are negative, so that both fit in one index and one database column.
@@ -22,7 +23,7 @@ from ppcfetch.text.prices.terms import OfferKind, Terms, read_terms
 
 def offer_hashes(offer: Phrase, ad: Sequence[Phrase]) -> tuple[int, int, int]:
     """Return the hashes of an offer's wording, its wording and amount, and the rest of its ad."""
-    return wording_hash(offer), variant_hash(offer), rest_of_ad_hash(offer, ad)
+    return wording_hash(offer), exact_offer_hash(offer), other_phrases_hash(offer, ad)
 
 
 def wording_hash(offer: Phrase) -> int:
@@ -30,12 +31,12 @@ def wording_hash(offer: Phrase) -> int:
     return _hash_key("wording", ocr_key(offer.own_words))
 
 
-def variant_hash(offer: Phrase) -> int:
+def exact_offer_hash(offer: Phrase) -> int:
     """Return a hash that "Tents $60" shares neither with "Tents $80" nor with "Boots $60"."""
     return _hash_key("variant", ocr_key(offer.own_words), offer.topic)
 
 
-def rest_of_ad_hash(offer: Phrase, ad: Sequence[Phrase]) -> int:
+def other_phrases_hash(offer: Phrase, ad: Sequence[Phrase]) -> int:
     """Return the hash that is equal for ads whose other phrases differ only in their amounts."""
     parts = []
     for phrase in ad:

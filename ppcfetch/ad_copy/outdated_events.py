@@ -13,7 +13,7 @@ from typing import NamedTuple
 from ppcfetch.ad_copy.copy_changes import CONFIRMED_KINDS, CopyChange
 from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.history import PhraseHistory
-from ppcfetch.ad_copy.offer_keys import variant_hash
+from ppcfetch.ad_copy.offer_keys import exact_offer_hash
 from ppcfetch.days import RECENT_PERIOD
 
 
@@ -92,9 +92,9 @@ def _ad_texts(history: PhraseHistory, event: CopyEvent) -> Iterator[_AdText]:
     quoted = history.phrases[event.change.phrase_id]
     yield _AdText(event.advertiser_id, event.creative_ids[0], quoted.text)
     # Equivalent phrases share a topic, as "Tents $60" and "Boots $60" do. But a price cut is about
-    # one product, so its key (`variant_hash`) includes the words as well.
+    # one product, so its key (`exact_offer_hash`) includes the words as well.
     key = event.change.topic
     if event.change.replaces_offer:
-        key = variant_hash(quoted)
+        key = exact_offer_hash(quoted)
     for version, phrase in history.sightings[key]:
         yield _AdText(version.advertiser_id, version.creative_id, phrase.text)

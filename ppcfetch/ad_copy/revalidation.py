@@ -50,7 +50,7 @@ class Revalidator:
     ) -> CopyEvent | None:
         """An ending holds unless another ad kept showing the phrase, or it is a duplicate."""
         topic, own_sightings = sighting.phrase.topic, []
-        for seen in self._history.sample(topic):
+        for seen in self._history.latest_sightings(topic):
             if seen.version.creative_id in stored.creative_ids:
                 own_sightings.append(seen)
             elif seen.version.first_day < stored.day and seen.version.last_day > last_shown:

@@ -17,9 +17,9 @@ from ppcfetch.ad_copy.affected_ads import mark_single_day, update_ad_count, wide
 from ppcfetch.ad_copy.amount_events import reevaluate
 from ppcfetch.ad_copy.copy_changes import ENDINGS
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
-from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, Sighting, is_certain
+from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, Sighting, is_reliably_read
 from ppcfetch.ad_copy.messages import is_worth_reading
-from ppcfetch.ad_copy.offer_keys import variant_hash
+from ppcfetch.ad_copy.offer_keys import exact_offer_hash
 from ppcfetch.ad_copy.slots import find_families
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.news_kinds import CopyChangeKind
@@ -101,7 +101,7 @@ class EventReviser:
 
         # A cut to "Tents $60" is about tents only, whereas a launch of $60 is about all wordings.
         if change.replaces_offer:
-            variant = variant_hash(phrase)
+            variant = exact_offer_hash(phrase)
             shown = _since_event(event, history.sightings[variant], variant)
         else:
             variant = None
@@ -114,8 +114,8 @@ class EventReviser:
 
         if change.old_topic and not change.replaces_offer:
             # Another number has changed, as in "Over 300 Stores". OCR may have misread either side.
-            is_new_certain = is_certain(history.sample(change.topic))
-            is_old_certain = is_certain(history.sample(change.old_topic))
+            is_new_certain = is_reliably_read(history.latest_sightings(change.topic))
+            is_old_certain = is_reliably_read(history.latest_sightings(change.old_topic))
             event.is_doubted = not (is_new_certain and is_old_certain)
         elif change.kind in _NEW_PHRASE_KINDS and not phrase.terms:
             self._reclassify_phrase(event, shown, has_gained_ads=0 < previous_ad_count < event.ads)
@@ -128,7 +128,8 @@ class EventReviser:
         has_older_template = False
         if family:
             has_older_template = any(
-                sighting.version.first_day < event.day for sighting in self._history.sample(family)
+                sighting.version.first_day < event.day
+                for sighting in self._history.latest_sightings(family)
             )
 
         kind = event.change.kind
@@ -155,8 +156,8 @@ class EventReviser:
 def _since_event(
     event: CopyEvent, sightings: Iterable[Sighting], variant: int | None
 ) -> list[Sighting]:
-    """Return the sightings that reach an event's day, limited to one `variant_hash` if given."""
+    """Return the sightings shown on or after an event's day, only of one exact offer if given."""
     current = [sighting for sighting in sightings if sighting.version.last_day >= event.day]
     if variant is None:
         return current
-    return [sighting for sighting in current if variant_hash(sighting.phrase) == variant]
+    return [sighting for sighting in current if exact_offer_hash(sighting.phrase) == variant]

@@ -25,7 +25,7 @@ def find_families(history: PhraseHistory) -> Mapping[int, int]:
     """
     members: defaultdict[Hashable, list[int]] = defaultdict(list)
     for topic in history.topics:
-        sightings = history.sample(topic)
+        sightings = history.latest_sightings(topic)
         if sightings and not sightings[0].phrase.terms:
             for frame in set(_frames(sightings[0].phrase)):
                 members[frame].append(topic)

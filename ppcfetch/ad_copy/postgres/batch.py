@@ -82,7 +82,7 @@ class Batch:
     def load_pending(self, ids: Sequence[int]) -> LoadedVersions:
         """Load pending versions, and store the form in which news will quote their offers."""
         loader = StoredHistory(self.connection, self.domain, self.today)
-        versions = loader.quote_offers(loader.read_versions(ids))
+        versions = loader.store_quotations(loader.read_versions(ids))
         # An edit also affects the text that it has replaced.
         edited_ads = {version.ad for version in versions.values() if version.is_edit}
         replaced = loader.read_ads(edited_ads)

@@ -17,10 +17,10 @@ from ppcfetch.ad_copy.history import PhraseHistory
 from ppcfetch.ad_copy.postgres import offer_store, sightings
 from ppcfetch.ad_copy.postgres.batch import Batch, begin_batch
 from ppcfetch.ad_copy.postgres.evaluation import evaluate_pending
-from ppcfetch.ad_copy.postgres.older_ads import read_all_older
+from ppcfetch.ad_copy.postgres.older_ads import read_active_ads
 from ppcfetch.ad_copy.postgres.pending import (
     PendingGroup,
-    has_unrecorded,
+    has_queued_text,
     read_pending_ids,
     read_readiness,
 )
@@ -42,7 +42,7 @@ def write_copy_changes(connection: Connection, queued: QueuedDays, limit: int = 
     # text that is queued but not yet recorded as versions.
     if progress is Progress.UNFINISHED:
         return progress
-    if progress is Progress.WAITING and has_unrecorded(connection, batch.domain):
+    if progress is Progress.WAITING and has_queued_text(connection, batch.domain):
         return progress
     max_ads = 2 * limit  # A version affects its own ad, and perhaps an ad that it has replaced.
     are_offers_stored = offer_store.store_offers(connection, batch.domain, batch.today, max_ads)
@@ -63,9 +63,9 @@ def _write_events(batch: Batch, news_from: date | None) -> Progress:
         return Progress.UNFINISHED
 
     # New text is only ready once the older ads are read, which may say the same.
-    older_ads = read_all_older(batch.connection, batch.domain)
-    ready = read_readiness(batch.connection, older_ads, batch.now, batch.first_check_id)
-    _update_shown_dates(batch, rules.dated_at, active_count=older_ads.active)
+    active_ads = read_active_ads(batch.connection, batch.domain)
+    ready = read_readiness(batch.connection, active_ads, batch.now, batch.first_check_id)
+    _update_shown_dates(batch, rules.dated_at, active_count=active_ads.active_count)
     if not batch.has_read_all_running:
         return Progress.WAITING  # If an $80 ad was missed, a new $60 ad would look like a cut.
 
@@ -84,7 +84,7 @@ def _index_ocr_corrections(batch: Batch) -> Progress:
     ids = read_pending_ids(connection, domain, PendingGroup("corrected"), batch.limit)
     if ids:
         store = StoredHistory(connection, domain, batch.today)
-        versions = store.quote_offers(store.read_versions(ids))
+        versions = store.store_quotations(store.read_versions(ids))
         history = PhraseHistory(store.phrases, batch.today)
         sightings.mark_evaluated(connection, domain, history, versions)
     return Progress.after_batch(len(ids), batch.limit)

@@ -57,7 +57,7 @@ def _origin(batch: Batch, group: PendingGroup) -> Origin:
     if group.pending != "inherited":
         return Origin(group.check_id, batch.now)
     # Backdate the events to their check, so that whoever was notified then is not notified again.
-    found_at = group.found_at or batch.now
+    found_at = group.checked_at or batch.now
     # A position is an event's serial number in the news. Take the highest one at that time.
     position_query = t"""
         SELECT coalesce(max(position), 0) FROM events

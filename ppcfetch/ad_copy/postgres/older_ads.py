@@ -42,11 +42,11 @@ class OlderAds:
     """Ads first shown before this time are older too."""
     active_from: datetime
     """Ads last shown at or after this time are active."""
-    active: int
+    active_count: int
     """The number of the domain's active ads, whether older or not."""
 
 
-def read_all_older(connection: Connection, domain: str) -> OlderAds:
+def read_active_ads(connection: Connection, domain: str) -> OlderAds:
     """Return cut-offs that select all active ads. `read_since_sql` defines which are active."""
     count_active_ads = t"""
         SELECT since, (
@@ -69,7 +69,7 @@ def read_all_older(connection: Connection, domain: str) -> OlderAds:
         found_by_check_id=_MAX_CHECK_ID,
         began_before=FAR_FUTURE,
         active_from=since + timedelta(microseconds=1),  # `since` itself is excluded.
-        active=active_count,
+        active_count=active_count,
     )
 
 
@@ -132,7 +132,7 @@ def read_coverage(connection: Connection, older: OlderAds) -> Coverage:
                 {older.found_by_check_id} AS found_by_check_id,
                 {older.began_before} AS began_before,
                 {older.active_from} AS active_from,
-                {older.active} AS active
+                {older.active_count} AS active
             OFFSET 0 -- The plan must not depend on the statistics of one domain.
         ) cutoffs, (
             SELECT max(CAST(CAST(value AS json) ->> 'PPCFETCH_PREVIEWS' AS bigint)) AS max_ads

@@ -49,7 +49,7 @@ class PendingGroup(NamedTuple):
 
     pending: str
     check_id: int = 0
-    found_at: datetime | None = None
+    checked_at: datetime | None = None
     """When their check ended."""
     boundary: NewsBoundary | None = None
     """Splits the `past` versions into two groups, if news is pending too."""
@@ -82,7 +82,7 @@ def read_readiness(
     if not ready_rows and not coverage.is_enough:
         return nothing_ready
     # Query this last, so that all text that was counted as read is also stored as versions.
-    if has_unrecorded(connection, active_ads.domain):
+    if has_queued_text(connection, active_ads.domain):
         return nothing_ready
 
     is_everything_read = coverage.is_enough and len(ready_rows) == len(group_rows)
@@ -94,7 +94,7 @@ def _select_pending_groups(
 ) -> Sequence[Row[Any]]:
     """Return a row for each value of `pending` and check, with the complete check before it."""
     query = t"""
-        SELECT waiting.*, own.finished_at AS found_at,
+        SELECT waiting.*, own.finished_at AS checked_at,
             previous.id AS previous_check_id, previous.finished_at AS previous_check_at
         FROM (
             SELECT pending, fetch_id, min(recorded_at) AS recorded_at FROM ad_versions
@@ -112,7 +112,7 @@ def _select_pending_groups(
     return run_sql(connection, query).all()
 
 
-def has_unrecorded(connection: Connection, domain: str) -> bool:
+def has_queued_text(connection: Connection, domain: str) -> bool:
     """Return whether the text of any checked ad still waits to be stored as a version."""
     # Ignores the ads of an unfinished check, which cannot be older than any pending version.
     statement = t"""
@@ -211,7 +211,7 @@ def _waits_for_ocr_retry(
 ) -> bool:
     if group_row.pending != "news":
         return False
-    if group_row.found_at and group_row.found_at <= now - OCR_RETRY_TIMEOUT:
+    if group_row.checked_at and group_row.checked_at <= now - OCR_RETRY_TIMEOUT:
         return False
     models = _read_ocr_models(connection, domain, group_row.fetch_id)
     return awaits_rereading(connection, domain, models)
@@ -242,7 +242,7 @@ def _order_groups(
         if row.pending == "past":
             past_rows.append(row)
         else:
-            other_groups.append(PendingGroup(row.pending, row.fetch_id, row.found_at))
+            other_groups.append(PendingGroup(row.pending, row.fetch_id, row.checked_at))
     if not past_rows:
         return other_groups
 
@@ -264,9 +264,9 @@ def _find_news_boundary(group_rows: Sequence[Row[Any]]) -> NewsBoundary | None:
 
 def _has_previous_check(group_row: Row[Any]) -> bool:
     """Return whether a group's check is complete, and can be compared with an earlier check."""
-    return bool(group_row.previous_check_id and group_row.found_at)
+    return bool(group_row.previous_check_id and group_row.checked_at)
 
 
 def _new_ad_cutoff(group_row: Row[Any]) -> datetime:
     # The clock may have been set back between the two checks.
-    return new_ad_cutoff(min(group_row.previous_check_at, group_row.found_at))
+    return new_ad_cutoff(min(group_row.previous_check_at, group_row.checked_at))

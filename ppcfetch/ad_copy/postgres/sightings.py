@@ -175,7 +175,7 @@ def mark_evaluated(
         columns = phrase_columns(reversed(phrases))
         updates.append(t"""
             UPDATE ad_versions SET pending = NULL, review_on = {review_on},
-                named_ids = CAST({list(version.named_ids)} AS integer[]),
+                named_ids = CAST({list(version.quoted_offer_ids)} AS integer[]),
                 offer_topics = CAST({columns["offer_topics"]} AS integer[]),
                 offer_phrase_ids = CAST({columns["offer_phrase_ids"]} AS integer[])
             WHERE id = {version_id}
@@ -224,7 +224,7 @@ def _next_review(version: AdVersion, history: PhraseHistory) -> date | None:
         return None
     days = [version.last_day + ARCHIVE_LAG + _DAY, version.last_day + PHRASE_END_AGE]
     for offer in history.offers_in(version):
-        sightings = history.sample(offer.topic)
+        sightings = history.latest_sightings(offer.topic)
         if sightings and last_seen(sightings) == version.last_day:  # No ad showed the offer later.
             days.append(day_of_end(sightings))
     future_days = [day for day in days if day > history.today]

@@ -33,7 +33,7 @@ from ppcfetch.ad_copy.history import (
     index_keys,
     topics_of,
 )
-from ppcfetch.ad_copy.offer_keys import former_price_hash, variant_hash, wording_hash
+from ppcfetch.ad_copy.offer_keys import exact_offer_hash, former_price_hash, wording_hash
 from ppcfetch.ad_copy.phrase import Phrase, comparison_keys, word_keys
 from ppcfetch.ad_copy.postgres.event_store import read_topic_events
 from ppcfetch.ad_copy.postgres.phrase_store import (
@@ -61,7 +61,7 @@ class StoredHistory:
         self._today = today
         self.phrases: dict[int, Phrase] = {}
         self.new_quotations: Sequence[Phrase] = ()
-        """The phrases that the last call of `quote_offers` stored: offers with their headlines."""
+        """The phrases that the last call of `store_quotations` stored."""
         self._versions: dict[int, AdVersion] = {}
         self._evaluated_ids: set[int] = set()
         self._loaded_keys: set[int] = set()
@@ -98,8 +98,8 @@ class StoredHistory:
         """
         return self.read_versions(run_sql(self._connection, ids_by_ad_query).scalars().all())
 
-    def quote_offers(self, versions: Mapping[int, AdVersion]) -> dict[int, AdVersion]:
-        """Create and store the versions' quotations, set their `named_ids`, and return them."""
+    def store_quotations(self, versions: Mapping[int, AdVersion]) -> dict[int, AdVersion]:
+        """Create and store the versions' quotations, and return the versions."""
         extend_idle_timeout(self._connection, len(versions))
         book = open_phrasebook(self._connection, self._domain)
         quote_offers(self.phrases, versions.values(), book)
@@ -124,7 +124,7 @@ class StoredHistory:
         own_offers = set[Phrase]()
         for version in versions:
             own_phrases.update(topics_of(version, self.phrases).values())
-            own_offers.update(self.phrases[phrase_id] for phrase_id in version.named_ids)
+            own_offers.update(self.phrases[phrase_id] for phrase_id in version.quoted_offer_ids)
         own_topics = {phrase.topic for phrase in own_phrases}
         own_wordings = {wording_hash(offer) for offer in own_offers}
 
@@ -143,7 +143,7 @@ class StoredHistory:
         event_phrases = self._load_event_phrases(self._events_about(own_wordings, events))
         self._load_by_keys({phrase.topic for phrase in (*event_phrases, *similar_phrases)})
         related_offers = [phrase for phrase in (*event_phrases, *same_wording) if phrase.terms]
-        variant_keys = {variant_hash(offer) for offer in related_offers}
+        variant_keys = {exact_offer_hash(offer) for offer in related_offers}
         wording_keys = {wording_hash(offer) for offer in related_offers}
         self._load_by_keys(variant_keys | wording_keys)
 
@@ -184,7 +184,7 @@ class StoredHistory:
 
         Other ads with those topics are needed to distinguish a product's name from a slogan.
         """
-        starts_of_offers = {version.first_day for version in versions if version.named_ids}
+        starts_of_offers = {version.first_day for version in versions if version.quoted_offer_ids}
         days_just_before = set()
         for start in starts_of_offers:
             for gap in range(1, ARCHIVE_LAG.days + 1):
@@ -194,7 +194,7 @@ class StoredHistory:
         for old_version in self._versions.values():
             if old_version.last_day not in days_just_before:
                 continue
-            for offer_id in old_version.named_ids:
+            for offer_id in old_version.quoted_offer_ids:
                 offer = self.phrases[offer_id]
                 if offer.is_bare:
                     topics |= self._topics_quoted_with(offer, old_version)
@@ -290,8 +290,8 @@ class StoredHistory:
         history = PhraseHistory(
             self.phrases,
             self._today,
-            topics=self._loaded_keys,
-            active=active,
+            keys_to_index=self._loaded_keys,
+            active_ad_counts=active,
             count_ads=cache(self._count_ads),
         )
         for version_id in sorted(self._evaluated_ids):
@@ -316,7 +316,7 @@ def _version_from_row(row: Row[Any]) -> AdVersion:
         is_current=row.replaced_on is None,
         is_edit=row.edited_on is not None,
         picture=row.picture,
-        named_ids=row.named_ids,
+        quoted_offer_ids=row.named_ids,
         longest_pause=row.longest_pause,
     )
 

@@ -100,7 +100,7 @@ def _drain_queue(connection: Connection, deadline: float, failures: DeferredErro
     while True:
         # Commit separately, so that a failing domain does not stay at the head of the queue.
         with connection.begin():
-            batch = take_next(connection, began)
+            batch = take_next_batch(connection, began)
         if batch is None:
             return processed
         domain, ids = batch
@@ -115,7 +115,7 @@ def _read_clock(connection: Connection) -> datetime:
     return now
 
 
-def take_next(
+def take_next_batch(
     connection: Connection, until: datetime | None = None
 ) -> tuple[str, Sequence[int]] | None:
     """Take a batch that is due by `until`; return its domain and queue row IDs, or None."""

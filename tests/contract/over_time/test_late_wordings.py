@@ -9,7 +9,7 @@ from ppcfetch.ad_content.ocr.engine import Transcript
 from ppcfetch.ad_content.store import PreviewResult, store_preview_results
 from ppcfetch.ad_content.transcribe import Rereading, transcribe_next
 from ppcfetch.ad_content.window import DueAd
-from ppcfetch.ad_copy.postgres.wording_queue import process_queued_ads, take_next
+from ppcfetch.ad_copy.postgres.wording_queue import process_queued_ads, take_next_batch
 from ppcfetch.archive.ad import AdFormat
 from ppcfetch.archive.content import AdContent, Picture, Words
 from ppcfetch.catalogue.views import ContentState
@@ -124,7 +124,7 @@ def test_a_wording_that_is_being_committed_comes_in_the_next_notification(produc
     ada.read(NEW, "We Resole Boots")
     product.wait(1)
     with product.engine.begin() as connection:
-        taken = take_next(connection)
+        taken = take_next_batch(connection)
     with product.engine.begin() as slow:
         process_queued_ads(slow, *taken)
         product.deliver()

@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from ppcfetch.ad_content.window import SCREEN_ADS, due_ads
-from ppcfetch.ad_copy.postgres.older_ads import read_all_older
+from ppcfetch.ad_copy.postgres.older_ads import read_active_ads
 from tests.contract.pages_rig import ad, fetched
 
 SHOP = "stopped.example"
@@ -20,11 +20,11 @@ def test_reading_and_waiting_agree_at_the_edge_of_a_stopped_domains_last_month(s
     fetched(site.engine, *ads, domain=SHOP)
 
     with site.engine.connect() as connection:
-        due, awaited = due_ads(connection, SHOP, 100), read_all_older(connection, SHOP)
+        due, awaited = due_ads(connection, SHOP, 100), read_active_ads(connection, SHOP)
 
     assert (
         len(due)
-        == awaited.active
+        == awaited.active_count
         == sum(end >= awaited.active_from for end in ends)
         == SCREEN_ADS + 2
     )
