@@ -10,7 +10,7 @@ The *evidence* is the ads with the old and the new amount, and a *claim* is what
 from dataclasses import replace
 from datetime import date
 
-from ppcfetch.ad_copy.copy_changes import UNDIRECTED
+from ppcfetch.ad_copy.copy_changes import UNDIRECTED_KINDS
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog, build_event
 from ppcfetch.ad_copy.evidence import change_of, gather_evidence, new_and_old_ads
 from ppcfetch.ad_copy.evidence_levels import AmountClaim, AmountSightings, strongest_claim
@@ -57,7 +57,7 @@ def reevaluate(
 
     `has_paused` means that the ads with the old amount were observed to pause.
     """
-    lacks_direction = event.change.kind in UNDIRECTED
+    lacks_direction = event.change.kind in UNDIRECTED_KINDS
     if not (lacks_direction or event.is_doubted):
         return
     new, old = new_and_old_ads(history, event)
@@ -99,7 +99,7 @@ def _choose_wording(
     else:
         wording = wording_hash(claim.new.phrase)
     change_days = {event.day for event in earlier_changes if event.change.wording == wording}
-    if not change_days or claim.kind in UNDIRECTED:
+    if not change_days or claim.kind in UNDIRECTED_KINDS:
         return wording
 
     # The wording has changed before. That was in the same ads if one of them began on such a day.

@@ -15,7 +15,7 @@ from ppcfetch.news_kinds import NEWS, CopyChangeKind, Weight
 
 SMALL_CHANGE = 0.05
 """Price changes up to this fraction are routine in product feeds; outliers may be OCR errors."""
-MANY = 3
+MIN_GROUP_SIZE = 3
 """This many similar items form a group: small changes or similar phrases then share a news row."""
 MIN_SPREAD_ADS = 5
 """An offer needs this many ads to count as spreading, even if its fraction of ads has doubled."""
@@ -37,9 +37,9 @@ CONFIRMED_KINDS = {
     CopyChangeKind.HIGHER_PRICE: CopyChangeKind.PRICE_RISE,
 }
 """Maps a provisional kind to its confirmed kind, used once the old price is no longer shown."""
-UNDIRECTED = frozenset({CopyChangeKind.OFFER_CHANGED, CopyChangeKind.ALSO_ADVERTISED})
+UNDIRECTED_KINDS = frozenset({CopyChangeKind.OFFER_CHANGED, CopyChangeKind.ALSO_ADVERTISED})
 """Changes with no proven direction. They may gain one once the old amount has stopped."""
-ENDINGS = frozenset(
+ENDING_KINDS = frozenset(
     {CopyChangeKind.OFFER_ENDED, CopyChangeKind.OFFER_UNSEEN, CopyChangeKind.PHRASE_ENDED}
 )
 """An offer or a phrase is no longer shown."""
@@ -60,7 +60,7 @@ MIN_IMPACT = 0.005
 
 Even a change of the greatest size falls short if it affects only one ad out of 220.
 """
-CAPPED_KINDS = UNDIRECTED | {CopyChangeKind.PRICE_RESTORED}
+CAPPED_KINDS = UNDIRECTED_KINDS | {CopyChangeKind.PRICE_RESTORED}
 """Kinds that never rank above their default size, however much their amounts differ.
 
 Without a direction, the amounts may be for two products. A restored price merely ends a cut.
@@ -109,7 +109,7 @@ class CopyChange:
         """The evidence level, as the API gives it; None for endings and other copy changes."""
         if self.kind in _DIRECTED_KINDS:
             return 1  # The ads prove that an amount went up or down.
-        if self.kind in UNDIRECTED:
+        if self.kind in UNDIRECTED_KINDS:
             return 2  # An old and a new ad differ.
         if self.kind in _NEW_OFFER_KINDS:
             return 3  # A new ad shows the offer.
@@ -140,7 +140,7 @@ class CopyChange:
         return NEWS[self.kind].weight >= Weight.OTHER
 
     @property
-    def is_further_subject(self) -> bool:
+    def only_adds_product(self) -> bool:
         """Whether an existing offer was only extended to another product.
 
         Such a copy change is stored as a variant whose family is the offer's own topic.
@@ -150,7 +150,7 @@ class CopyChange:
     @property
     def changes_price(self) -> bool:
         """Whether a price differs from an older one, with or without a proven direction."""
-        return (self.kind in PRICE_CHANGE_KINDS or self.kind in UNDIRECTED) and self.size > 0
+        return (self.kind in PRICE_CHANGE_KINDS or self.kind in UNDIRECTED_KINDS) and self.size > 0
 
     @property
     def is_small(self) -> bool:

@@ -6,7 +6,7 @@ of known messages do not count.
 
 from collections.abc import Collection, Sequence
 
-from ppcfetch.ad_copy.copy_changes import MANY
+from ppcfetch.ad_copy.copy_changes import MIN_GROUP_SIZE
 from ppcfetch.ad_copy.history import PhraseHistory, Sighting, best_phrase, is_reliably_read
 from ppcfetch.ad_copy.keys import has_stop_word, is_message
 from ppcfetch.ad_copy.phrase import QUOTE_JOINER, Phrase
@@ -91,7 +91,7 @@ def are_job_ads(history: PhraseHistory, shown: Sequence[Sighting]) -> bool:
 
 def _may_be_a_name(text: str) -> bool:
     """Return whether a phrase in no known language is as short as the name of a town or a shop."""
-    return len(text.split()) < MANY and len(text) <= _MAX_NAME_CHARS
+    return len(text.split()) < MIN_GROUP_SIZE and len(text) <= _MAX_NAME_CHARS
 
 
 def _is_widespread(shown: Sequence[Sighting]) -> bool:
@@ -102,5 +102,5 @@ def _is_widespread(shown: Sequence[Sighting]) -> bool:
         return False
     if is_headline:
         return ad_count > 1
-    is_sentence = sum(map(str.isalpha, shown[0].phrase.text.split())) >= MANY
-    return is_sentence and ad_count >= MANY
+    is_sentence = sum(map(str.isalpha, shown[0].phrase.text.split())) >= MIN_GROUP_SIZE
+    return is_sentence and ad_count >= MIN_GROUP_SIZE

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ppcfetch.ad_copy.changes import may_be_misread
-from ppcfetch.ad_copy.copy_changes import MANY, SMALL_CHANGE
+from ppcfetch.ad_copy.copy_changes import MIN_GROUP_SIZE, SMALL_CHANGE
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
 from ppcfetch.ad_copy.evidence import change_of, new_and_old_ads
 from ppcfetch.ad_copy.history import PhraseHistory, Sighting, first_seen, is_reliably_read
@@ -32,11 +32,11 @@ def is_misread(
     pictures = {sighting.version.picture for sighting in read}
     other_pictures = {sighting.version.picture for sighting in other}
     # Two pictures normally confirm an amount. But against four or more pictures with the other
-    # amount (`MANY` is 3), two may well have the same OCR error.
+    # amount (`MIN_GROUP_SIZE` is 3), two may well have the same OCR error.
     is_rare = (
         (is_other_running or is_edit)
         and None not in pictures
-        and len(pictures) < MANY < len(other_pictures)
+        and len(pictures) < MIN_GROUP_SIZE < len(other_pictures)
     )
     return (is_rare or not history.is_amount_confirmed(read)) and may_be_misread(
         terms_of(read[0].phrase),
@@ -98,7 +98,7 @@ def flag_misreadings(history: PhraseHistory, events: list[CopyEvent]) -> None:
         if 0 < size <= SMALL_CHANGE:
             small_change_count += 1
             feed_words |= new[0].phrase.subject
-    if small_change_count < MANY:
+    if small_change_count < MIN_GROUP_SIZE:
         return
 
     tolerance = 2 * SMALL_CHANGE

@@ -15,7 +15,7 @@ from functools import cached_property
 
 from ppcfetch.ad_copy.affected_ads import mark_single_day, update_ad_count, widen_share_by_old_ads
 from ppcfetch.ad_copy.amount_events import reevaluate
-from ppcfetch.ad_copy.copy_changes import ENDINGS
+from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
 from ppcfetch.ad_copy.event_log import CopyEvent, CopyEventLog
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory, Sighting, is_reliably_read
 from ppcfetch.ad_copy.messages import is_worth_reading
@@ -62,7 +62,7 @@ class EventReviser:
             if event.is_stored and original.kind in _LAUNCH_KINDS:
                 self._backdate_launch(event)
             is_recent = event.event_id is None or event.day >= history.today - RECENT_PERIOD
-            if is_recent and original.kind not in ENDINGS:
+            if is_recent and original.kind not in ENDING_KINDS:
                 self._recount_and_reclassify(event)
             if original.announces_offer:
                 reevaluate(history, self._log, event)

@@ -7,7 +7,7 @@ import re
 from collections import defaultdict
 from collections.abc import Hashable, Iterator, Mapping
 
-from ppcfetch.ad_copy.copy_changes import MANY
+from ppcfetch.ad_copy.copy_changes import MIN_GROUP_SIZE
 from ppcfetch.ad_copy.history import PhraseHistory
 from ppcfetch.ad_copy.keys import ocr_word_keys
 from ppcfetch.ad_copy.phrase import Phrase
@@ -31,7 +31,7 @@ def find_families(history: PhraseHistory) -> Mapping[int, int]:
                 members[frame].append(topic)
     families: dict[int, int] = {}
     for topics in sorted(members.values(), key=lambda group: (-len(group), group[0])):
-        if len(topics) >= MANY:
+        if len(topics) >= MIN_GROUP_SIZE:
             families |= {topic: families.get(topic, topics[0]) for topic in topics}
     return families
 

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 from lxml.html import HtmlElement
 
-from ppcfetch.ad_copy.copy_changes import ENDINGS
+from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.formatting import _, isolate_bidi
 from ppcfetch.news_kinds import CopyChangeKind, Kind
@@ -139,7 +139,7 @@ def _describe_event(
     noun = _NOUN_BY_KIND.get(claim.kind, _("change"))
     is_only_in_table = all(element.xpath("ancestor::table") for element in elements)
     if is_only_in_table:
-        if claim.kind in ENDINGS:
+        if claim.kind in ENDING_KINDS:
             return ""
         offer_text = elements[0].xpath("string(.//bdi)")
         quotation = f"“{isolate_bidi(offer_text)}”"
@@ -156,7 +156,7 @@ def _describe_event(
     elif not quotation:
         # The page only counted this change, so the correction must not reveal its words.
         sentence = _("We can no longer confirm a change that we counted for {who}.")
-    elif claim.kind in ENDINGS:
+    elif claim.kind in ENDING_KINDS:
         sentence = _("We can no longer confirm that {who} stopped advertising {what}.")
     else:
         sentence = _("We can no longer confirm the {noun} that we reported for {who}: {what}.")

@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from lxml.html import HtmlElement
 
-from ppcfetch.ad_copy.copy_changes import ENDINGS
+from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
 from ppcfetch.ad_volume.volume_changes import FALL_KINDS
 from ppcfetch.formatting import _, number
 from ppcfetch.news_kinds import Kind
@@ -89,7 +89,7 @@ def cut_from_sentences(body: HtmlElement, claims: Mapping[str, ReportedClaim]) -
         if not lost:
             continue
         is_example = part in examples
-        if is_example and all(withdrawn[key].kind in ENDINGS for key in lost):
+        if is_example and all(withdrawn[key].kind in ENDING_KINDS for key in lost):
             continue  # An ad or offer is still a true example if only its ending is withdrawn.
         if dependencies in surviving_rows and not is_example:
             _shorten_row(part, surviving_rows[dependencies])
@@ -170,7 +170,7 @@ def _row_survives(row: HtmlElement, claims: Sequence[ReportedClaim]) -> bool:
         quoted_claims = [claim for claim in claims if contains_phrase(main_quotation, claim.phrase)]
         if not quoted_claims:
             return False
-        starts = [claim for claim in quoted_claims if claim.kind not in ENDINGS]
+        starts = [claim for claim in quoted_claims if claim.kind not in ENDING_KINDS]
         opening_claims = starts or quoted_claims
         return not any(claim.withdrawn_on for claim in opening_claims)
 
@@ -196,7 +196,7 @@ def _plan_cut(row: HtmlElement, withdrawn: Sequence[ReportedClaim]) -> _Cut:
         if not contains_phrase(main_quotation, claim.phrase):
             phrases.append(claim.phrase)
         # If no clause or detail quotes the claim, it must be a later change to the main offer.
-        if claim.kind in ENDINGS or not contains_phrase(clauses_and_details, claim.phrase):
+        if claim.kind in ENDING_KINDS or not contains_phrase(clauses_and_details, claim.phrase):
             later_changes = _FIRST_CHANGE_PATTERN.sub("", text_after, count=1)
     return _Cut(phrases, later_changes)
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 from lxml.html import HtmlElement
 
-from ppcfetch.ad_copy.copy_changes import ENDINGS
+from ppcfetch.ad_copy.copy_changes import ENDING_KINDS
 from ppcfetch.reports.stored_page import element_dependencies
 from ppcfetch.reports.withdrawals import ReportedClaim
 
@@ -25,7 +25,7 @@ def cut_repeated_phrase(
     part: HtmlElement, claim: ReportedClaim, claims: Mapping[str, ReportedClaim]
 ) -> None:
     """Remove the ads and offers that repeat a withdrawn claim, unless they show another claim."""
-    if claim.kind in ENDINGS or claim.is_backdated:
+    if claim.kind in ENDING_KINDS or claim.is_backdated:
         return
     for entry in part.xpath(EXAMPLES_XPATH):
         words = " ".join(entry.xpath(".//text() | .//@alt"))

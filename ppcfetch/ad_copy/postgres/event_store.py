@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 import msgspec
 from sqlalchemy import Connection, Row
 
-from ppcfetch.ad_copy.copy_changes import ENDINGS, CopyChange
+from ppcfetch.ad_copy.copy_changes import ENDING_KINDS, CopyChange
 from ppcfetch.ad_copy.event_log import CopyEvent
 from ppcfetch.ad_copy.phrase import Phrase
 from ppcfetch.events.kinds import MAX_AD_IDS
@@ -154,7 +154,7 @@ def update_events(
 
 def _change_values(event: CopyEvent, phrases: Mapping[int, Phrase]) -> Template:
     """Return an event's values for `_CHANGE_COLUMNS`."""
-    if event.change.kind in ENDINGS:
+    if event.change.kind in ENDING_KINDS:
         kind = Kind.WORDING_ENDED
     elif event.change.old_phrase_id:
         kind = Kind.WORDING_CHANGED

@@ -167,7 +167,7 @@ def _is_arrival(event: OfferEvent, topic: int) -> bool:
     # An offer that spreads to more ads or products has begun before.
     if event.change.kind is CopyChangeKind.OFFER_SPREAD:
         return False
-    return not event.change.is_further_subject
+    return not event.change.only_adds_product
 
 
 def _days_of_replacements(

@@ -14,7 +14,7 @@ from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from ppcfetch.ad_copy.copy_changes import MANY, CopyChange
+from ppcfetch.ad_copy.copy_changes import MIN_GROUP_SIZE, CopyChange
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.news.event import Event, NewsRow
 from ppcfetch.news.grouping.impact import has_little_impact, impact_of
@@ -64,7 +64,7 @@ def fold_price_feeds(rows: Iterable[NewsRow]) -> Iterator[NewsRow]:
             price_changes += [event for event in row.members if _changes_price(event)]
         # Only a summary can report the further changes that were counted, but not loaded.
         has_unloaded_changes = any(event.unread for event in price_changes)
-        if len(feed_rows) < MANY and not has_unloaded_changes:
+        if len(feed_rows) < MIN_GROUP_SIZE and not has_unloaded_changes:
             yield from feed_rows
             continue
         row = _as_one_row(price_changes)
@@ -91,7 +91,7 @@ def fold_earlier_phrases(events: Iterable[NewsRow]) -> Iterator[NewsRow]:
     for phrases in phrases_by_domain.values():
         parts = biggest_first(phrases)
         example = parts[0].copy_change
-        if example is None or len(phrases) < MANY:
+        if example is None or len(phrases) < MIN_GROUP_SIZE:
             yield from phrases
             continue
         # An ending is dated a week after its last showing, when no ad may have been running.

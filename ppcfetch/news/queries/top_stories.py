@@ -25,12 +25,12 @@ from sqlalchemy import Connection
 
 from ppcfetch.ad_copy.copy_changes import (
     CAPPED_KINDS,
-    MANY,
+    MIN_GROUP_SIZE,
     MIN_IMPACT,
     PERK_SIZE,
     PRICE_CHANGE_KINDS,
     SMALL_CHANGE,
-    UNDIRECTED,
+    UNDIRECTED_KINDS,
 )
 from ppcfetch.days import RECENT_PERIOD
 from ppcfetch.events.kinds import MAX_EXPANDED
@@ -146,7 +146,7 @@ def _copy_changes_sql(is_in_period: Template) -> Template:
 def _measured_sql() -> Template:
     """Add each change's impact, its parent, and a key that all wordings of the change share."""
     major_kinds = [kind.value for kind in CopyChangeKind if NEWS[kind].weight < Weight.OTHER]
-    price_kinds = [kind.value for kind in PRICE_CHANGE_KINDS | UNDIRECTED]
+    price_kinds = [kind.value for kind in PRICE_CHANGE_KINDS | UNDIRECTED_KINDS]
     capped_kinds = [kind.value for kind in CAPPED_KINDS]
     # A change without an amount has the default size of its kind.
     default_sizes = msgspec.json.encode({kind: NEWS[kind].size for kind in CopyChangeKind}).decode()
@@ -270,7 +270,7 @@ def _placed_sql(max_own_rows: int, *, of_any_impact: bool) -> Template:
                 ORDER BY is_doubted, impact DESC, ads DESC, day DESC, id
             ) <= CASE section
                 WHEN 'own' THEN {max_own_rows}
-                WHEN 'feed' THEN {MANY}
+                WHEN 'feed' THEN {MIN_GROUP_SIZE}
                 WHEN 'under' THEN {MAX_EXPANDED:literal}
                 ELSE 0
             END AS is_top

@@ -11,7 +11,7 @@ day. A date includes its year if that differs from the year of `today`.
 from collections.abc import Sequence
 from datetime import date, timedelta
 
-from ppcfetch.ad_copy.copy_changes import UNDIRECTED
+from ppcfetch.ad_copy.copy_changes import UNDIRECTED_KINDS
 from ppcfetch.days import ACTIVE_PERIOD, ARCHIVE_LAG, RECORDS_BEGIN, archive_day
 from ppcfetch.formatting import _, day_in_words, isolate_bidi, plural
 from ppcfetch.news.event import DetailedRow, Event
@@ -54,7 +54,7 @@ def has_begun_and_ended(row: DetailedRow) -> bool:
 def compares_with_older_ad(row: DetailedRow) -> bool:
     """Return whether an amount differs from an older ad's, without a proven cut or rise."""
     change = row.copy_change
-    return change is not None and change.kind in UNDIRECTED and bool(row.old_phrase)
+    return change is not None and change.kind in UNDIRECTED_KINDS and bool(row.old_phrase)
 
 
 def describe_older_ad(row: DetailedRow, today: date) -> str:

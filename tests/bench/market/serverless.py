@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from fixtures.emulator.market.play import play
 from fixtures.emulator.market.script import LAST_DAY
-from ppcfetch.ad_copy.copy_changes import MANY, copy_change_impact
+from ppcfetch.ad_copy.copy_changes import MIN_GROUP_SIZE, copy_change_impact
 from ppcfetch.ad_copy.detector import CopyChangeDetector, quote_offers
 from ppcfetch.ad_copy.event_log import CopyEventLog
 from ppcfetch.ad_copy.history import AdVersion, PhraseHistory
@@ -101,7 +101,7 @@ class _Rules:
         """Return a row for each family of major moves, which quotes its other members too."""
         major = [one for one in findings if not one.change.is_minor and one.advertiser_id == _OWNER]
         feed = [one for one in major if one.change.old_topic and 0 < one.change.size <= _FEED_STEP]
-        if len(feed) >= MANY:
+        if len(feed) >= MIN_GROUP_SIZE:
             major = [one for one in major if one not in feed]
         ranked = sorted(major, key=lambda one: -copy_change_impact(one.change))
         families = group_events(ranked, lambda one: one.change.family or id(one)).values()

@@ -5,7 +5,7 @@ import json
 import pytest
 from bs4 import BeautifulSoup
 
-from ppcfetch.ad_copy.copy_changes import ENDINGS, MANY
+from ppcfetch.ad_copy.copy_changes import ENDING_KINDS, MIN_GROUP_SIZE
 from ppcfetch.news.queries.selection import REPORTED_KINDS
 from ppcfetch.news_kinds import NEWS, CopyChangeKind, Kind, Weight
 from ppcfetch.notifications.preparation import prepare_notification
@@ -27,7 +27,7 @@ PLACES = NoticeUrls("https://ppc.example", "https://ppc.example/stop")
 # These are only worked out when events are read, from the stored kind and number beside them.
 DERIVED = {
     CopyChangeKind.SMALL_CHANGES: (CopyChangeKind.PRICE_CUT, 5),
-    CopyChangeKind.EARLIER_PHRASES: (CopyChangeKind.RARE_PHRASE, MANY),
+    CopyChangeKind.EARLIER_PHRASES: (CopyChangeKind.RARE_PHRASE, MIN_GROUP_SIZE),
 }
 IN_A_ROW = {
     Kind.TAKEN_DOWN: "had ads removed",
@@ -71,7 +71,7 @@ def store(site, kind):
     stored, count = DERIVED.get(kind, (kind, 1))
     (old, old_topic), (new, topic) = site.run("SELECT id, topic FROM phrases ORDER BY text DESC")
     move = {"kind": stored, "phrase_id": new, "topic": topic, "size": 0.25, "share": 1}
-    event = Kind.WORDING_ENDED if kind in ENDINGS else Kind.WORDING_NEW
+    event = Kind.WORDING_ENDED if kind in ENDING_KINDS else Kind.WORDING_NEW
     if any(part in NEWS[stored].sentence for part in ("{old}", "{was}")):
         event, move = Kind.WORDING_CHANGED, move | {"old_phrase_id": old, "old_topic": old_topic}
     is_news = kind is not CopyChangeKind.EARLIER_PHRASES
